@@ -21,6 +21,10 @@ STEP = 0.001
 """Seconds that an effect takes."""
 ENDLESS = 20_000
 """Effects after which a schedule counts as endless."""
+PLACES = ("BEGIN", "COMMIT", "SELECT", "MLflow", "worker", ("write", "fsync", "rename"), "unlink")
+"""Kinds of effects. Half of the schedules have all their faults at one kind."""
+FOCUS = 8
+"""Factor by which faults are more likely there."""
 
 
 class Killed(BaseException):
@@ -31,16 +35,17 @@ class Process:
     """Something that can be killed: its threads never go on, and its connections are closed."""
 
     def __init__(self, name: str) -> None:
-        self.name, self.is_alive = name, True
+        self.name, self.is_alive, self.was_interrupted = name, True, False
         self.wakes = 0.0
         """When it goes on, after a stop."""
         self.at_death: list[Callable[[], None]] = []
-        self.outcome: BaseException | None = None
+        self.main: Thread | None = None
+        """Thread that gets a Ctrl-C."""
 
     def kill(self) -> None:
         self.is_alive = False
-        for undo in self.at_death:
-            undo()
+        while self.at_death:
+            self.at_death.pop()()
 
 
 class Thread:
@@ -50,6 +55,7 @@ class Thread:
         self.process, self.is_done = process, False
         self.is_ready: Callable[[], bool] = lambda: True
         self.until = 0.0
+        self.is_interrupted = False
         self.place = "its start"
         """Where it was last."""
         self._machine = machine
@@ -67,11 +73,11 @@ class Thread:
 
 
 class Machine:
-    """Processes, and what befalls them."""
+    """Processes, and what happens to them."""
 
     def __init__(self, seed: int | None) -> None:
         """Decide by the seed how much goes wrong, and what; None: nothing does."""
-        numbers = self.numbers = random.Random(seed)
+        numbers = self.numbers = random.Random(seed or 0)
         self.scheduler = getcurrent()
         self.threads: list[Thread] = []
         self.current: Thread | None = None
@@ -79,8 +85,10 @@ class Machine:
         self.is_fatal = bool(seed) and seed % 8 == 3
         """Whether steep runs kill their worker; otherwise they raise an error."""
         self.n_deaths = 0
-        self.executed = set[str]()
-        """Points of runs that workers have got."""
+        self.n_steps = 0
+        """Steps that workers have simulated."""
+        self.planned: dict[int, str] = {}
+        """Faults by the number of the effect that they precede, besides the random ones."""
         self.story: list[str] = []
         """What went wrong, in order."""
         self.failure: BaseException | None = None
@@ -94,8 +102,10 @@ class Machine:
                 "error": (0, 0.01, 0.05),
                 "stop": (0, 0.005, 0.03),
                 "clock": (0, 0, 0.01),
+                "Ctrl-C": (0, 0, 0.01),
             }.items()
         }
+        self.focus = numbers.choice(PLACES) if numbers.random() < 0.5 else ""
         self.switching = 0.0 if quiet else numbers.choice((0.02, 0.2, 0.6))
         self.at_power_loss: list[Callable[[], None]] = []
 
@@ -114,27 +124,32 @@ class Machine:
             process = self.current.process
         thread = Thread(self, process, work)
         self.threads.append(thread)
+        process.main = process.main or thread
         return thread
 
     def give_way(self) -> None:
         """Let others go on; return when it is this thread's turn again."""
+        me = self.current
         self.scheduler.switch()
-        self.expect_life()
+        self.expect_alive()
+        me.is_ready = lambda: True
+        if me.is_interrupted:
+            me.is_interrupted = False
+            raise KeyboardInterrupt
 
-    def expect_life(self) -> None:
+    def expect_alive(self) -> None:
         if self.current is None or not self.current.process.is_alive:
             raise Killed
 
     def wait(self, until: Callable[[], bool], seconds: float | None = None) -> bool:
         """Wait for something, or at most so many seconds; return whether it has come."""
-        self.expect_life()
+        self.expect_alive()
         me = self.current
         assert me is not None
         if until():
             return True
         me.is_ready, me.until = until, self.now + (math.inf if seconds is None else seconds)
         self.give_way()
-        me.is_ready = lambda: True
         return until()
 
     def sleep(self, seconds: float) -> None:
@@ -144,28 +159,34 @@ class Machine:
         """Say that an effect comes next. Instead of it, there may be one of these errors, or worse."""
         if self.current is None:  # what is checked at the end
             return
-        self.expect_life()
+        self.expect_alive()
         self.now += STEP
         self.n_effects += 1
         self.current.place = place
         process, chance = self.current.process, self.numbers.random()
-        if self.n_faults_left:
+        if self.n_effects in self.planned:
+            self._inject(self.planned[self.n_effects], process, errors)
+        elif self.n_faults_left and place.startswith(self.focus):
+            chance /= FOCUS if self.focus else 1
             for what, rate in self.rates.items():
                 if chance < rate and (what != "error" or errors):
                     self.n_faults_left -= 1
-                    self.story.append(f"{self.now:.3f} {process.name}: {what} at {place}")
-                    self._befall(what, process, errors)
+                    self._inject(what, process, errors)
                     return
                 chance -= rate
         if self.numbers.random() < self.switching:
             self.give_way()
 
-    def _befall(self, what: str, process: Process, errors: Any) -> None:
+    def _inject(self, what: str, process: Process, errors: Any) -> None:
+        self.story.append(f"{self.now:.3f} {process.name}: {what} at {self.current.place}")
         if what == "error":
             make_error = self.numbers.choice(errors)
             raise make_error()
         if what == "clock":
             self.shift += self.numbers.uniform(-100, 100)
+        elif what == "Ctrl-C" and not process.was_interrupted:  # a second one kills
+            process.was_interrupted = process.main.is_interrupted = True
+            process.main.until = self.now
         elif what == "stop":
             process.wakes = self.now + self.numbers.choice((1, 50, 1_000))
         else:
@@ -180,10 +201,11 @@ class Machine:
     # The scheduler
 
     def run(self) -> None:
-        """Let threads take turns until none is left."""
+        """Let threads take turns until none is left. Raise the first thing that must not happen."""
         while self.failure is None:
             alive = [t for t in self.threads if t.process.is_alive and not t.is_done]
             if not alive:
+                self.current = None
                 return
             awake = [t for t in alive if t.process.wakes <= self.now]
             ready = [t for t in awake if t.until <= self.now or t.is_ready()]
@@ -199,6 +221,7 @@ class Machine:
             self.current.greenlet.switch()
             if self.n_effects > ENDLESS:
                 self.fail("endless", AssertionError("this schedule does not end"))
+        raise self.failure
 
     def unwind(self) -> None:
         """End the threads of dead processes."""
@@ -245,21 +268,23 @@ class File:
 
     def __init__(self, disk: Disk) -> None:
         self.disk, self.content, self.is_safe = disk, b"", False
+        self._buffer = b""
 
     def __enter__(self) -> File:
         return self
 
     def __exit__(self, *_: object) -> None:
-        pass
+        self.flush()
 
     def writelines(self, parts: Iterator[bytes]) -> None:
         for part in parts:
-            self.content += part[: len(part) // 2]
+            self.content += self._buffer + part[: len(part) // 2]
+            self._buffer = part[len(part) // 2 :]
             self.disk.at("write")
-            self.content += part[len(part) // 2 :]
 
     def flush(self) -> None:
-        pass
+        if self._buffer:
+            self.content, self._buffer, self.is_safe = self.content + self._buffer, b"", False
 
     def fileno(self) -> File:
         return self

@@ -2,8 +2,10 @@
 
     make planted-faults FAULTS=100
 
-A planted fault is a statement that is left out, a condition that is reversed, or a comparison, number or word
-that is another one. A process of its own tries schedules with it until one fails, and then unit tests.
+A planted fault drops a statement, reverses a condition, or changes a comparison or a number. A child
+process runs schedules and tests with it until one fails.
+
+Changed code can delete any file, so everything runs in a sandbox with a read-only file system.
 """
 
 from __future__ import annotations
@@ -13,10 +15,14 @@ import ast
 import inspect
 import os
 import random
+import re
+import shutil
 import signal
 import sys
+import tempfile
+import traceback
+from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import partial
@@ -25,11 +31,12 @@ from typing import Any
 
 import pytest
 
+from quorumlab.flows.commands import reconcile
 from quorumlab.sim_core.ledger import experiments, retention, store, writer
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.tasks import mlflow_runs, publish, simulate
 from quorumlab.tasks.machine import usable_processors
-from tests.simulated.schedules import Laboratory, laboratory
+from tests.simulated.schedules import simulator
 
 TARGETS: dict[ModuleType, tuple[str, ...]] = {
     store: ("Ledger", "_locked", "_stored", "_keep_checkpoints", "delete_checkpoints", "_add_rows"),
@@ -40,37 +47,31 @@ TARGETS: dict[ModuleType, tuple[str, ...]] = {
     simulate: ("simulate_batch", "_Work", "load_checkpoint"),
     mlflow_runs: ("publish_experiment", "_created", "_delete"),
     publish: ("publish",),
+    reconcile: ("find_repairs", "_unpublished", "repair"),
 }
-"""Beginnings of the names of functions that claim, commit, resume and publish."""
-NO_EFFECT = (
-    "fault_point",
-    "LOG.",
-    "log.",
-    "listener.",
-    "telemetry.",
-    "occupancy.",
-    "notify_all",
-    "counts",
+"""Functions that claim, commit, resume, publish and reconcile, by the start of their names."""
+TESTS = {
+    store: ("core/test_ledger", "tasks/test_simulate", "core/test_retention", "core/test_writer"),
+    experiments: ("core/test_ledger",),
+    checkpoints: ("core/test_checkpoint",),
+    retention: ("core/test_retention",),
+    writer: ("core/test_writer",),
+    simulate: ("tasks/test_simulate",),
+    mlflow_runs: ("../integration/tasks/test_tracking",),
+    publish: ("flows/test_experiment", "../integration/tasks/test_tracking"),
+    reconcile: ("flows/test_reconcile",),
+}
+"""Tests of each module, relative to `tests/unit`."""
+NO_EFFECT = ("fault_point", "LOG.", "log.", "telemetry.")
+"""Calls that are never dropped: they only write logs and figures."""
+CPU_SECONDS = 200
+"""Limit for one fault: an endless loop counts as noticed."""
+SANDBOX = (
+    "bwrap --ro-bind / / --dev /dev --proc /proc --unshare-all --cap-drop ALL --die-with-parent "
+    "--setenv TMPDIR /dev/shm --setenv HOME /dev/shm --setenv NUMBA_CACHE_DIR /dev/shm/numba"
 )
-"""In calls that tell people or figures something, and in those that only the real threads need."""
-SCHEDULES = 80
-SECONDS = 120
-PLAIN = [
-    "-qx",
-    "--assert=plain",
-    "-p",
-    "no:cacheprovider",
-    "-p",
-    "no:xdist",
-    "-o",
-    "filterwarnings=ignore",
-]
-TESTS = [
-    f"tests/unit/core/test_{name}.py"
-    for name in ("ledger", "writer", "retention", "checkpoint", "resume", "forks", "growth")
-] + [f"tests/unit/flows/test_{name}.py" for name in ("experiment", "reconcile")]
-"""Unit tests of that code, which are asked if the schedules notice nothing."""
-"""Time for one fault: an endless loop is noticed too."""
+BY_SCHEDULES, BY_TESTS, BROKEN = 10, 11, 12
+"""Exit codes of a child."""
 OTHERS: dict[type[Any], type[Any]] = {
     ast.Lt: ast.LtE,
     ast.LtE: ast.Lt,
@@ -144,7 +145,7 @@ def faults_in(module: ModuleType, names: tuple[str, ...]) -> Iterator[Fault]:
             if isinstance(node, ast.FunctionDef)
             and code.co_firstlineno in (node.lineno, *(d.lineno for d in node.decorator_list))
         )
-        for parent in ast.walk(ast.Module(spot.body, [])):
+        for parent in (spot, *(node for each in spot.body for node in ast.walk(each))):
             for field, value in ast.iter_fields(parent):
                 nodes = value if isinstance(value, list) else [value]
                 for place, node in enumerate(nodes):
@@ -197,24 +198,78 @@ def codes_of(code: CodeType) -> Iterator[CodeType]:
             yield from codes_of(constant)
 
 
-def is_noticed(fault: Fault, each: Laboratory) -> bool:
-    """Return whether a schedule fails with a fault, tried in a process of its own."""
-    pid = os.fork()
-    if pid == 0:
-        signal.alarm(SECONDS)  # ends this process, as an endless loop has to be ended
-        fault.function.__code__ = fault.code
-        null = os.open(os.devnull, os.O_WRONLY)
-        os.dup2(null, 1)
-        os.dup2(null, 2)
-        each.use_own_folder()
-        for seed in range(SCHEDULES):
-            try:
+def passes_schedules(seeds: range) -> bool:
+    """Return whether no schedule fails."""
+    try:
+        with simulator() as each:
+            for seed in seeds:
                 each.try_schedule(seed)
-            except BaseException:  # noqa: BLE001 - any will do
-                os._exit(1)
-        each.put_back.close()
-        os._exit(pytest.main([*PLAIN, *TESTS]))
-    return os.waitpid(pid, 0)[1] != 0
+    except Exception:  # noqa: BLE001 - any error counts
+        traceback.print_exc()
+        return False
+    return True
+
+
+def look_for_faults(modules: list[ModuleType]) -> int:
+    """Run schedules and the tests of some modules, the quickest first; return an exit code."""
+    if not passes_schedules(range(1, 13)):
+        return BY_SCHEDULES
+    files = dict.fromkeys(f"tests/unit/{name}.py" for module in modules for name in TESTS[module])
+    options = ["-qx", "--assert=plain", "-pno:cacheprovider", "-pno:xdist", "--tb=line"]
+    options += ["--timeout=90", "--timeout-method=signal"]
+    with tempfile.TemporaryDirectory() as folder:
+        code = pytest.main([*options, f"--basetemp={folder}/tests", *files])
+    if code != pytest.ExitCode.OK:
+        return BY_TESTS if code == pytest.ExitCode.TESTS_FAILED else BROKEN
+    return 0 if passes_schedules(range(13, 201)) else BY_SCHEDULES
+
+
+def start(fault: Fault | None) -> int:
+    """Start a child that looks for a fault, or runs all tests without one; return its process id."""
+    if pid := os.fork():
+        return pid
+    code = BROKEN
+    try:
+        if fault is None:
+            code = look_for_faults(list(TARGETS))
+        else:
+            signal.setitimer(signal.ITIMER_PROF, CPU_SECONDS)
+            fault.function.__code__ = fault.code
+            for descriptor in (1, 2):
+                os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
+            code = look_for_faults([sys.modules[fault.function.__module__]])
+    finally:
+        sys.stdout.flush()
+        os._exit(code)
+
+
+def try_faults(faults: list[Fault]) -> Iterator[tuple[Fault, str]]:
+    """Yield each fault with what noticed it, using all processors."""
+    names = {
+        0: "nothing",
+        BY_SCHEDULES: "schedules",
+        BY_TESTS: "tests",
+        -signal.SIGPROF: "time limit",
+    }
+    waiting, running = list(faults), dict[int, Fault]()
+    while waiting or running:
+        while waiting and len(running) < usable_processors():
+            fault = waiting.pop()
+            running[start(fault)] = fault
+        pid, status = os.wait()
+        fault, code = running.pop(pid), os.waitstatus_to_exitcode(status)
+        if code not in names:
+            sys.exit(f"\nthe tests could not run (exit code {code}) with {fault}")
+        yield fault, names[code]
+
+
+def enter_sandbox() -> None:
+    """Replace this process by one that can write to no disk, unless it is one already."""
+    if all(os.statvfs(path).f_flag & os.ST_RDONLY for path in ("/", ".", "/tmp")):
+        return
+    if shutil.which("bwrap") is None:
+        sys.exit("Planted faults can delete files, so they need a sandbox. Install bubblewrap.")
+    os.execvp("bwrap", [*SANDBOX.split(), sys.executable, *sys.orig_argv[1:]])
 
 
 def main() -> None:
@@ -222,20 +277,26 @@ def main() -> None:
     parser = argparse.ArgumentParser()
     parser.add_argument("faults", type=int)
     parser.add_argument("seed", type=int)
+    parser.add_argument("--only", default="", help="regular expression for file, line or change")
     asked = parser.parse_args()
+    enter_sandbox()
     found = [fault for module, names in TARGETS.items() for fault in faults_in(module, names)]
+    found = [fault for fault in found if re.search(asked.only, str(fault))]
     chosen = random.Random(asked.seed).sample(found, min(asked.faults, len(found)))
-    n_noticed = 0
-    with laboratory() as each, ThreadPoolExecutor(usable_processors()) as pool:
-        for n, (fault, noticed) in enumerate(
-            zip(chosen, pool.map(lambda f: is_noticed(f, each), chosen), strict=True), 1
-        ):
-            n_noticed += noticed
-            if not noticed:
-                print(f"\rnot noticed: {fault}")
-            print(f"\r{n_noticed} of {n} faults noticed", end="", flush=True)
-    print(f" (of {len(found)} that can be planted)")
-    sys.exit(n_noticed < 0.95 * len(chosen))
+    print(
+        f"{len(chosen)} of {len(found)} possible faults. First, the tests without any:", flush=True
+    )
+    if not passes_schedules(range(0)) or os.waitpid(start(None), 0)[1]:  # the first loads libraries
+        sys.exit("The tests fail without a planted fault. Fix that first.")
+    counts = Counter[str]()
+    for fault, noticed_by in try_faults(chosen):
+        counts[noticed_by] += 1
+        if noticed_by == "nothing":
+            print(f"\rnot noticed: {fault}")
+        n_noticed = counts.total() - counts["nothing"]
+        print(f"\r{n_noticed} of {counts.total()} faults noticed", end="", flush=True)
+    print(":", ", ".join(f"{n} by {name}" for name, n in counts.most_common()))
+    sys.exit(counts["nothing"] > 0.05 * len(chosen))
 
 
 if __name__ == "__main__":

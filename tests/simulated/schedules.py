@@ -8,27 +8,27 @@ from __future__ import annotations
 import argparse
 import gc
 import logging
-import os
 import random
 import sys
 import tempfile
 import time
 import traceback
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ProcessPoolExecutor
-from contextlib import ExitStack, contextmanager, nullcontext
-from dataclasses import fields
+from contextlib import ExitStack, closing, contextmanager, nullcontext
+from functools import partial
 from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
 import tenacity.nap
-from sqlalchemy import text
+from rich.console import Console
 
 from quorumlab.flows import execute, experiment, registration
+from quorumlab.flows.commands import inspect, reconcile
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.errors import QuorumlabError, RunFailed, UserError
+from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
 from quorumlab.sim_core.ledger import experiments, store, transactions, writer
 from quorumlab.sim_core.ledger.retention import find_garbage
 from quorumlab.sim_core.ledger.store import Ledger
@@ -41,7 +41,14 @@ from quorumlab.tasks import experiment_run, mlflow_runs, publish, simulate
 from quorumlab.tasks.machine import usable_processors
 from tests.integration.plugins.example_package.quorumlab_example.random_walk import RandomWalk
 from tests.simulated.machine import Clock, Disk, DiskPath, DiskSystem, Machine, Process, Threads
-from tests.simulated.services import MAX_DEATHS, Database, Mlflow, Orchestra, Workers
+from tests.simulated.services import (
+    MAX_DEATHS,
+    Database,
+    Locks,
+    Mlflow,
+    SimulatedOrchestrator,
+    Workers,
+)
 
 POINTS = [
     Point(label=label, settings={"walk": {"drift": drift}})
@@ -52,9 +59,9 @@ SIZES = ((4, 1), (6, 1), (6, 2))
 PART = 100
 """Schedules that a process tries before it says what it has found."""
 QUERIES = (
-    "SELECT state FROM experiment",
+    "SELECT state FROM experiment WHERE name = 'walks'",
     "SELECT run_key, seed, replicate, state, steps, head, error IS NULL FROM run",
-    "SELECT run_key, point, horizon FROM experimentrun JOIN run ON id = run",
+    "SELECT run_key, point, horizon FROM experimentrun JOIN run ON id = run AND experiment = 'walks'",
     "SELECT run_key, horizon, summary.head, metrics FROM summary JOIN run ON id = run",
     "SELECT run_key, step, hash FROM block JOIN run ON id = run",
     "SELECT run_key, step, name, value FROM step_metric JOIN run ON id = run",
@@ -72,8 +79,8 @@ class Walk(RandomWalk):
         return super().start(settings, replicates, options)
 
 
-class Laboratory:
-    """One process that tries schedules, one after the other."""
+class Simulator:
+    """Tries schedules in this process, one after the other."""
 
     def __init__(self, folder: Path) -> None:
         self.folder = folder
@@ -84,77 +91,73 @@ class Laboratory:
         self.tracking = "off"
         self.expected: Mapping[str, Any] = {}
 
-    def use_own_folder(self) -> None:
-        """Use another folder than the process that this one is a copy of."""
-        self.folder = self.folder / str(os.getpid())
-        self.folder.mkdir()
-        self.database = Database(self.folder / "ledger.db")
-
     @contextmanager
-    def replaced(self) -> Iterator[None]:
+    def installed(self) -> Iterator[None]:
         """Let the program find the simulated machine where it looks for the real one."""
-        clock = Clock(lambda: self.machine)
+        clock, locks = Clock(lambda: self.machine), Locks(lambda: self.machine)
+        storage = {
+            "CheckpointFolder": lambda _: CheckpointFolder(DiskPath(self.disk)),
+            "open_engine": lambda *_: self.database.engine,
+        }
         where = {
             tenacity.nap: {"time": clock},
             checkpoints: {"os": DiskSystem},
-            execute: {"queue": self.threads, "time": clock, "open_executor": self._open_workers},
-            experiment: {"write_results": self._write_results},
-            experiment_run: {
-                "CheckpointFolder": lambda _: CheckpointFolder(DiskPath(self.disk)),
-                "describe_environment": dict,
-                "open_engine": lambda *_: self.database.open(),
-                "present": lambda *_: nullcontext(),
+            execute: {
+                "queue": self.threads,
+                "time": clock,
+                "open_executor": lambda *_: nullcontext(Workers(self.machine)),
             },
+            experiment: {"write_results": lambda *_: Files()},
+            experiment_run: storage | {"describe_environment": dict, "present": locks.present},
             experiments: {"time": clock},
+            inspect: storage | {"is_at_work": locks.is_at_work},
             mlflow_runs: {"mlflow_client": lambda *_: self.mlflow.client()},
             publish: {"add_mlflow_runs": lambda *_: None},
+            reconcile: {
+                "launch_experiment": self._launch,
+                "refuse_unregistered": lambda *_: None,
+                "_prefect_records": lambda _: [],
+            },
             registration: {"time": clock},
             store: {"time": clock},
-            transactions: {"threading": self.threads},
+            transactions: {"threading": self.threads, "watch_queries": lambda *_: None},
             simulate: {"time": clock},
             writer: {"threading": self.threads, "time": clock, "Future": self.threads.Future},
         }
-        model_registry.loaded[RandomWalk.name] = Walk()
-        with ExitStack() as self.put_back:
+        with ExitStack() as patches, closing(self.database):
+            patches.enter_context(patch.dict(model_registry.loaded, {Walk.name: Walk()}))
             for module, names in where.items():
-                for name, value in names.items():
-                    self.put_back.enter_context(patch.object(module, name, value))
+                patches.enter_context(patch.multiple(module, **names))
             self.expected = self.try_schedule(None)
             yield
 
-    def _open_workers(self, *_: object) -> Any:
-        return nullcontext(Workers(self.machine))
+    def try_schedule(
+        self, seed: int | None, planned: dict[int, str] | None = None
+    ) -> Mapping[str, Any]:
+        """Run commands with faults, then recover. Return the contents of the ledger and of MLflow.
 
-    def _write_results(self, *_: object) -> Any:
-        """Say that all files are new."""
-        return Files()
-
-    def try_schedule(self, seed: int | None) -> Mapping[str, Any]:
-        """Return what the ledger and MLflow have in the end.
+        Without a seed there is one command, and only the `planned` faults.
 
         Raises:
-            BaseException: what should not have happened.
+            Exception: something happened that must not.
         """
         machine = self.machine = Machine(seed)
-        self.tracking = "off" if seed and seed % 2 else "mlflow_local"  # which takes a third
-        random.seed(seed)  # pauses between tries are drawn
+        machine.planned = planned or {}
+        self.tracking = "off" if seed and seed % 2 else "mlflow_local"  # a third of the time
+        random.seed(seed)  # for the pauses between retries
         self.database.reset(machine)
         self.disk, self.mlflow = Disk(machine), Mlflow(machine)
         try:
-            self._use(machine, list(SIZES) if seed is not None else [])
-            machine.n_faults_left = 0
-            self._command(machine, "last", *SIZES[-1])
-            machine.run()
-            published = self.mlflow.points()
-            if machine.failure is None and seed and seed % 4 == 0:
-                machine.executed.clear()
-                self._command(machine, "last", *SIZES[-1])
-                machine.run()
-                assert machine.executed == {"steep"}, "a finished run is executed again"
+            if seed is not None:
+                self._disturb()
+            elif planned:
+                self._together({"run": partial(self._run, *SIZES[-1])})
+            machine.n_faults_left, machine.planned = 0, {}
+            self._recover(reconciles=bool(seed) and seed % 3 == 0)
+            if seed and seed % 8 == 0:
+                published = self.mlflow.points()
+                self._recover(reconciles=False)
                 assert self.mlflow.points() == published, "the same is published again"
-            if machine.failure is not None:
-                raise machine.failure
-            machine.current = None
             found = self._found()
             if self.expected and (text := differences(self.expected, found)):
                 raise LedgerDiffers(f"not as if nothing had happened:\n{text}")
@@ -162,73 +165,100 @@ class Laboratory:
         finally:
             machine.unwind()
 
-    def _use(self, machine: Machine, sizes: list[tuple[int, int]]) -> None:
-        """Start commands, up to two at once."""
-        numbers = machine.numbers
-        for n in range(numbers.randint(1, 2) if sizes else 0):
-            size = sizes[0] = numbers.choice(sizes)
-            sizes = sizes[sizes.index(size) :]
-            self._command(machine, f"command {n}", *size)
-            if numbers.random() < 0.5:
-                self._command(machine, f"twin of command {n}", *size)
-            machine.run()
+    def _disturb(self) -> None:
+        """Run the experiment once or twice, alone or beside another command."""
+        numbers = self.machine.numbers
+        for size in sorted(numbers.choices(SIZES, (1, 1, 2), k=numbers.randint(1, 2))):
+            run = partial(self._run, *size)
+            sharing = partial(self._run, size[0], 1, "other")
+            others = [{}, {"twin": run}, {"reconcile": self._reconcile}, {"other": sharing}]
+            self._together({"run": run} | numbers.choices(others, (3, 2, 1, 1))[0])
 
-    def _command(self, machine: Machine, name: str, steps: int, replicates: int) -> None:
-        process = Process(name)
-        config = self._config(steps, replicates)
+    def _recover(self, *, reconciles: bool) -> None:
+        """Complete the experiment without faults. No committed step may be simulated again."""
+        count = "SELECT count(*) FROM block"
+        [(n_committed,)], self.machine.n_steps = self._query(count), 0
+        if reconciles:
+            verdicts: list[bool] = []
+            self._together({"last": lambda: verdicts.append(self._reconcile())})
+            assert verdicts == [True], "reconcile leaves something wrong"
+            assert ("running",) not in self._query("SELECT state FROM experiment")
+        is_complete = reconciles and all(self._query(q) == self.expected[q] for q in QUERIES[:3])
+        if not is_complete or find_garbage(*self._ledger()):
+            self._together({"last": partial(self._run, *SIZES[-1])})
+        assert self._query(count) == [(n_committed + self.machine.n_steps,)], "steps are repeated"
 
-        def work() -> None:
-            orchestra = Orchestra(machine, self.threads.Future)
+    def _together(self, commands: Mapping[str, Callable[[], object]]) -> None:
+        """Run commands at the same time until all have ended or died."""
+        machine = self.machine
+
+        def main(process: Process) -> None:
+            if process.name not in ("run", "last"):
+                machine.sleep(machine.numbers.choice((0, 0, 0.03, 0.1, 0.5)))
             try:
-                run_experiment(config, POINTS, orchestra)
-            except QuorumlabError as error:
-                if process.is_alive:
-                    told = f"{type(error).__name__}: {error}".partition("\n")[0]
-                    machine.story.append(f"{machine.now:.3f} {name} ended: {told}")
-                if name == "last" and not isinstance(error, RunFailed):
+                commands[process.name]()
+            except RunFailed:
+                pass  # steep walks always fail
+            except (QuorumlabError, KeyboardInterrupt) as error:
+                machine.expect_alive()
+                machine.story.append(f"{machine.now:.3f} {process.name} ended: {error!r:.100}")
+                is_alone = len(commands) == 1
+                if process.name == "last" or (is_alone and isinstance(error, OwnershipLost)):
                     raise
+            process.kill()
 
-        machine.start(work, process)
+        for process in map(Process, commands):
+            machine.start(partial(main, process), process)
+        machine.run()
+        folder = CheckpointFolder(DiskPath(self.disk))
+        for row in self._query("SELECT name, first_byte, n_bytes, sha256 FROM checkpointfile"):
+            folder.read(Stored(*row))  # a row never lacks its file
 
-    def _config(self, steps: int, replicates: int) -> Any:
-        return model_registry.experiment_config(
-            {
-                "model": RandomWalk.name,
-                "workspace": str(self.folder),
-                "simulation": {"steps": steps},
-                "experiment": {"name": "walks", "replicates": replicates},
-                "checkpoint": {"every": 2},
-                "executor": {"kind": "processes"},
-                "orchestrator": {"kind": "none"},
-                "tracking": {"kind": self.tracking},
-                "output": {"tables": False, "plots": False},
-                "validation": {"mode": "off"},
-                "monitoring": {"enabled": False},
-                "limits": {"attempts": MAX_DEATHS + 1},
-            }
-        )
+    def _run(self, steps: int, replicates: int, name: str = "walks") -> None:
+        """Run the experiment, or another one that shares some of its runs."""
+        is_main = name == "walks"
+        config = {
+            "model": Walk.name,
+            "workspace": str(self.folder),
+            "simulation": {"steps": steps},
+            "experiment": {"name": name, "replicates": replicates},
+            "checkpoint": {"every": 2},
+            "executor": {"kind": "processes"},
+            "orchestrator": {"kind": "none"},
+            "tracking": {"kind": self.tracking if is_main else "off"},
+            "output": {"tables": False, "plots": False},
+            "validation": {"mode": "off"},
+            "monitoring": {"enabled": False},
+            "limits": {"attempts": MAX_DEATHS + 1},
+        }
+        self._launch(model_registry.experiment_config(config), POINTS if is_main else POINTS[:1])
+
+    def _launch(self, config: Any, points: Any, *, execute: bool = True, **_: object) -> None:
+        orchestrator = SimulatedOrchestrator(self.machine, self.threads.Future)
+        run_experiment(config, points, orchestrator, execute=execute)
+
+    def _reconcile(self) -> bool:
+        return reconcile.reconcile_workspace(self.folder, Console(quiet=True))
+
+    def _query(self, query: str) -> list[Any]:
+        with closing(self.database.engine.raw_connection()) as connection:
+            return sorted(connection.driver_connection.execute(query), key=repr)
+
+    def _ledger(self) -> tuple[Ledger, CheckpointFolder]:
+        folder = CheckpointFolder(DiskPath(self.disk))
+        return Ledger(self.database.engine, folder), folder
 
     def _found(self) -> dict[str, Any]:
-        """Return all that the ledger and MLflow have, after checks that need no comparison."""
-        folder = CheckpointFolder(DiskPath(self.disk))
-        ledger = Ledger(self.database.open(), folder)
-        try:
-            if not self.expected:  # all others have to have the same rows
-                assert not verify_runs(ledger, ledger.runs_of("walks")), "a chain is broken"
-            if self.tracking != "off":
-                assert all(run["published"] for run in ledger.runs_of("walks")), "not published"
-            assert not find_garbage(ledger, folder), "files that no row names are left"
-            with ledger.reading() as connection:
-                for stored in connection.execute(text("SELECT * FROM checkpointfile")).mappings():
-                    folder.read(Stored(*(stored[each.name] for each in fields(Stored))))
-                found = {
-                    query: sorted(connection.execute(text(query)).tuples(), key=repr)
-                    for query in QUERIES
-                }
-        finally:
-            ledger.dispose()
+        """Return the contents of the ledger and of MLflow, after checks that need no comparison."""
+        if not self.expected:  # all other schedules must have the same rows
+            ledger, _ = self._ledger()
+            assert not verify_runs(ledger, ledger.runs_of("walks")), "a chain is broken"
+        known = {name for (name,) in self._query("SELECT name FROM checkpointfile")}
+        assert set(self.disk.files) == known, "files without a row are left"
+        found = {query: self._query(query) for query in QUERIES}
         if self.tracking == "off":
             return found
+        assert ("walks", 0) not in self._query("SELECT experiment, published FROM experimentrun")
         published = [
             (run.name, run.info.status, sorted(run.files), sorted(map(repr, certain(run.values))))
             for run in self.mlflow.runs.values()
@@ -268,27 +298,30 @@ def differences(expected: Mapping[str, Any], found: Mapping[str, Any]) -> str:
 
 
 @contextmanager
-def laboratory() -> Iterator[Laboratory]:
-    """Give a process what it needs to try schedules."""
-    logging.disable(logging.CRITICAL)
+def simulator() -> Iterator[Simulator]:
+    """Set this process up to try schedules."""
     memory = Path("/dev/shm")
-    place = memory if memory.is_dir() else None
-    with tempfile.TemporaryDirectory(dir=place, ignore_cleanup_errors=True) as folder:
-        found = Laboratory(Path(folder))
-        with found.replaced():
-            gc.freeze()
-            gc.set_threshold(100_000)  # a tenth faster
-            yield found
+    with tempfile.TemporaryDirectory(dir=memory if memory.is_dir() else None) as folder:
+        made = Simulator(Path(folder))
+        logging.disable(logging.CRITICAL)
+        try:
+            with made.installed():
+                yield made
+        finally:
+            logging.disable(logging.NOTSET)
 
 
 def try_seeds(seeds: range) -> list[str]:
     """Return a text for each seed that lost, doubled or changed something."""
     failures = []
-    with laboratory() as each:
+    with simulator() as each:
+        gc.collect()
+        gc.freeze()
+        gc.set_threshold(100_000)  # a tenth faster
         for seed in seeds:
             try:
                 each.try_schedule(seed)
-            except Exception:  # noqa: BLE001 - told, and the next seed is tried
+            except Exception:  # noqa: BLE001 - reported, and the next seed is tried
                 story = "\n".join(each.machine.story)
                 failures.append(f"seed {seed}\n{story}\n{traceback.format_exc(limit=-4)}")
     return failures

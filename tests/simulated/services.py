@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 import sqlite3
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -10,97 +9,102 @@ from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-from sqlalchemy import Connection, Engine, event
+from sqlalchemy import Connection, event
 from sqlalchemy.exc import OperationalError
 
 from quorumlab.flows.execute import Orchestrator
 from quorumlab.sim_core.errors import Interrupted, MlflowAway, WorkerDied
+from quorumlab.sim_core.ledger import tables
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.runs.batch import Item, Job, simulate_jobs
+from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.executor import CLOSED, Executor
 from quorumlab.tasks.execution.utilisation import WorkerId
 from quorumlab.tasks.simulate import BatchContext, simulate_batch
-from tests.simulated.machine import Machine
+from tests.simulated.machine import Machine, Process
 
 MAX_DEATHS = 2
-"""Of workers by accident: more might be the fault of a run."""
-PATIENCE = 30.0
+"""Accidental deaths of workers in one schedule. With more, the program would blame a run."""
+LOCK_SECONDS = 30.0
 """Seconds that a transaction waits for another one."""
 
 
 class Database:
-    """The real SQLite, whose transactions wait for each other without real time."""
+    """Real SQLite, with simulated errors and simulated waits for its write lock.
+
+    All processes share one pool, because opening connections would take a third of the time.
+    """
 
     def __init__(self, path: Path) -> None:
-        """Keep an empty ledger, and how statements are compiled."""
-        self.path, self.machine = path, Machine(None)
-        self._engine = open_engine(path)
-        self._engine.dispose()
-        self._empty = path.with_name("empty.db")
-        shutil.copyfile(path, self._empty)
+        self.machine = Machine(None)
+        self.engine: Any = open_engine(path)
+        self.engine.pool._max_overflow = -1  # a simulated thread must never block for real
+        self.close, self.engine.dispose = self.engine.dispose, lambda: None
         self._writer: object = None
-        """Connection that may write."""
+        """Pool entry that has the write lock."""
+        event.listen(self.engine, "checkout", self._check_out)
+        event.listen(self.engine, "checkin", self._release)
+        event.listen(self.engine, "before_cursor_execute", self._execute)
+        event.listen(self.engine, "commit", self._commit)
 
     def reset(self, machine: Machine) -> None:
-        """Begin with an empty ledger."""
+        """Empty the ledger."""
         self.machine, self._writer = machine, None
-        for ending in ("-wal", "-shm"):
-            self.path.with_name(f"{self.path.name}{ending}").unlink(missing_ok=True)
-        shutil.copyfile(self._empty, self.path)
+        others = (tables.CHECKPOINTS, tables.SUMMARIES, tables.EXPERIMENT_RUNS, tables.RUNS)
+        with self.engine.begin() as connection:
+            for table in (*tables.row_tables(), *others, tables.EXPERIMENTS):
+                connection.exec_driver_sql(f"DELETE FROM {table.name}")
 
-    def open(self, *_: object, **__: object) -> Engine:
-        """Return an engine of the process that is at work; its connections die with it."""
-        known = self._engine
-        engine = Engine(known.pool.recreate(), known.dialect, known.url)
-        engine._compiled_cache = known._compiled_cache
-        engine.dispatch._update(known.dispatch, only_propagate=False)
-        event.listen(engine, "before_cursor_execute", self._execute)
-        event.listen(engine, "commit", self._commit)
-        event.listen(engine, "rollback", self._release)
-        thread = self.machine.current
-        if thread is not None:
-
-            @event.listens_for(engine, "connect")
-            def connected(connection: Any, _: object) -> None:
-                connection.execute("PRAGMA busy_timeout=0")
-                thread.process.at_death.append(lambda: self._die(connection))
-
-        return engine
+    def _check_out(self, driver: sqlite3.Connection, entry: Any, _: object) -> None:
+        entry.info["entry"] = entry
+        driver.execute("PRAGMA busy_timeout=0")
 
     def _execute(self, connection: Connection, _: object, statement: str, *__: object) -> None:
-        if self.machine.current is None:  # the checks at the end
+        if self.machine.current is None:  # a check, not the program
             return
         self.machine.at(
-            statement[:30], lambda: failed("SQLITE_FULL"), lambda: failed("SQLITE_BUSY")
+            statement.strip()[:30], lambda: failed("SQLITE_FULL"), lambda: failed("SQLITE_BUSY")
         )
-        if statement == "BEGIN IMMEDIATE":
-            self.machine.wait(lambda: self._writer is None, PATIENCE)
-            if self._writer is None:
-                self._writer = connection.connection.driver_connection
+        is_write = statement == "BEGIN IMMEDIATE"
+        if is_write and self.machine.wait(lambda: self._writer is None, LOCK_SECONDS):
+            entry = self._writer = connection.info["entry"]
+            self.machine.current.process.at_death.append(
+                lambda: connection.closed or self._release(entry.dbapi_connection, entry)
+            )
 
     def _commit(self, connection: Connection) -> None:
-        if self.machine.current is None:
-            return
-
-        def lost() -> BaseException:
-            """Return what a client sees whose connection breaks after the commit."""
-            driver.execute("COMMIT")
-            self._release(connection)
+        def lost_answer() -> BaseException:
+            connection.info["entry"].dbapi_connection.commit()
             return failed("SQLITE_BUSY")
 
-        driver: Any = connection.connection.driver_connection
-        self.machine.at("COMMIT", lambda: failed("SQLITE_FULL"), lost)
-        self._release(connection)
+        self.machine.at("COMMIT", lambda: failed("SQLITE_FULL"), lost_answer)
 
-    def _release(self, connection: Connection) -> None:
-        if self._writer is connection.connection.driver_connection:
+    def _release(self, driver: sqlite3.Connection | None, entry: object) -> None:
+        if driver is not None:
+            driver.rollback()
+        if self._writer is entry:
             self._writer = None
 
-    def _die(self, connection: sqlite3.Connection) -> None:
-        if self._writer is connection:
-            self._writer = None
-        connection.close()
+
+class Locks:
+    """The locks that show which experiments have a live process."""
+
+    def __init__(self, machine: Callable[[], Machine]) -> None:
+        self._machine, self._held = machine, list[tuple[Process, str]]()
+
+    @contextmanager
+    def present(self, _: object, experiment: str) -> Iterator[None]:
+        lock = self._machine().current.process, experiment
+        self._held.append(lock)
+        try:
+            yield
+        finally:
+            self._held.remove(lock)
+
+    def is_at_work(self, _: object, experiment: str) -> bool:
+        self._machine().at("lock")
+        return any(process.is_alive and name == experiment for process, name in self._held)
 
 
 def failed(name: str) -> OperationalError:
@@ -122,8 +126,9 @@ class Workers(Executor):
     def execute(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
+        if self._is_closed:
+            raise Interrupted(CLOSED)
         placed(WorkerId("here", 1))
-        self._machine.executed.update(spec.point for spec, _ in jobs)
         if self._machine.is_fatal and any(spec.point == "steep" for spec, _ in jobs):
             raise WorkerDied("a run killed its worker")
         for item in simulate_jobs(jobs):
@@ -131,6 +136,8 @@ class Workers(Executor):
             self._machine.at("worker", *errors)
             if self._is_closed:
                 raise Interrupted(CLOSED)
+            if isinstance(item, Segment):
+                self._machine.n_steps += item.next_step - item.first_step
             yield item
             if self._machine.n_faults_left and self._machine.numbers.random() < 0.05:
                 yield item
@@ -143,7 +150,7 @@ class Workers(Executor):
         return WorkerDied("a worker died")
 
 
-class Orchestra(Orchestrator):
+class SimulatedOrchestrator(Orchestrator):
     """Runs batches in threads of the simulated machine."""
 
     def __init__(self, machine: Machine, make_future: Callable[[], Any]) -> None:
@@ -219,7 +226,9 @@ class Mlflow:
     def create_run(self, _: str, *, tags: Mapping[str, str], run_name: str) -> Any:
         self._at("create_run")
         self._n_created += 1
-        info = SimpleNamespace(run_id=f"m{self._n_created}", status="RUNNING", artifact_uri="s3://")
+        info = SimpleNamespace(
+            run_id=f"m{self._n_created}", status="RUNNING", artifact_uri="s3://b/c/d"
+        )
         run = SimpleNamespace(
             info=info, data=SimpleNamespace(tags=tags), name=run_name, values=[], files={}
         )

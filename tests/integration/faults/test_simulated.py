@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Iterator
 from typing import Any
 from unittest.mock import patch
@@ -11,19 +10,18 @@ import pytest
 
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.ledger import store
-from tests.simulated.schedules import Laboratory, laboratory
+from tests.simulated.schedules import Simulator, simulator
 
 SEEDS = range(1, 301)
 
 
 @pytest.fixture(scope="module")
-def simulated() -> Iterator[Laboratory]:
-    with laboratory() as found:
+def simulated() -> Iterator[Simulator]:
+    with simulator() as found:
         yield found
-    logging.disable(logging.NOTSET)
 
 
-def test_nothing_is_lost_or_doubled_whatever_happens(simulated: Laboratory) -> None:
+def test_nothing_is_lost_or_doubled_whatever_happens(simulated: Simulator) -> None:
     n_faults = 0
     for seed in SEEDS:
         try:
@@ -35,12 +33,21 @@ def test_nothing_is_lost_or_doubled_whatever_happens(simulated: Laboratory) -> N
     assert n_faults > len(SEEDS)
 
 
-def test_the_same_seed_gives_the_same_course_of_events(simulated: Laboratory) -> None:
-    stories = []
-    for _ in range(2):
-        simulated.try_schedule(7)
-        stories.append((simulated.machine.story, simulated.machine.n_effects))
-    assert stories[0] == stories[1]
+@pytest.mark.parametrize("fault", ["kill", "power"])
+def test_a_crash_before_each_effect_loses_nothing(simulated: Simulator, fault: str) -> None:
+    simulated.try_schedule(None)
+    for effect in range(1, simulated.machine.n_effects + 1):
+        simulated.try_schedule(None, {effect: fault})
+        assert simulated.machine.story
+
+
+def test_the_same_seed_gives_the_same_course_of_events(simulated: Simulator) -> None:
+    def story(seed: int) -> object:
+        simulated.try_schedule(seed)
+        return simulated.machine.story, simulated.machine.n_effects
+
+    seeds = SEEDS[:10]
+    assert {seed: story(seed) for seed in seeds} == {seed: story(seed) for seed in seeds[::-1]}
 
 
 class Anybody(int):
@@ -52,7 +59,7 @@ class Anybody(int):
     __hash__ = int.__hash__
 
 
-def test_a_ledger_that_anybody_may_write_is_noticed(simulated: Laboratory) -> None:
+def test_a_ledger_that_anybody_may_write_is_noticed(simulated: Simulator) -> None:
     locked = store._locked
 
     def of_anybody(connection: Any, keys: Any) -> Any:
