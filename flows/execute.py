@@ -45,7 +45,7 @@ class Orchestrator:
         return LOG
 
     def stage(self, name: str, work: Callable[[], Result]) -> Result:
-        """Return what the work returns."""
+        """Run a stage and return its result."""
         del name
         return work()
 
@@ -62,7 +62,7 @@ class Orchestrator:
         """Show the results, besides what the terminal shows."""
 
     def close(self) -> None:
-        """Release what batches needed; none of them is running."""
+        """Release the threads once no batch is running."""
         if self._threads is not None:
             self._threads.shutdown(wait=False, cancel_futures=True)
             self._threads = None
@@ -93,7 +93,7 @@ def execute_missing(run: ExperimentRun, orchestrator: Orchestrator) -> dict[str,
                     early = EarlyValidation(run)
                     validation = stack.enter_context(contextlib.closing(early))
             if missing and executor is not None:
-                what = f"simulating {len(missing)} runs more" if executions else "simulating"
+                what = f"simulating {len(missing)} more runs" if executions else "simulating"
                 with run.stage("simulate", what):
                     executions |= execute_runs(run, missing, executor, orchestrator, validation)
             if not add_runs(run):

@@ -1,6 +1,6 @@
 """An experiment from its points to its results: plan, execute, validate, write, publish.
 
-`compose` makes the points from what a user typed. `launch` starts the experiment: here, or as a flow of
+`compose` makes the points from what a user typed. `launch_experiment` starts the experiment: here, or as a flow of
 Prefect, see `prefect_flow`.
 """
 
@@ -36,7 +36,7 @@ from quorumlab.tasks.validate import validate
 from quorumlab.tasks.write_results import write_results
 
 MAX_COMPARISONS = 2_000
-"""At the end of an experiment, where they take some seconds."""
+"""Most comparisons made at the end of an experiment. This many take a few seconds."""
 
 
 def run_experiment(
@@ -141,7 +141,7 @@ def compare_points(run: ExperimentRun, findings: ExperimentResults) -> Report | 
 
 
 def describe_failure(outcome: Outcome) -> str:
-    """Return which runs have no result that counts, and why, as one paragraph."""
+    """Return which runs have no valid result, and why, as one paragraph."""
     counts = outcome.counts
     parts = [f"{counts[s]} {s}" for s in ("failed", "quarantined") if counts[s]]
     first = next((r for r in outcome.findings.records if r.error), None)

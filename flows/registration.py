@@ -79,7 +79,7 @@ def add_runs(run: ExperimentRun) -> bool:
 
 
 def expect_named_metrics(ledger: Ledger, config: ExperimentConfig, name: str) -> None:
-    """Return if the first results have all metrics that settings name, of a model that declares none.
+    """Check metric names in the settings against the first results, if the model declares no metrics.
 
     Raises:
         ConfigurationError: naming the one that is missing; what is committed stays.

@@ -9,6 +9,6 @@ actions: list[Callable[[str], None]] = []
 
 
 def fault_point(point: str) -> None:
-    """Say that the program is at a point."""
+    """Mark a place where tests can inject a fault."""
     for action in actions:
         action(point)

@@ -1,4 +1,4 @@
-"""What all stages of an experiment share: its plan, ledger, telemetry and progress listener."""
+"""State that all stages of an experiment share: its plan, ledger, telemetry and progress listener."""
 
 from __future__ import annotations
 
@@ -37,21 +37,21 @@ LOG = logging.getLogger("quorumlab.experiment")
 
 @dataclass(frozen=True)
 class Outcome:
-    """What became of an experiment."""
+    """Final state and results of an experiment."""
 
     name: str
     key: str
     state: str
-    """finished, or failed where a run has no result that counts."""
+    """`finished`, or `failed` if a run has no valid result."""
     counts: dict[str, int]
     findings: ExperimentResults
     validation: dict[str, Any] | None
     environment: dict[str, Any]
     wall_seconds: float
     comparison: Report | None = None
-    """Of the points with the baseline; None where there is one point, or where no tables are made."""
+    """Comparison with the baseline; None for a single point or without `output.tables`."""
     optimisation: Optimisation | None = None
-    """What was found, where points were chosen by what others had found."""
+    """Result of the search, if the experiment is an optimisation."""
 
 
 class ProgressListener:
@@ -135,7 +135,7 @@ class ExperimentRun:
 
     @property
     def page(self) -> Path | None:
-        """Page that compares the points; None where there is one, or where no tables are made."""
+        """Page that compares the points; None for a single point or without `output.tables`."""
         is_made = self.config.output.tables and len(self.plan.labels) > 1
         return self.folder / "report.html" if is_made else None
 
@@ -156,7 +156,7 @@ class ExperimentRun:
         """Stop with `OwnershipLost` if the experiment was deleted meanwhile."""
         if not self.ledger.has_experiment(self.plan.name):
             name = self.plan.name
-            raise OwnershipLost(f"experiment {name} was deleted: this command stops working on it")
+            raise OwnershipLost(f"experiment {name} was deleted, so this command stops")
 
     @contextmanager
     def stage(self, name: str, text: str) -> Iterator[None]:

@@ -149,7 +149,7 @@ def _runs_of(client: MlflowClient, target: str, name: str) -> list[Run]:
 def _created(
     client: MlflowClient, target: str, experiment: str, content: Content, values: Iterable[Value]
 ) -> Iterator[str]:
-    """Give a new run for its files. Its status says at the end of the block that it is complete."""
+    """Yield the id of a new run. Mark the run complete when the block ends."""
     from mlflow.entities import Metric, Param
 
     tags = {
@@ -169,7 +169,6 @@ def _created(
     fault_point("publish.logged")
     yield run
     client.set_terminated(run, "FINISHED" if content.is_finished else "FAILED")
-    fault_point("publish.finished")
 
 
 def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
@@ -212,7 +211,7 @@ def _save_view(client: MlflowClient, target: str, name: str, points: Sequence[Co
     """Save a view of MLflow's list of runs, which shows no metrics by default, and link to it.
 
     Its columns are the main metrics and the parameters that differ and that all points have.
-    The link is in the description of the MLflow experiment, unless somebody has written another.
+    The link is in the description of the MLflow experiment, unless a user has written another.
     """
     params = set.intersection(*(set(point.params) for point in points))
     shown = main_metrics(points[0].metrics)

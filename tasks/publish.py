@@ -10,14 +10,15 @@ from quorumlab.tasks.write_results import MadeFiles, add_mlflow_runs
 
 
 def publish(run: ExperimentRun, outcome: Outcome, made: MadeFiles) -> None:
-    """Publish to MLflow. If it is away, warn; the next command publishes.
+    """Publish to MLflow. If it is unavailable, warn; the next command publishes.
 
-    Files are noted as made once MLflow has them, and with them all that they are made of.
+    Files count as up to date only once MLflow has them.
     """
     if run.config.tracking.kind == "off":
         made.note()
         return
-    if made.are_current():
+    ended = [r for r in outcome.findings.records if r.state in ENDED]
+    if made.are_current() and all(r.published for r in ended):
         return
     from quorumlab.tasks.mlflow_runs import publish_experiment
 
@@ -25,7 +26,6 @@ def publish(run: ExperimentRun, outcome: Outcome, made: MadeFiles) -> None:
         with run.stage("publish", "publishing to MLflow"):
             fault_point("publish.begin")
             runs = publish_experiment(run, outcome, renew=bool(made.new))
-            ended = [r for r in outcome.findings.records if r.state in ENDED]
             run.ledger.set_published(outcome.name, {r.number: runs.get(r.label) for r in ended})
             add_mlflow_runs(run.folder, runs)
             made.note()

@@ -1,4 +1,4 @@
-"""Some runs of an experiment, from claim to the last committed segment."""
+"""Execute a batch of runs, from the claim to the last committed segment."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 0.1, 10.0
 
 
 class BatchContext:
-    """What batches share. Not a dataclass: Prefect would copy what it finds inside of one."""
+    """State that all batches share. Not a dataclass, because Prefect would copy its fields."""
 
     def __init__(
         self,
@@ -60,8 +60,8 @@ class BatchContext:
 def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, Execution]:
     """Execute a batch's runs and commit their segments; return what was done for each run.
 
-    When a worker dies, its runs go on from their checkpoints in another one. They had advanced side by
-    side, so any of them may have killed it. Each goes on alone: the one that kills fails after
+    When a worker dies, its runs resume from their checkpoints in another one. Any of them may have
+    killed it, so each resumes alone. The run that kills its worker fails after
     `limits.attempts` deaths without progress, and the others finish.
     """
     log.info("batch %d begins: %d runs", batch.index, len(batch.specs))
@@ -72,7 +72,7 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
             is_alone |= not work.attempt(specs[:1] if is_alone else specs)
         except WorkerDied as error:
             is_alone, n_deaths = True, n_deaths + 1
-            text = f"{error}; its runs go on from their checkpoints"
+            text = f"{error}; its runs resume from their checkpoints"
             log.warning("batch %d: %s", batch.index, text)
             context.run.listener.warn(text)
             time.sleep(min(FIRST_BACKOFF_SECONDS * 2**n_deaths, MAX_BACKOFF_SECONDS))
@@ -101,7 +101,7 @@ class _Work:
         """Execute runs until they are over, or their worker dies.
 
         Returns:
-            Whether they were executed, not left because each of them is to be executed alone.
+            False if nothing was executed, because each run must be tried alone.
         """
         self._specs = {spec.run_key: spec for spec in specs}
         self._claims = {claim.run_key: claim for claim in self._ledger.claim(specs)}
@@ -112,7 +112,7 @@ class _Work:
         specs = [spec for spec in specs if spec.run_key in self._claims]
         if not specs:
             return True
-        if len(specs) > 1 and any(claim.was_left for claim in self._claims.values()):
+        if len(specs) > 1 and any(claim.was_abandoned for claim in self._claims.values()):
             return False
         if len(specs) == 1 and self._has_killed(specs[0]):
             return True
@@ -154,9 +154,9 @@ class _Work:
                 self._count(*self._pending.popleft())
 
     def _has_killed(self, spec: RunSpec) -> bool:
-        """Return whether a run has failed, as processes died whenever it was executed alone.
+        """Fail a run if its process has died too often, and return whether it has.
 
-        Deaths of drivers, which left no reason, count half: they can have others.
+        The death of a driver counts half, because it may have another cause.
         """
         claim, attempts = self._claims[spec.run_key], self._run.config.limits.attempts
         was_seen = self._death is not None or self._context.executor.dies_with_driver
@@ -199,7 +199,7 @@ class _Work:
                 self._context.on_finished(key)
 
     def _keep(self, file: Attachment) -> None:
-        """Keep what a worker has made besides results, which has no say in how the run ends."""
+        """Save a worker's profile. A failure does not affect the run."""
         try:
             write_whole(self._run.folder / "profiles" / file.run_key[:12] / file.name, file.content)
         except FileWriteError as error:

@@ -66,7 +66,8 @@ def find_repairs(
     ledger: Ledger, records: Sequence[Record], grace_seconds: float = GRACE_SECONDS
 ) -> list[Repair]:
     """Return what to do about Prefect's records, then about the experiments of a workspace."""
-    states = {e.name: state_of(ledger, e) for e in ledger.experiments()}
+    experiments = ledger.experiments()
+    states = {e.name: state_of(ledger, e) for e in experiments}
     repairs: list[Repair] = []
     scheduled: set[str] = set()
     for record in records:
@@ -83,7 +84,7 @@ def find_repairs(
         if action != "crashed" or record.state != "CRASHED":
             found = f"{record.state} in Prefect, {state} in the ledger"
             repairs.append(Repair(name, found, action, record))
-    for experiment in ledger.experiments():
+    for experiment in experiments:
         state = states[experiment.name]
         if state == "abandoned" and experiment.name not in scheduled:
             repairs.append(Repair(experiment.name, "no process works on it", "resume"))

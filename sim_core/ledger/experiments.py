@@ -57,7 +57,7 @@ class ExperimentTables(Database):
     """Reads and writes the rows of experiments and their runs."""
 
     def _insert(self, table: Table) -> Any:
-        """Return an INSERT that knows what to do about rows that exist."""
+        """Return an INSERT that supports ON CONFLICT."""
         return (sqlite if self.engine.dialect.name == "sqlite" else postgresql).insert(table)
 
     def register(self, experiment: Experiment, planned: Sequence[tuple[int, RunSpec]]) -> None:

@@ -28,7 +28,7 @@ from quorumlab.sim_core.runs.checkpoints import NAME, CheckpointFolder
 
 @dataclass(frozen=True)
 class ExperimentFootprint:
-    """What the ledger has for one experiment alone; `shared` runs, which others use too, do not count."""
+    """Size of one experiment in the ledger; `shared` runs, which others use too, do not count."""
 
     runs: int
     shared: int
@@ -39,7 +39,7 @@ class ExperimentFootprint:
 
 
 def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any]]:
-    """Return the checkpoints of finished runs that nothing goes on from: `run`, `step`, `n_bytes`.
+    """Return the checkpoints of finished runs that no run resumes from: `run`, `step`, `n_bytes`.
 
     Those are all before the last one, unless a shorter horizon without a summary starts there.
     """
@@ -127,7 +127,7 @@ def _own_runs(name: str) -> Select[tuple[int]]:
 
 
 def _locked(connection: Connection, runs: Select[tuple[int]]) -> list[int]:
-    """Return runs that nobody else changes before the transaction ends."""
+    """Return the ids of runs, locked until the transaction ends."""
     return list(connection.execute(runs.order_by(RUNS.c.id).with_for_update()).scalars())
 
 
@@ -137,20 +137,19 @@ def find_garbage(
     """Return the names of checkpoint files that the ledger does not know, left by killed processes.
 
     A file of a run's present owner may be on its way into the ledger and does not count; earlier
-    owners can enter nothing any more. With an experiment, only files of its runs are looked at.
+    owners can no longer commit. With an experiment, only files of its runs are considered.
     """
     names = [match for name in folder.names() if (match := NAME.fullmatch(name))]
     runs = select(RUNS.c.run_key, RUNS.c.epoch, RUNS.c.state)
-    files = select(CHECKPOINTS.c.name)
     if experiment is not None:
         mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)
-        runs, files = runs.where(RUNS.c.id.in_(mine)), files.where(CHECKPOINTS.c.run.in_(mine))
+        runs = runs.where(RUNS.c.id.in_(mine))
     with ledger.reading() as connection:  # after the files were listed
         last_epochs = {
             row.run_key[:24]: row.epoch - (row.state == "running")
             for row in connection.execute(runs)
         }
-        known = set(connection.execute(files).scalars())
+        known = set(connection.execute(select(CHECKPOINTS.c.name)).scalars())
     if experiment is not None:
         names = [match for match in names if match["key"] in last_epochs]
     return [
@@ -163,7 +162,7 @@ def find_garbage(
 
 def remove_garbage(ledger: Ledger, folder: CheckpointFolder, experiment: str) -> None:
     """Remove files of an experiment's runs that the ledger does not know."""
-    with suppress(OSError):  # a folder that cannot be read now is looked through next time
+    with suppress(OSError):  # the next command tries again
         for name in find_garbage(ledger, folder, experiment):
             folder.remove(name)
 
@@ -213,7 +212,7 @@ def size_of(engine: Engine) -> Size:
 
 
 def shorten_log(engine: Engine) -> None:
-    """Move SQLite's write-ahead log into the database, unless somebody is in the way.
+    """Move SQLite's write-ahead log into the database, unless a transaction blocks it.
 
     Raises:
         LedgerFailed: the file cannot be written.

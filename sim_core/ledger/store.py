@@ -1,4 +1,4 @@
-"""The ledger database: who owns a run, and the segments that drivers commit."""
+"""The ledger database: claiming runs and committing their segments."""
 
 from __future__ import annotations
 
@@ -37,25 +37,25 @@ ADVANCE_RUN = text("""
         steps = CASE WHEN steps <= :horizon THEN :horizon ELSE steps END
     WHERE id = :run""")
 KEPT_CHECKPOINTS = 2
-"""Checkpoints kept of a run: where the last one is damaged, it goes on from the one before."""
+"""Checkpoints kept per run. If the last one is damaged, the run resumes from the one before."""
 
 
 @dataclass(frozen=True)
 class Claim:
-    """A run that this driver owns until somebody else claims it."""
+    """A run that this driver owns until another one claims it."""
 
     run: int
     run_key: str
     epoch: int
     steps: int
     detail: str
-    """Which rows are kept of this run: at least what was asked for."""
+    """Level of detail of its rows: at least the requested one."""
     checkpoints: tuple[Stored, ...]
     """Newest first; none beyond the horizon asked for."""
     tries: int = 1
-    """How often it was executed alone since the last committed step, this time included."""
-    was_left: bool = False
-    """Whether its last owner died while it was at work."""
+    """Attempts alone since the last committed step, including this one."""
+    was_abandoned: bool = False
+    """Whether its last owner died while running it."""
 
 
 class Ledger(ExperimentTables):
@@ -74,11 +74,10 @@ class Ledger(ExperimentTables):
         self._checkpoints = checkpoints
 
     def claim(self, specs: Sequence[RunSpec]) -> list[Claim]:
-        """Take ownership of runs: whoever claimed them before can no longer write them.
+        """Take ownership of runs. Their previous owners can no longer write to them.
 
-        Runs that have their result by now are left alone, and have no claim.
-        A run whose rows keep less detail than asked for starts again from step 0. Who claims a run
-        alone is about to execute it alone: that counts among its tries.
+        Runs that already have their result get no claim. A run with less detail than requested
+        restarts at step 0. Claiming a single run counts as one of its tries.
 
         Raises:
             OwnershipLost: the experiment of a run was deleted.
@@ -102,16 +101,25 @@ class Ledger(ExperimentTables):
                     detail = _detail_of_both(spec.model, spec.detail, detail)
                     outdated.append(run)
                     steps, known = 0, []
-                was_left = row["state"] == "running"
+                was_abandoned = row["state"] == "running"
                 values = {
                     "epoch": row["epoch"] + 1,
-                    "tries": row["tries"] * was_left + (len(specs) == 1),
+                    "tries": row["tries"] * was_abandoned + (len(specs) == 1),
                     "detail": detail,
                     "claimed_at": row["claimed_at"] or round(time.time(), 3),
                 }
                 changed.append({"run": run} | values)
                 epoch, tries = values["epoch"], values["tries"]
-                claim = (run, spec.run_key, epoch, steps, detail, tuple(known), tries, was_left)
+                claim = (
+                    run,
+                    spec.run_key,
+                    epoch,
+                    steps,
+                    detail,
+                    tuple(known),
+                    tries,
+                    was_abandoned,
+                )
                 claims.append(Claim(*claim))
             if not claims:
                 return [], []
@@ -124,8 +132,7 @@ class Ledger(ExperimentTables):
                 withdrawn = uses.values(published=False).returning(EXPERIMENT_RUNS.c.run)
                 used |= set(connection.execute(withdrawn).scalars())
             if not used.issuperset(runs):
-                raise OwnershipLost("the experiment was deleted: this command stops working on it")
-            fault_point("claim.commit")
+                raise OwnershipLost("the experiment was deleted, so this command stops")
             return claims, old
 
         claims, old = self.write(write)
@@ -136,8 +143,8 @@ class Ledger(ExperimentTables):
         """Write a segment in one transaction, see `commit_all`.
 
         Raises:
-            OwnershipLost: somebody else has claimed the run; nothing was written.
-            LedgerFailed: the database does not write.
+            OwnershipLost: another driver has claimed the run; nothing was written.
+            LedgerFailed: the transaction fails.
             FileWriteError: the checkpoint cannot be written.
         """
         (refused,) = self.commit_all([(claim, segment)])
@@ -155,11 +162,12 @@ class Ledger(ExperimentTables):
 
         Raises:
             OwnershipLost: a checkpoint is gone, because the new owner of its run removed it.
-            LedgerFailed: the database does not write.
+            LedgerFailed: the transaction fails.
             FileWriteError: a checkpoint cannot be written.
         """
         newest = dict(segments)
         files = self._write_checkpoints(newest)
+        first = next(iter(files), None)
 
         def write(connection: Connection) -> tuple[list[QuorumlabError | None], list[str]]:
             refused: list[QuorumlabError | None] = []
@@ -170,8 +178,9 @@ class Ledger(ExperimentTables):
             kept: set[Claim] = set()
             for claim, segment in segments:
                 first_new = steps[claim.run_key]
-                if rows[claim.run_key]["epoch"] != claim.epoch:
-                    refused.append(OwnershipLost(run=claim.run_key[:12]))
+                # The file is named after the first claim. Once that is lost, it counts as garbage.
+                if lost := [c for c in (claim, first) if c and rows[c.run_key]["epoch"] != c.epoch]:
+                    refused.append(OwnershipLost(run=lost[0].run_key[:12]))
                 elif segment.first_step > first_new:
                     refused.append(_gap(segment, first_new))
                 else:
@@ -183,11 +192,10 @@ class Ledger(ExperimentTables):
             self._advance(connection, written)
             entered = {claim: stored for claim, stored in files.items() if claim in kept}
             old = _keep_checkpoints(connection, newest, entered)
-            if files and not entered:  # no row names their file
-                old.append(next(iter(files.values())).name)
+            if first and not entered:  # an earlier try may have entered it
+                old = _without_rows(connection, {files[first].name})
             fault_point("commit.rows")
             _add_rows(connection, written)
-            fault_point("commit.commit")
             return refused, old
 
         refused, old = self.write(write)
@@ -247,7 +255,7 @@ class Ledger(ExperimentTables):
         """Mark a run failed, with the reason; what it has committed stays.
 
         Raises:
-            OwnershipLost: somebody else has claimed the run.
+            OwnershipLost: another driver has claimed the run.
         """
         self._end(claim, state="failed", error=error)
 
@@ -255,13 +263,14 @@ class Ledger(ExperimentTables):
         """Give up a run that is not over; this does not count as a failed try.
 
         Raises:
-            OwnershipLost: somebody else has claimed the run.
+            OwnershipLost: another driver has claimed the run.
         """
         self._end(claim, state="planned", tries=0)
 
     def _end(self, claim: Claim, **values: Any) -> None:
         owned = (RUNS.c.id == claim.run) & (RUNS.c.epoch == claim.epoch)
-        owned &= RUNS.c.state == "running"  # its last segment may have come in after all
+        # Its last segment may have arrived meanwhile, and this statement may be repeated.
+        owned &= RUNS.c.state.in_(("running", values["state"]))
         if self.execute(update(RUNS).where(owned).values(**values)) != 1:
             raise OwnershipLost(run=claim.run_key[:12])
 
@@ -281,9 +290,9 @@ class Ledger(ExperimentTables):
 
 
 def _locked(connection: Connection, keys: Sequence[str]) -> dict[str, dict[str, Any]]:
-    """Return rows of runs that nobody else changes before the transaction ends.
+    """Return rows of runs, locked until the transaction ends.
 
-    They are locked in the order of their ids, so that two who lock many never wait for each other.
+    Locking in the order of ids avoids deadlocks.
     """
     columns = ("id", "run_key", "epoch", "tries", "state", "steps", "detail", "claimed_at")
     statement = select(*(RUNS.c[name] for name in columns)).order_by(RUNS.c.id).with_for_update()
@@ -338,6 +347,11 @@ def delete_checkpoints(connection: Connection, places: Sequence[tuple[int, int]]
     for part in in_parts(places):
         rows = delete(CHECKPOINTS).where(tuple_(CHECKPOINTS.c.run, CHECKPOINTS.c.step).in_(part))
         names |= set(connection.execute(rows.returning(CHECKPOINTS.c.name)).scalars())
+    return _without_rows(connection, names)
+
+
+def _without_rows(connection: Connection, names: set[str]) -> list[str]:
+    """Return the checkpoint files among these that no row refers to."""
     for part in in_parts(sorted(names)):
         used = select(CHECKPOINTS.c.name).where(CHECKPOINTS.c.name.in_(part))
         names -= set(connection.execute(used).scalars())
@@ -363,9 +377,9 @@ def _add_rows(connection: Connection, written: Sequence[tuple[Claim, Segment, in
 
 
 def erase_runs(connection: Connection, runs: Sequence[int], **values: Any) -> list[str]:
-    """Delete all rows of runs; return the files of their checkpoints, which nobody needs then.
+    """Delete all rows of runs; return the checkpoint files that become unused.
 
-    The runs themselves stay with a higher epoch, so that their owners can write nothing any more.
+    The runs themselves stay with a higher epoch, so that their owners can no longer write.
     """
     places: list[tuple[int, int]] = []
     for part in in_parts(runs):

@@ -1,4 +1,4 @@
-"""Transactions of the ledger: tried again where that helps, explained where it does not."""
+"""Transactions of the ledger: retries and error messages."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ LOG = logging.getLogger("quorumlab.ledger")
 FIRST_WAIT_SECONDS = 0.1
 MAX_WAIT_SECONDS = 10.0
 FAILURES = (DBAPIError, PoolTimeout, UnicodeDecodeError)
-"""What SQLAlchemy raises; the last one where names in SQLite's file are no text."""
+"""Errors of SQLAlchemy. The last one means that names in SQLite's file are not valid text."""
 SQLITE_ERRORS = {
     "SQLITE_BUSY": LedgerAway,
     "SQLITE_LOCKED": LedgerAway,
@@ -52,7 +52,7 @@ POSTGRES_ERRORS = {
     "40": LedgerAway,  # serialisation failure, deadlock
     "55": LedgerAway,  # lock not available
     "08": LedgerAway,
-    "25P03": LedgerAway,  # thrown out of a transaction in which this process stood still
+    "25P03": LedgerAway,  # idle in a transaction for too long
     "57P": LedgerAway,  # shut down, starting up
     "53300": LedgerAway,  # too many connections
     "531": LedgerFull,
@@ -108,7 +108,7 @@ class Database:
 
     @contextmanager
     def reading(self) -> Iterator[Connection]:
-        """Give a connection that sees one state of the ledger and never waits for the writer.
+        """Yield a connection that sees a snapshot of the ledger and never waits for the writer.
 
         Raises:
             LedgerFailed: the database does not answer, or a query takes too long.
@@ -131,7 +131,7 @@ def kind_of(error: BaseException) -> type[LedgerFailed]:
     name = getattr(cause, "sqlite_errorname", None)
     if name is not None:
         return next((k for key, k in SQLITE_ERRORS.items() if name.startswith(key)), LedgerFailed)
-    if isinstance(cause, sqlite3.OperationalError):  # a column of text that is none
+    if isinstance(cause, sqlite3.OperationalError):  # invalid text in a column
         return LedgerBroken
     state = getattr(cause, "sqlstate", None)
     if state is None:

@@ -1,4 +1,4 @@
-"""Committing the segments of many runs in one thread: all that wait go into one transaction."""
+"""Group commit: one thread writes all waiting segments in one transaction."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from quorumlab.sim_core.ledger.store import Claim, Ledger
 from quorumlab.sim_core.runs.simulate import Segment
 
 MAX_SEGMENTS = 64
-"""Segments that wait, and that go into one transaction."""
+"""Most segments in the queue, and so in one transaction."""
 MAX_BYTES = 256 * 1024 * 1024
-"""Bytes of checkpoints that wait; a single one may be larger."""
+"""Most bytes of checkpoints in the queue; a single one may be larger."""
 FLUSH_SECONDS = 0.2
-"""Time in which segments gather for a transaction: one for each segment would take longer than its steps."""
+"""Time to collect segments. A transaction per segment would take longer than its steps."""
 
 
 @dataclass
 class QueueCounts:
-    """What has gone through a queue so far."""
+    """Counters of a queue."""
 
     processed: int = 0
     waited: int = 0
@@ -49,7 +49,7 @@ class LedgerWriter:
         """Start the thread.
 
         A transaction has at most `segments` segments. It begins `flush_seconds` after the one
-        before, unless there are as many sooner or somebody waits for them.
+        before, unless the queue is full or flushed sooner.
         """
         self._ledger = ledger
         self._max_segments = segments
@@ -68,7 +68,7 @@ class LedgerWriter:
         return self
 
     def __exit__(self, *_: object) -> None:
-        """Write what waits, and end the thread."""
+        """Write the remaining segments, and end the thread."""
         with self._changed:
             self._is_closed = True
             self._changed.notify_all()
@@ -98,7 +98,7 @@ class LedgerWriter:
         return written
 
     def flush(self) -> None:
-        """Write what has been handed over at once: somebody waits for it."""
+        """Write the queued segments without delay."""
         with self._changed:
             self._is_urgent = bool(self._pending)
             self._changed.notify_all()
@@ -115,7 +115,7 @@ class LedgerWriter:
         return is_full or self._n_waiting_producers > 0 or self._is_urgent or self._is_closed
 
     def _write(self) -> None:
-        """Write what waits, again and again, until the writer is closed and nothing is left."""
+        """Write queued segments until the writer is closed and the queue is empty."""
         began = -self._flush_seconds
         while True:
             with self._changed:
@@ -135,7 +135,7 @@ class LedgerWriter:
         try:
             with self._ledger.operations.timed("ledger.commit"):
                 refused = [*self._ledger.commit_all([(c, s) for c, s, _ in pending])]
-        except BaseException as error:  # noqa: BLE001 - whoever waits for it raises it
+        except BaseException as error:  # noqa: BLE001 - raised by the futures
             refused = [error] * len(pending)
         n_failed = sum(reason is not None for reason in refused)
         self.counts.processed += len(pending) - n_failed

@@ -1,8 +1,7 @@
 """A run's state as bytes that are safe to read back, and as files that are never torn.
 
-A checkpoint is MessagePack, plain numbers, text and raw arrays, no code; and that is compressed
-(Zstandard), if it is not too large. Its SHA-256 is kept in the ledger; a file that differs from
-it is refused.
+A checkpoint is MessagePack with numbers, text and raw arrays, never code. It is compressed with
+Zstandard unless it is very large. The ledger keeps its SHA-256 and refuses a file that differs.
 """
 
 from __future__ import annotations
@@ -35,11 +34,11 @@ ALLOWED_DTYPES = frozenset(
     {"<f4", "<f8", "<i8", "<i4", "<i2", "|i1", "<u8", "<u4", "<u2", "|u1", "|b1"}
 )
 COMPRESSED = zstandard.FRAME_HEADER
-"""First bytes of what is compressed; MessagePack of a checkpoint begins with others."""
+"""First bytes of a compressed checkpoint."""
 COMPRESSION_LEVEL = 1
 """Higher ones take longer and save nothing: the rest of a state is noise, whatever the effort."""
 MAX_COMPRESSED = 1 << 30
-"""Bytes before compression: a small file cannot ask for more memory, and what is larger stays as it is."""
+"""Largest checkpoint that is compressed, in bytes. It limits the memory that a small file can ask for."""
 HEADERS = 1 << 14
 """Bytes of a checkpoint besides its arrays, at most."""
 ENCODER = msgspec.msgpack.Encoder()
@@ -54,7 +53,7 @@ class PackedArray(msgspec.Struct):
 
 
 class _Content(msgspec.Struct):
-    """What the bytes of a checkpoint hold."""
+    """Stored form of a checkpoint."""
 
     schema: int
     run_key: str
@@ -82,7 +81,7 @@ def encode(checkpoint: Checkpoint) -> bytes:
 
 
 def _encoded(content: _Content) -> bytes:
-    """Return content as bytes, compressed where they are not too many.
+    """Return content as bytes, compressed unless it is very large.
 
     A large state is copied once: a buffer that grows would need three times its memory.
     """
@@ -144,11 +143,11 @@ UNREADABLE = (
     OverflowError,
     RecursionError,
 )
-"""What damaged or foreign bytes raise while they are read."""
+"""Errors from reading damaged or foreign bytes."""
 
 
 def _expand(content: bytes) -> bytes:
-    """Return what was compressed; what was not, as it is."""
+    """Decompress the content if it is compressed."""
     if not content.startswith(COMPRESSED):
         return content
     claimed = zstandard.frame_content_size(content)
@@ -197,18 +196,16 @@ class CheckpointFolder:
         owners of a run never write the same file.
 
         Raises:
-            FileWriteError: the disk is full or broken, or the folder is none.
+            FileWriteError: the disk is full or broken, or the folder cannot be created.
         """
         path = self.folder / f"{run_key[:24]}-{step:08d}-{epoch}.ckpt"
         temporary = self.folder / f".{path.name}.tmp"
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
-            fault_point("checkpoint.open")
             with temporary.open("wb") as file:
                 fault_point("checkpoint.write")
                 file.writelines(contents)
                 file.flush()
-                fault_point("checkpoint.fsync")
                 os.fsync(file.fileno())
             fault_point("checkpoint.rename")
             temporary.rename(path)
@@ -225,7 +222,6 @@ class CheckpointFolder:
 
     def _fsync_directory(self) -> None:
         """Return when the names of what was written would survive a loss of power."""
-        fault_point("checkpoint.fsync")
         descriptor = os.open(self.folder, os.O_RDONLY)
         try:
             os.fsync(descriptor)

@@ -66,7 +66,7 @@ class Thread:
             work()
         except Killed:
             pass
-        except BaseException as error:  # noqa: BLE001 - told at the end
+        except BaseException as error:  # noqa: BLE001 - raised by `Machine.run`
             if self.process.is_alive:
                 self._machine.fail(f"{self.process.name}: a thread ended", error)
         self.is_done = True

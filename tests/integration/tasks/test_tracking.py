@@ -234,6 +234,17 @@ def test_failed_run_is_published_and_replaced_by_its_result(folder: Path) -> Non
         assert [each.info.status for each in published(folder)] == [status] * 3
 
 
+def test_run_that_fails_again_in_the_same_way_counts_as_published(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    failing = MagicMock(side_effect=ValueError("overflow"))
+    monkeypatch.setattr("quorumlab.sim_core.runs.batch.simulate_replicates", failing)
+    for _ in range(2):
+        run(folder, "output.tables=true", "executor=inline")
+    assert summary(folder)["counts"]["failed"] == 4
+    assert reconcile_workspace(folder, Console(quiet=True))
+
+
 def test_quarantined_run_is_left_out_of_means(folder: Path) -> None:
     run(folder)
     with closing(sqlite3.connect(folder / "ledger.db")) as db, db:

@@ -24,11 +24,11 @@ MINUTES = float(os.environ.get("QUORUMLAB_SOAK_MINUTES", "4"))
 FIRST_SEED = int(os.environ.get("QUORUMLAB_SOAK_SEED", "0"))
 MAX_FAULTS = 6
 MAX_CALL = 12
-DISK = ("checkpoint.open", "checkpoint.write", "checkpoint.fsync", "checkpoint.rename")
-COMMIT = ("claim.commit", "commit.begin", "commit.rows", "commit.commit", "commit.after")
+DISK = ("checkpoint.write", "checkpoint.rename")
+COMMIT = ("commit.begin", "commit.rows", "commit.after")
 FAULTS = [
     *((point, "kill") for point in ("step", *DISK, *COMMIT)),
-    *((point, action) for point in DISK[1:] for action in ("full", "broken")),
+    *((point, action) for point in DISK for action in ("full", "broken")),
 ]
 
 

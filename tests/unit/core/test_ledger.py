@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.sim_core.errors import LedgerFailed, OwnershipLost
+from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
@@ -42,6 +42,7 @@ def test_registered_runs_are_planned_in_the_given_order(ledger, register, make_s
     }
     assert ledger.experiment("experiment").key == "0" * 64
     assert ledger.experiment("other") is None
+    assert not any(row["published"] for row in rows)
 
 
 def test_experiments_share_runs(ledger, register, execute, make_spec):
@@ -198,9 +199,9 @@ def test_previous_owner_of_a_run_can_write_nothing(open_ledger, register, make_s
     (new,) = second.claim([spec])
     before = rows_of(second)
     for segment in segments:
-        with pytest.raises(OwnershipLost, match=spec.run_key[:12]):
+        with pytest.raises(OwnershipLost, match=rf"{spec.run_key[:12]}\b"):
             first.commit(old, segment)
-    with pytest.raises(OwnershipLost):
+    with pytest.raises(OwnershipLost, match=rf"{spec.run_key[:12]}\b"):
         first.fail(old, "gave up")
     assert rows_of(second) == before
     for segment in segments[1:]:
@@ -219,7 +220,8 @@ def test_failed_run_keeps_the_reason_until_it_is_claimed_again(
     register(ledger, spec)
     (claim,) = ledger.claim([spec])
     ledger.commit(claim, next(simulate(spec)))
-    ledger.fail(claim, "worker died 3 times")
+    for _ in range(2):  # as after a lost answer of the database
+        ledger.fail(claim, "worker died 3 times")
     failed = run_of(ledger, spec)
     assert (failed["state"], failed["error"], failed["steps"]) == (
         "failed",
@@ -230,6 +232,17 @@ def test_failed_run_keeps_the_reason_until_it_is_claimed_again(
     finished = run_of(ledger, spec)
     assert (finished["state"], finished["error"]) == ("finished", None)
     assert finished["claimed_at"] == failed["claimed_at"] > 1e9, "the time of the first claim"
+
+
+def test_previous_owner_learns_why_its_checkpoint_cannot_be_written(ledger, register, make_spec):
+    spec = make_spec()
+    register(ledger, spec)
+    (old,), (new,) = ledger.claim([spec]), ledger.claim([spec])
+    ledger._checkpoints.folder.touch()
+    with pytest.raises(OwnershipLost, match=rf"{spec.run_key[:12]}\b"):
+        ledger.commit(old, next(simulate(spec)))
+    with pytest.raises(FileWriteError):
+        ledger.commit(new, next(simulate(spec)))
 
 
 def test_text_that_looks_like_sql_is_kept_as_text(ledger, register, make_spec):
@@ -271,6 +284,7 @@ def test_erased_run_starts_again_and_other_runs_stay(ledger, register, execute, 
         execute(ledger, spec)
     before, head = rows_of(ledger, CONTENT), run_of(ledger, specs[1])["head"]
     ledger.erase(specs[1].run_key)
+    assert {name[:24] for name in ledger._checkpoints.names()} == {specs[0].run_key[:24]}
     assert {row.run for rows in rows_of(ledger, CONTENT).values() for row in rows} == {1}
     row = run_of(ledger, specs[1])
     assert (row["steps"], row["head"], row["summary"], row["detail"]) == (0, None, None, "votes")
@@ -350,6 +364,7 @@ def test_run_starts_again_only_if_it_keeps_less_than_wanted(
     assert (row["detail"], row["head"]) == (kept, head.hex())
     kinds = {kind for kind, table in ENTRY_TABLES.items() if rows_of(ledger, [table])[table.name]}
     assert kinds == KEPT[kept]
+    assert len(ledger._checkpoints.names()) == 2
     assert verify_run(ledger, row) is None
 
 

@@ -17,6 +17,7 @@ from quorumlab.sim_core.ledger.retention import (
     find_garbage,
     footprint,
     prunable_checkpoints,
+    remove_garbage,
     revoke_claims,
 )
 from quorumlab.sim_core.ledger.store import Ledger
@@ -94,6 +95,43 @@ def test_files_without_a_row_are_garbage_unless_the_owner_may_still_enter_them(
     (folder.folder / "mine.txt").write_bytes(b"of the user")
     assert set(find_garbage(ledger, folder)) == {old, unknown, f".{unknown}.tmp"}
     assert find_garbage(ledger, folder, "two") == [old]
+
+
+def assert_rows_have_files(ledger) -> None:
+    with ledger.reading() as connection:
+        names = connection.exec_driver_sql("SELECT name FROM checkpointfile").scalars()
+        assert set(names) <= set(ledger._checkpoints.names())
+
+
+def test_file_that_another_experiment_needs_is_no_garbage(ledger, register, make_spec):
+    specs = [make_spec(replicate=number) for number in range(2)]
+    register(ledger, *specs)
+    register(ledger, specs[0], name="other")
+    firsts = [next(simulate(spec)) for spec in specs]
+    ledger.commit_all(list(zip(ledger.claim(specs), firsts, strict=True)))
+    ledger.erase(specs[0].run_key)  # the file is named after this run
+    remove_garbage(ledger, ledger._checkpoints, "other")
+    assert_rows_have_files(ledger)
+
+
+@pytest.mark.parametrize("is_repeated", [False, True])
+def test_claim_during_a_commit_leaves_no_row_without_its_file(
+    ledger, open_ledger, register, make_spec, monkeypatch, is_repeated: bool
+):
+    specs = [make_spec(replicate=number) for number in range(2)]
+    register(ledger, *specs)
+    claims, write, other = ledger.claim(specs), ledger.write, open_ledger()
+
+    def overtaken(transaction):
+        if is_repeated:  # it was committed, and the answer was lost
+            write(transaction)
+        other.claim(specs if is_repeated else specs[:1])
+        remove_garbage(other, other._checkpoints, "experiment")
+        return write(transaction)
+
+    monkeypatch.setattr(ledger, "write", overtaken)
+    ledger.commit_all(list(zip(claims, [next(simulate(spec)) for spec in specs], strict=True)))
+    assert_rows_have_files(ledger)
 
 
 def test_deleted_experiment_loses_its_own_runs_and_shared_ones_stay(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+import time
 
 import pytest
 from sqlalchemy import text
@@ -89,6 +90,7 @@ def test_writer_that_has_ended_refuses_segments_and_keeps_nobody_waiting(
 
 
 def test_segments_are_collected_between_transactions(ledger, orders: list[tuple[Claim, Segment]]):
+    began = time.monotonic()
     with LedgerWriter(ledger, segments=3, flush_seconds=60) as writer:
         assert writer.submit(*orders[0]).result(30) is None, "the first one does not wait"
         for first in (1, 4, 7):
@@ -96,6 +98,7 @@ def test_segments_are_collected_between_transactions(ledger, orders: list[tuple[
             writer.flush()  # the last two do not fill a transaction
             assert {future.result(30) for future in written} == {None}
     assert (writer.counts.processed, writer.counts.batches) == (9, 4)
+    assert 0 < writer.last_seconds <= time.monotonic() - began
     assert states(ledger) == [("finished", 12)] * 3
 
 
@@ -124,7 +127,7 @@ def test_late_segment_of_a_previous_owner_is_refused_alone(ledger, register, mak
     first, second, _ = simulate(spec)
     with LedgerWriter(ledger, flush_seconds=60) as writer:
         assert writer.submit(new, first).result(30) is None
-        late, valid = writer.submit(old, second), writer.submit(new, second)
+        valid, late = writer.submit(new, second), writer.submit(old, second)
         writer.flush()
         assert isinstance(late.exception(30), OwnershipLost)
         assert valid.result(30) is None

@@ -1,23 +1,71 @@
-"""`reconcile` resumes experiments that no process works on."""
+"""`reconcile` resumes abandoned experiments, publishes results and corrects Prefect's records."""
 
 from __future__ import annotations
 
-import sqlite3
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import nullcontext
+from dataclasses import replace
 from io import StringIO
 from pathlib import Path
 
+import pytest
 from rich.console import Console
 
-from quorumlab.flows.commands.reconcile import reconcile_workspace
+from quorumlab.flows.commands.inspect import opened
+from quorumlab.flows.commands.reconcile import GRACE_SECONDS, find_repairs, reconcile_workspace
+from quorumlab.sim_core.ledger.experiment_locks import present
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.tasks.prefect_records import Record
 from tests.inline import run_inline
 
+RECORD = Record((), "left", "RUNNING", {}, is_deployed=False, seconds_in_state=GRACE_SECONDS)
+DEPLOYED, CRASHED = replace(RECORD, is_deployed=True), replace(RECORD, state="CRASHED")
 
-def test_output_of_a_resumed_experiment_is_where_that_of_the_command_is(tmp_path: Path) -> None:
-    small = ("experiment.name=left", "simulation={nodes: 8, steps: 5}", "orchestrator=none")
-    run_inline(tmp_path, *small)
-    with closing(sqlite3.connect(tmp_path / "ledger.db")) as database, database:
-        database.execute("UPDATE experiment SET state = 'running'")
+
+@pytest.fixture
+def ledger(tmp_path: Path) -> Iterator[Ledger]:
+    run_inline(tmp_path, "experiment.name=left", "simulation={nodes: 8, steps: 5}")
+    with opened(tmp_path) as (_, found):
+        yield found
+
+
+def test_abandoned_experiment_is_resumed(tmp_path: Path, ledger: Ledger) -> None:
+    ledger.erase(ledger.runs_of("left")[0]["run_key"])
+    ledger.set_experiment("left", state="running")
     output = StringIO()
     assert reconcile_workspace(tmp_path, Console(file=output, width=120))
     assert "5 of 5 runs finished" in output.getvalue()
+
+
+def test_repairs_follow_from_the_ledger_and_the_records_of_prefect(ledger: Ledger) -> None:
+    for state, is_alive, records, actions in [
+        ("finished", False, [], []),
+        ("finished", False, [RECORD, CRASHED], ["finished"] * 2),
+        ("finished", False, [replace(RECORD, seconds_in_state=1)], []),
+        ("failed", False, [DEPLOYED], ["failed"]),
+        ("interrupted", False, [RECORD, CRASHED], ["crashed"]),
+        ("running", True, [RECORD], []),
+        ("running", False, [RECORD], ["crashed", "resume"]),
+        ("running", False, [DEPLOYED, DEPLOYED], ["scheduled", "crashed"]),
+    ]:
+        ledger.set_experiment("left", state=state)
+        with present(ledger.engine, "left") if is_alive else nullcontext():
+            assert [each.action for each in find_repairs(ledger, records)] == actions, state
+
+
+def test_experiment_that_has_ended_is_published_once(ledger: Ledger) -> None:
+    config = ledger.experiment("left").config | {"tracking": {"kind": "mlflow_local"}}
+    ledger.set_experiment("left", config=config, state="interrupted")
+    assert find_repairs(ledger, []) == []
+    ledger.set_experiment("left", state="finished")
+    assert [each.action for each in find_repairs(ledger, [])] == ["publish"]
+    ledger.set_published("left", {row["id"]: "id" for row in ledger.runs_of("left")})
+    assert find_repairs(ledger, []) == []
+
+
+def test_program_that_is_not_registered_is_not_resumed(tmp_path: Path, ledger: Ledger) -> None:
+    config = {"model": "external", "program": "evil.py:run"}
+    ledger.set_experiment("left", config=config, state="running")
+    output = StringIO()
+    assert not reconcile_workspace(tmp_path, Console(file=output, width=300))
+    assert "conf/model" in output.getvalue()
