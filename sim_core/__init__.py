@@ -1,6 +1,6 @@
-"""The simulated system: a network of nodes that detects, publishes, votes and learns.
+"""The simulation engine, the built-in network model, the ledger and the analysis of results.
 
-Nothing in here knows Prefect, Ray, MLflow, Hydra or Great Expectations.
+This package does not import Prefect, Ray, MLflow, Hydra or Great Expectations.
 """
 
 import hashlib
@@ -8,11 +8,11 @@ import os
 from pathlib import Path
 
 
-def _name_compiled_code() -> None:
-    """Let Numba keep compiled code under a name that changes with the source of any of it.
+def _set_numba_cache_dir() -> None:
+    """Point Numba's cache at a directory named after the hash of all compiled sources.
 
-    Its own cache looks at the file of a function alone, and would go on using what was compiled from
-    an older version of another file. A user's NUMBA_CACHE_DIR is respected.
+    Numba only checks the file that defines a function, so it would reuse stale code after a change
+    to another file. An existing NUMBA_CACHE_DIR takes precedence.
     """
     package = Path(__file__).parent
     if "NUMBA_CACHE_DIR" in os.environ or not os.access(package, os.W_OK):
@@ -26,4 +26,4 @@ def _name_compiled_code() -> None:
     os.environ["NUMBA_CACHE_DIR"] = str(folder)
 
 
-_name_compiled_code()
+_set_numba_cache_dir()

@@ -1,7 +1,7 @@
-"""Every error that quorumlab raises on purpose, with its message and its exit code.
+"""Exceptions, with their messages and exit codes.
 
-A class with a `message` is one row of docs/reference/errors.md: its docstring says what happens.
-Raise it with the evidence, `LedgerFull(reason=...)`, or with a text of your own.
+Each class with a `message` is a row of docs/reference/errors.md, described by its docstring. Raise
+it with the message's fields, `LedgerFull(reason=...)`, or with your own text.
 """
 
 from __future__ import annotations
@@ -10,34 +10,34 @@ from enum import StrEnum
 from typing import ClassVar
 
 UNAVAILABLE = "the ledger is unavailable: {reason}. "
-GOES_ON = "What is committed stays; run the same command again to continue"
+RESUME_HINT = "Progress is saved. Run the same command again to continue"
 
 
 class Handling(StrEnum):
-    """What the program does about an error."""
+    """How an error is handled."""
 
     RETRIED = "retried"
-    """It tries again; if that does not help, the command or the run ends."""
+    """The operation is retried. If it keeps failing, the command or the run ends."""
     DEGRADED = "degraded"
-    """The experiment goes on without the part that is concerned, and says so."""
+    """The experiment continues without the affected part and reports the error."""
     FATAL = "fatal"
     """The command ends."""
 
 
 class QuorumlabError(Exception):
-    """Root of all errors raised on purpose; `str(error)` is one paragraph for the user."""
+    """Base class of all expected errors. `str(error)` is one paragraph for the user."""
 
     exit_code: ClassVar[int] = 1
     handling: ClassVar[Handling] = Handling.FATAL
     message: ClassVar[str] = ""
 
-    def __init__(self, text: object = "", **evidence: object) -> None:
-        """Use a text, or fill the message of this class with evidence."""
-        super().__init__(str(text) or self.message.format(**evidence))
+    def __init__(self, text: object = "", **fields: object) -> None:
+        """Use `text`, or format the class's message with `fields`."""
+        super().__init__(str(text) or self.message.format(**fields))
 
 
 class UserError(QuorumlabError):
-    """The user's mistake: says what is wrong, where, and what to do."""
+    """Invalid input. The message says what is wrong, where, and what to do."""
 
     exit_code = 2
 
@@ -59,11 +59,11 @@ class WorkspaceError(UserError):
 
 
 class ExperimentConflict(UserError):
-    """An experiment of this name exists and is a different one."""
+    """A different experiment with this name already exists."""
 
 
 class ServiceUnavailable(QuorumlabError):
-    """A service that is needed before work starts does not answer."""
+    """A required service does not respond."""
 
     exit_code = 3
 
@@ -72,7 +72,7 @@ class Interrupted(QuorumlabError):
     """Ctrl-C or SIGTERM."""
 
     exit_code = 130
-    message = GOES_ON
+    message = RESUME_HINT
 
 
 class RunFailed(QuorumlabError):
@@ -80,26 +80,26 @@ class RunFailed(QuorumlabError):
 
 
 class LedgerFailed(QuorumlabError):
-    """The database refuses for another reason."""
+    """Any other database error."""
 
-    message = UNAVAILABLE + "What was committed before stays"
+    message = UNAVAILABLE + "Committed results are kept"
 
 
 class LedgerAway(LedgerFailed):
-    """Locked, deadlock, restarting, connection lost or none free; tried six times."""
+    """The database is locked, deadlocked, restarting, disconnected or out of connections; tried six times."""
 
     handling = Handling.RETRIED
     message = UNAVAILABLE + "Run the same command again once the database is available"
 
 
 class LedgerFull(LedgerFailed):
-    """Disk full."""
+    """The database's disk is full."""
 
     message = UNAVAILABLE + "Free disk space and run the same command again"
 
 
 class LedgerBroken(LedgerFailed):
-    """Damaged, not readable or not writable."""
+    """The database is corrupt, unreadable or read-only."""
 
     message = (
         UNAVAILABLE + "Check the disk and the file, and run `quorumlab verify` before you continue"
@@ -116,7 +116,7 @@ class LedgerSlow(LedgerFailed):
 
 
 class LedgerUnreadable(WorkspaceError):
-    """The file cannot be opened, or is no database."""
+    """The file cannot be opened or is not a database."""
 
     message = (
         "ledger {place} cannot be opened: {reason}. Check the file and the disk, restore a copy, "
@@ -125,16 +125,16 @@ class LedgerUnreadable(WorkspaceError):
 
 
 class LedgerVersion(WorkspaceError):
-    """Written by another version of quorumlab, with other tables."""
+    """The ledger has the schema of another quorumlab version."""
 
     message = (
         "{place} was written by another version of quorumlab (schema {found}, this one reads "
-        "{expected}): use that version, or choose another workspace"
+        "{expected}). Use that version, or choose another workspace"
     )
 
 
 class LedgerUnreachable(ServiceUnavailable):
-    """PostgreSQL does not answer at the start."""
+    """PostgreSQL does not respond at start-up."""
 
     message = (
         "the ledger at {place} does not answer: {reason}. Check that PostgreSQL runs there and "
@@ -152,50 +152,50 @@ class OwnershipLost(Interrupted):
 
 
 class CheckpointMismatch(QuorumlabError):
-    """Missing, damaged, or of another run; the one before it is used."""
+    """A checkpoint is missing, corrupt or from another run. The previous one is used."""
 
     handling = Handling.DEGRADED
     message = "checkpoint {path}: expected {expected}, found {found}"
 
 
 class FileWriteError(QuorumlabError):
-    """Disk full or broken, or no place for files."""
+    """The disk is full or faulty, or the directory is not writable."""
 
     message = (
-        "{place} cannot be written: {reason}. What is committed stays: free disk space, or name "
-        "another place, and run the same command again"
+        "{place} cannot be written: {reason}. Progress is saved. Free disk space or choose "
+        "another location, then run the same command again"
     )
 
 
 class RunTimeout(RunFailed):
-    """Passes `limits.max_seconds`; it has failed, the others go on."""
+    """A run exceeds `limits.max_seconds` and fails. Other runs continue."""
 
     handling = Handling.DEGRADED
     message = (
-        "run {run} passed limits.max_seconds={limit} at step {step} of {steps}. Raise the limit and "
+        "run {run} exceeded limits.max_seconds={limit} at step {step} of {steps}. Raise the limit and "
         "run the same command again to continue it"
     )
 
 
 class RunTooLarge(RunFailed):
-    """Passes `limits.memory_mb`; it has failed, the others go on."""
+    """A run exceeds `limits.memory_mb` and fails. Other runs continue."""
 
     handling = Handling.DEGRADED
     message = (
-        "run {run} was stopped at step {step} of {steps}: its process held {held} MiB, more than "
+        "run {run} was stopped at step {step} of {steps}: its process used {held} MiB, more than "
         "limits.memory_mb={limit}. Raise the limit and run the same command again, or use fewer "
         "simulation.nodes or flows_per_node"
     )
 
 
 class ModelFailed(RunFailed):
-    """A user's model raised an error, or its process ended; its run has failed, the others go on."""
+    """A user's model raised an exception or its process exited. Only that run fails."""
 
     handling = Handling.DEGRADED
 
 
 class RunInvalid(RunFailed):
-    """Breaks a rule of the validation; quarantined by `validation=strict`, reported by `warn`."""
+    """A run fails validation. `validation=strict` quarantines it; `warn` reports it."""
 
     handling = Handling.DEGRADED
     message = "{run}: {rule}: {detail}"
@@ -208,57 +208,57 @@ class ValidationFailed(QuorumlabError):
 
 
 class WorkerDied(QuorumlabError):
-    """Its process is gone; its runs go on in another, `limits.attempts` times without progress."""
+    """A worker process dies. Its runs move to another, up to `limits.attempts` times without progress."""
 
     handling = Handling.RETRIED
     message = "a worker died: {reason}"
 
 
 class ExecutorStartError(ServiceUnavailable):
-    """The system starts no worker process, or Ray does not start."""
+    """A worker process or Ray fails to start."""
 
-    message = "{what} does not start: {reason}. executor=inline runs without it"
+    message = "{what} failed to start: {reason}. Use executor=inline to run without it"
 
 
 class RayUnreachable(ServiceUnavailable):
-    """No cluster at that address, or it wants another token."""
+    """No Ray cluster is at that address, or the token is wrong."""
 
     message = (
-        "no Ray cluster that this machine belongs to answers at {place}: {reason}. Join it with "
-        "`ray start --address=HEAD:PORT --num-cpus=0`, and set RAY_AUTH_TOKEN to the cluster's"
+        "cannot connect to a Ray cluster at {place}: {reason}. Add this machine to the cluster with "
+        "`ray start --address=HEAD:PORT --num-cpus=0`, and set RAY_AUTH_TOKEN to the cluster's token"
     )
 
 
 class RayNodeDiffers(ServiceUnavailable):
-    """A node of the cluster has other libraries or other data."""
+    """A cluster node has different libraries or data files."""
 
     message = (
-        "node {node} of the Ray cluster cannot simulate what was planned here: {reason}. Install "
-        "the same requirements.lock on every node, and put data files at the same place"
+        "node {node} of the Ray cluster differs from this machine: {reason}. Install "
+        "the same requirements.lock on every node, and put data files at the same paths"
     )
 
 
 class ServiceLost(QuorumlabError):
     """Ray stops during the experiment."""
 
-    message = "Ray is gone: {reason}. " + GOES_ON
+    message = "lost the connection to Ray: {reason}. " + RESUME_HINT
 
 
 class DashboardFailed(ServiceUnavailable):
-    """Streamlit does not start, or ends."""
+    """Streamlit fails to start, or exits."""
 
     message = "the dashboard is not running: {reason}"
 
 
 class DashboardStale(QuorumlabError):
-    """A page cannot read the ledger, and shows what it read before."""
+    """A dashboard page cannot read the ledger and shows cached data."""
 
     handling = Handling.DEGRADED
     message = "Stale, read at {time}: {reason}"
 
 
 class PrefectUnreachable(ServiceUnavailable):
-    """Prefect's server does not answer at the start."""
+    """The Prefect server does not respond at start-up."""
 
     message = (
         "Prefect's server at {place} does not answer: {reason}. Start it, unset PREFECT_API_URL, "
@@ -267,24 +267,24 @@ class PrefectUnreachable(ServiceUnavailable):
 
 
 class PrefectLost(ServiceLost):
-    """Prefect's server stops during the experiment."""
+    """The Prefect server stops during the experiment."""
 
     handling = Handling.DEGRADED
     message = (
-        "Prefect's server stopped and does not know how this experiment ended; the ledger does. "
-        "Run quorumlab reconcile once the server is back"
+        "Prefect's server stopped, so the outcome of this experiment is recorded only in the ledger. "
+        "Run `quorumlab reconcile` once the server is back"
     )
 
 
 class PrefectUnseen(ServiceUnavailable):
-    """Prefect's server accepts no tables or progress."""
+    """The Prefect server rejects a table or a progress update."""
 
     handling = Handling.DEGRADED
     message = "not shown in Prefect: {what}: {reason}"
 
 
 class MlflowAway(ServiceUnavailable):
-    """MLflow does not answer, or its database or disk refuses."""
+    """MLflow does not respond, or its database or disk fails."""
 
     handling = Handling.DEGRADED
     message = (
@@ -294,10 +294,10 @@ class MlflowAway(ServiceUnavailable):
 
 
 class MlflowUndeleted(ServiceUnavailable):
-    """The same under `quorumlab clean NAME`; the rest of the experiment is deleted."""
+    """MLflow fails during `quorumlab clean NAME`. The rest of the experiment is deleted."""
 
     handling = Handling.DEGRADED
     message = (
-        "not deleted from MLflow at {place}: {reason}. Delete it there, by the tag "
+        "not deleted from MLflow at {place}: {reason}. Delete the runs in MLflow; find them by the tag "
         "quorumlab.experiment"
     )

@@ -1,4 +1,4 @@
-"""Hashes of content: plain values, files, and the code that results depend on."""
+"""Content hashes of plain values, files and source code."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ def content_hash(value: Any) -> str:
 
 @cache
 def file_hash(path: Path, modified: int, size: int) -> str:
-    """Return a file's SHA-256; modification time and size tell the cache of changes."""
+    """Return a file's SHA-256. `modified` and `size` only serve as part of the cache key."""
     del modified, size
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def code_hash(package: Path) -> str:
-    """Return the SHA-256 of a package: the meaning of its modules, the content of its other files.
+    """Return the SHA-256 of a package: the syntax trees of its modules and the bytes of other files.
 
     Raises:
         OSError: a file cannot be read.
@@ -53,16 +53,16 @@ def code_hash(package: Path) -> str:
 
 
 def library_versions(dist: Distribution | None) -> dict[str, str]:
-    """Return the installed versions of the libraries that a package requires, this program aside."""
-    found = {}
+    """Return the installed versions of a package's requirements, except quorumlab."""
+    versions = {}
     for requirement in map(Requirement, (dist.requires if dist is not None else None) or ()):
         applies = requirement.marker is None or requirement.marker.evaluate({"extra": ""})
         if requirement.name != "quorumlab" and applies:
             try:
-                found[requirement.name] = version(requirement.name)
+                versions[requirement.name] = version(requirement.name)
             except PackageNotFoundError:
-                found[requirement.name] = "missing"
-    return found
+                versions[requirement.name] = "missing"
+    return versions
 
 
 def meaning(source: str) -> str:
@@ -75,16 +75,16 @@ def meaning(source: str) -> str:
     >>> meaning('raise ValueError("no")') == meaning('raise ValueError(f"{x}: no")')
     True
     """
-    return _dump(_WithoutTexts().visit(_parse(source)))
+    return _dump(_StripText().visit(_parse(source)))
 
 
-class _WithoutTexts(ast.NodeTransformer):
+class _StripText(ast.NodeTransformer):
     def visit_Expr(self, node: ast.Expr) -> ast.AST | None:
         is_text = isinstance(node.value, ast.Constant) and isinstance(node.value.value, str)
         return None if is_text else self.generic_visit(node)
 
     def visit_Pass(self, node: ast.Pass) -> None:
-        """Leave it out: a body may consist of a docstring or of `pass`."""
+        """Drop `pass`, so that it hashes like a body with only a docstring."""
 
     def visit_Raise(self, node: ast.Raise) -> ast.AST:
         raised = node.exc.func if isinstance(node.exc, ast.Call) else node.exc
@@ -103,10 +103,8 @@ def _dump(value: Any) -> str:
 
 
 def _parse(source: str) -> ast.Module:
-    """Return a module's tree; Python 3.11 fails where another thread parses at the same moment."""
+    """Parse a module, with retries: Python 3.11 can fail when two threads parse at once."""
     for _ in range(PARSE_ATTEMPTS):
-        with suppress(
-            SystemError
-        ):  # "AST constructor recursion depth mismatch": a counter is shared
+        with suppress(SystemError):  # "AST constructor recursion depth mismatch"
             return ast.parse(source)
     return ast.parse(source)

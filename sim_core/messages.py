@@ -1,4 +1,4 @@
-"""What pydantic found wrong, in the words of the keys that users type."""
+"""Formatting of validation errors, values and names for error messages."""
 
 from __future__ import annotations
 
@@ -13,50 +13,50 @@ from quorumlab.sim_core.schema import Frozen
 
 MAX_SHOWN = 80
 SHOWN_END = 16
-"""Of them, those at the end of a text that is too long."""
-MAX_FINDINGS = 10
+"""Characters kept from the end of a truncated string."""
+MAX_ERRORS = 10
 MAX_REASON = 400
 MAX_NAMES = 20
 
 
 def describe_validation(error: ValidationError) -> str:
-    """Return the findings as one paragraph: key, what is wrong, what was given."""
+    """Return pydantic's errors as one paragraph, each with its key, problem and given value."""
     choices = _choices(Frozen)
-    found = []
+    problems = []
     for item in error.errors():
         parts = list(item["loc"])
-        behind_group = 2 if parts[:1] == ["intervention"] else 1
-        if len(parts) > behind_group and parts[behind_group] in choices:
-            del parts[behind_group]
+        kind_index = 2 if parts[:1] == ["intervention"] else 1
+        if len(parts) > kind_index and parts[kind_index] in choices:
+            del parts[kind_index]
         key = ".".join(map(str, parts))
         message = shortened(item["msg"].removeprefix("Value error, "), MAX_REASON)
         is_hidden = isinstance(item["input"], dict) or "password" in message
         given = "" if is_hidden else f" (given: {shown(item['input'])})"
-        found.append(f"{shortened(key)}: {message}{given}" if key else message)
-    more = f"; and {len(found) - MAX_FINDINGS} more" if len(found) > MAX_FINDINGS else ""
-    return "invalid configuration: " + "; ".join(found[:MAX_FINDINGS]) + more
+        problems.append(f"{shortened(key)}: {message}{given}" if key else message)
+    more = f"; and {len(problems) - MAX_ERRORS} more" if len(problems) > MAX_ERRORS else ""
+    return "invalid configuration: " + "; ".join(problems[:MAX_ERRORS]) + more
 
 
 def shown(value: object) -> str:
-    """Return a value as a message can hold it: on one line, without control characters, short.
+    """Return a short, single-line representation of a value, without control characters.
 
     >>> shown("a" * 100)
     "'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa...aaaaaaaaaaaaaaa' (100 characters)"
     """
     try:
         text = repr(value)
-    except (ValueError, RecursionError):  # whole numbers of thousands of digits, endless nesting
-        return f"a {type(value).__name__} that is too large to be shown"
+    except (ValueError, RecursionError):  # huge integers, deep nesting
+        return f"a {type(value).__name__} that is too large to show"
     if not isinstance(value, str):
         return shortened(text)
     if len(text) <= MAX_SHOWN:
         return text
-    start, end = text[: MAX_SHOWN // 2], text[-SHOWN_END:]  # of a path, the end says the most
+    start, end = text[: MAX_SHOWN // 2], text[-SHOWN_END:]  # the end of a path matters most
     return f"{start}...{end} ({len(value)} characters)"
 
 
 def shortened(text: str, most: int = MAX_SHOWN) -> str:
-    r"""Return a text on one line, without what is beyond `most` characters, and without control characters.
+    r"""Return text on one line, cut to `most` characters, with control characters escaped.
 
     >>> shortened("abcdef", 3), shortened("a" + chr(27)), shortened("a\n\tb")
     ('abc...', 'a\\x1b', 'a b')
@@ -67,7 +67,7 @@ def shortened(text: str, most: int = MAX_SHOWN) -> str:
 
 
 def _choices(base: type[Frozen]) -> frozenset[str]:
-    """Return the kinds of all groups: pydantic puts them behind the group, where no user types them."""
+    """Return all `kind` values. Pydantic adds them to error locations, but users never type them."""
     kinds: frozenset[str] = frozenset()
     for member in base.__subclasses__():
         if "kind" in member.model_fields:
@@ -77,23 +77,23 @@ def _choices(base: type[Frozen]) -> frozenset[str]:
 
 
 def expect_known(what: str, asked: Iterable[str], known: Sequence[str], key: str = "") -> None:
-    """Return if all names are known; `key` is the setting that has them.
+    """Check that all names are known. `key` is the setting they come from.
 
     Raises:
-        UserError: naming the first that is not, and what is near to it.
+        UserError: a name is unknown. The message suggests similar names.
     """
     for name in asked:
         if name not in known:
-            near = difflib.get_close_matches(name, known, n=3, cutoff=0.5)
-            there = f"there are: {listed(known) or 'none'}"
-            hint = f"did you mean {', '.join(near)}?" if near else there
+            similar = difflib.get_close_matches(name, known, n=3, cutoff=0.5)
+            available = f"available: {listed(known) or 'none'}"
+            hint = f"did you mean {', '.join(similar)}?" if similar else available
             if key:
                 raise ConfigurationError(f"{key}: no {what} {name!r}: {hint}")
             raise UserError(f"no {what} {name!r}: {hint}")
 
 
 def listed(texts: Sequence[str]) -> str:
-    """Return the first texts as a list, and how many more there are.
+    """Join the first MAX_NAMES items with commas and count the rest.
 
     >>> listed(["a", "b"])
     'a, b'
@@ -103,7 +103,7 @@ def listed(texts: Sequence[str]) -> str:
 
 
 def once_in_full(error: str, known: set[str]) -> str:
-    r"""Return an error, or its first line if one like it is known; it is known from then on.
+    r"""Return an error in full the first time, then only its first line. Updates `known`.
 
     >>> known = set()
     >>> [once_in_full("ValueError: no\n  model.py:3", known) for _ in range(2)]

@@ -1,4 +1,4 @@
-"""The models that the engine can run: built-in ones, and those of installed packages."""
+"""Registry of built-in models and models from installed packages."""
 
 from __future__ import annotations
 
@@ -14,51 +14,51 @@ if TYPE_CHECKING:
     from quorumlab.sim_core.config import ExperimentConfig
 
 ENTRY_POINTS = "quorumlab.models"
-"""Group of entry points in which packages name models of their own."""
+"""Entry point group for third-party models."""
 NETWORK = "quorumlab.sim_core.models.network.model:NETWORK"
 EXTERNAL = "quorumlab.sim_core.models.external.model:EXTERNAL"
 MODELS = {
     name: EntryPoint(name, place, ENTRY_POINTS)
     for name, place in {"network": NETWORK, "external": EXTERNAL}.items()
 }
-"""Built-in models, imported when they are needed."""
+"""Built-in models, imported on first use."""
 RESOURCE_METRICS = {
     "steps_per_minute": Metric(Direction.HIGHER),
     "peak_rss_mb": Metric(Direction.LOWER),
     "cpu_seconds": Metric(Direction.LOWER),
     "wall_seconds": Metric(Direction.LOWER),
 }
-"""What every run has taken of the machine."""
+"""Resource usage, recorded for every run."""
 COST = {"cost": Metric(Direction.LOWER, is_main=True)}
-"""The metric that `comparison.cost` makes of others."""
+"""The weighted sum of metrics defined by `comparison.cost`."""
 loaded: dict[str, Model] = {}
 """Models that are in use, by name."""
 MAX_SHOWN = 10
-"""Metrics that tables for people show, of models that name no main ones."""
+"""Maximum number of metrics in summary tables when a model declares no main metrics."""
 
 
 def model_names() -> list[str]:
-    """Return the models that there are, without importing those of other packages."""
+    """Return the names of all models without importing them."""
     return sorted({*MODELS, *loaded, *(entry.name for entry in entry_points(group=ENTRY_POINTS))})
 
 
 def load_model(name: str) -> Model:
-    """Return a model.
+    """Return a model by name.
 
     Raises:
-        ConfigurationError: there is none of this name.
+        ConfigurationError: the model is unknown, or its entry point is not a `Model`.
     """
     if name not in loaded:
-        offered = MODELS
+        available = MODELS
         if name not in MODELS:
-            offered = {entry.name: entry for entry in entry_points(group=ENTRY_POINTS)}
-        if name not in offered:
+            available = {entry.name: entry for entry in entry_points(group=ENTRY_POINTS)}
+        if name not in available:
             names = ", ".join(model_names())
             raise ConfigurationError(f"model={name[:100]!r}: no such model. Choose one of: {names}")
-        model = offered[name].load()
+        model = available[name].load()
         if not isinstance(model, Model):
             raise ConfigurationError(
-                f"model={name!r}: {offered[name].value} is no Model. Name an instance of a subclass of "
+                f"model={name!r}: {available[name].value} is not a Model. Point to an instance of a subclass of "
                 "quorumlab.sim_core.simulation.Model"
             )
         loaded[name] = model
@@ -66,10 +66,10 @@ def load_model(name: str) -> Model:
 
 
 def experiment_config(values: dict[str, Any]) -> ExperimentConfig:
-    """Return the configuration of an experiment with the model that the values name.
+    """Validate values against the experiment schema of the model they select.
 
     Raises:
-        ConfigurationError: naming the setting that cannot be.
+        ConfigurationError: a setting is invalid.
     """
     from quorumlab.sim_core.config.experiment import validated
 
@@ -77,7 +77,7 @@ def experiment_config(values: dict[str, Any]) -> ExperimentConfig:
 
 
 def meaning_of(metric: str) -> Metric:
-    """Return what a metric means; of unknown ones, neither direction is better.
+    """Return a metric's description. Unknown metrics have no preferred direction.
 
     >>> meaning_of("f1").better, meaning_of("mine").better
     (<Direction.HIGHER: 'higher'>, <Direction.NEITHER: 'neither'>)
@@ -86,7 +86,7 @@ def meaning_of(metric: str) -> Metric:
 
 
 def directed(metrics: Iterable[str]) -> dict[str, Direction | None]:
-    """Return metrics with what is better, where NAME:higher or NAME:lower says so.
+    """Parse NAME, NAME:higher and NAME:lower into a mapping from name to direction.
 
     >>> directed(["sheep", "wolves:lower"])
     {'sheep': None, 'wolves': <Direction.LOWER: 'lower'>}
@@ -94,13 +94,13 @@ def directed(metrics: Iterable[str]) -> dict[str, Direction | None]:
     found: dict[str, Direction | None] = {}
     for metric in metrics:
         name, _, better = metric.rpartition(":")
-        is_said = bool(name) and better in (Direction.HIGHER, Direction.LOWER)
-        found[name if is_said else metric] = Direction(better) if is_said else None
+        has_direction = bool(name) and better in (Direction.HIGHER, Direction.LOWER)
+        found[name if has_direction else metric] = Direction(better) if has_direction else None
     return found
 
 
 def all_metrics() -> dict[str, Metric]:
-    """Return the metrics of built-in models and others in use, and those that every run has."""
+    """Return the metrics of built-in and loaded models, resource metrics and the cost."""
     found: dict[str, Metric] = {}
     for name in (*MODELS, *loaded):
         found |= load_model(name).metrics
@@ -108,7 +108,7 @@ def all_metrics() -> dict[str, Metric]:
 
 
 def expect_metrics(model: str, key: str, names: Iterable[str]) -> None:
-    """Check metrics that a setting names; a model that declares none may have any.
+    """Check the metric names in a setting. A model that declares no metrics accepts any name.
 
     Raises:
         ConfigurationError: the model has no such metric.
@@ -118,6 +118,6 @@ def expect_metrics(model: str, key: str, names: Iterable[str]) -> None:
 
 
 def main_metrics(names: Collection[str]) -> list[str]:
-    """Return the metrics that tables for people show, of those that runs have."""
+    """Return the metrics among `names` to show in summary tables."""
     found = [name for name, metric in all_metrics().items() if metric.is_main and name in names]
     return found or [name for name in names if name not in RESOURCE_METRICS][:MAX_SHOWN]

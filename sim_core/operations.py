@@ -1,4 +1,4 @@
-"""How often each operation happens, how long it takes, and how often it fails.
+"""Counts, latencies and error counts of operations.
 
 Percentiles come from a sketch (DDSketch, VLDB 2019) with a relative error of at most 1 % and constant memory.
 """
@@ -17,14 +17,14 @@ RELATIVE_ERROR = 0.01
 
 @dataclass(frozen=True)
 class OperationFigures:
-    """Figures of one operation. Times are in seconds, None until the first one ends."""
+    """Statistics of one operation. Times are in seconds, and None until the first call ends."""
 
     count: int
-    """Those that have ended, failed ones too."""
+    """Finished calls, including failed ones."""
     errors: int
     in_flight: int
     seconds: float
-    """Sum of all."""
+    """Total time of all calls."""
     mean: float | None = None
     p50: float | None = None
     p95: float | None = None
@@ -44,18 +44,17 @@ class Operations:
     """
 
     def __init__(self) -> None:
-        """Start without any operation."""
         self._lock = threading.Lock()
         self._series: defaultdict[str, _Series] = defaultdict(_Series)
 
     def record(self, name: str, seconds: float, *, n: int = 1, failed: bool = False) -> None:
-        """Add `n` operations that took so many seconds each."""
+        """Record `n` calls that took `seconds` each."""
         with self._lock:
             self._series[name].add(seconds, n, failed=failed)
 
     @contextmanager
     def timed(self, name: str) -> Iterator[None]:
-        """Time the block as one operation, which has failed if it raises an error."""
+        """Time the block as one call. An exception counts as a failure."""
         began, failed = time.perf_counter(), False
         with self._lock:
             self._series[name].in_flight += 1
@@ -71,7 +70,7 @@ class Operations:
                 series.add(time.perf_counter() - began, 1, failed=failed)
 
     def figures(self) -> dict[str, OperationFigures]:
-        """Return the figures so far, sorted by name."""
+        """Return the current statistics, sorted by name."""
         with self._lock:
             return {name: series.figures() for name, series in sorted(self._series.items())}
 
@@ -80,7 +79,7 @@ class _Series:
     """The times of one operation."""
 
     def __init__(self) -> None:
-        from ddsketch import DDSketch  # 20 ms that commands without operations save
+        from ddsketch import DDSketch  # takes 20 ms to import
 
         self.in_flight = self.errors = self.count = 0
         self._sketch = DDSketch(RELATIVE_ERROR)
@@ -94,7 +93,7 @@ class _Series:
         if not self.count:
             return OperationFigures(0, 0, self.in_flight, 0.0)
         sketch, scale = self._sketch, self.count / max(1, self.count - 1)
-        ranks = [min(1.0, scale * q) for q in (0.5, 0.95, 0.99, 1.0)]  # p99 of few is the longest
+        ranks = [min(1.0, scale * q) for q in (0.5, 0.95, 0.99, 1.0)]  # few calls: p99 = maximum
         percentiles = [sketch.get_quantile_value(rank) or 0.0 for rank in ranks]
         return OperationFigures(
             self.count, self.errors, self.in_flight, sketch.sum, sketch.avg, *percentiles

@@ -1,7 +1,7 @@
 """Plug-ins: detectors, adversaries and traffic sources of installed packages.
 
-A package names a `Plugin` by an entry point, whose name is the kind. It is imported when a configuration
-names that kind, and not before. A configuration names kinds, never code.
+A package registers a `Plugin` as an entry point named after its kind. The plug-in is imported only
+when a configuration selects that kind. Configurations never refer to its code directly.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ ENTRY_POINTS = {
     "adversary": "quorumlab.adversaries",
     "traffic": "quorumlab.traffic",
 }
-"""Group of entry points of each group of the configuration that takes plug-ins."""
+"""Entry point group for each config group that accepts plug-ins."""
 PLUGINS = "plugins"
 """Section of a run's stored configuration that identifies the code of its plug-ins."""
 SETTINGS = "quorumlab.sim_core.network.settings"
@@ -33,22 +33,22 @@ BASES = {
     "adversary": (SETTINGS, "AdversaryBase"),
     "traffic": ("quorumlab.sim_core.schema", "Frozen"),
 }
-"""Module and name of the class that settings of each group extend."""
+"""Module and name of the base class for each group's settings."""
 MAX_REASON = 300
 
 
 @dataclass(frozen=True)
 class Plugin:
-    """A kind of detector, adversary or traffic: its settings, and how to make it."""
+    """A kind of detector, adversary or traffic source: its settings class and its factory."""
 
     config: type[Any]
     """Settings: a subclass of `DetectorBase`, `AdversaryBase` or, for traffic, `Frozen`, whose `kind` is
     the name of the entry point."""
     make: Callable[..., Any]
-    """Makes a `Detector` of settings and streams, an `Adversary` of settings, or a `Traffic` of the whole
-    `NetworkConfig` and streams."""
+    """Factory. A `Detector` is built from settings and streams, an `Adversary` from settings, and a
+    `Traffic` from the whole `NetworkConfig` and streams."""
     data_files: Callable[[Any], tuple[Path, ...]] | None = None
-    """For traffic from files: from its settings to the files, whose content is part of run keys."""
+    """For file-based traffic: returns the files for given settings. Their content is part of run keys."""
 
 
 @cache
@@ -85,22 +85,22 @@ def load(group: str, kind: str) -> Plugin:
     advice = f"Fix the package, or uninstall it: pip uninstall {packages}"
     try:
         plugin: Plugin = entries[0].load()
-    except Exception as error:  # whatever a foreign module raises
+    except Exception as error:  # third-party code can raise anything
         reason = " ".join(f"{type(error).__name__}: {error}".split())[:MAX_REASON]
         raise PluginError(f"{what}: {reason}. {advice}") from error
-    if (objection := _objection(group, kind, plugin)) is not None:
-        raise PluginError(f"{what}: {objection}. {advice}")
+    if (problem := _find_problem(group, kind, plugin)) is not None:
+        raise PluginError(f"{what}: {problem}. {advice}")
     return plugin
 
 
-def _objection(group: str, kind: str, plugin: Any) -> str | None:
-    """Return what is wrong with what an entry point names; None where nothing is."""
+def _find_problem(group: str, kind: str, plugin: Any) -> str | None:
+    """Return the reason why a plug-in is invalid, or None."""
     if re.fullmatch(r"[a-z][a-z0-9_]{0,63}", kind) is None:
-        return "a kind has small letters, digits and _ only"
+        return "a kind may contain only lowercase letters, digits and _"
     if kind in built_in(group):
         return "it is a built-in kind: choose another name"
     if not isinstance(plugin, Plugin):
-        return f"it names a {type(plugin).__name__}, not a quorumlab.sim_core.plugins.Plugin"
+        return f"it is a {type(plugin).__name__}, not a quorumlab.sim_core.plugins.Plugin"
     module, base = BASES[group]
     if not issubclass(plugin.config, getattr(import_module(module), base)):
         return f"its config is not a subclass of {module}.{base}"
@@ -131,7 +131,7 @@ def built_in(group: str) -> frozenset[str]:
 
 
 def or_plugin(group: str) -> WrapValidator:
-    """Return a validator that lets a field take the settings of plug-ins besides its own union."""
+    """Return a validator that accepts plug-in settings as well as the field's built-in types."""
 
     def validate(value: Any, handler: ValidatorFunctionWrapHandler) -> Any:
         kind = value.get("kind") if isinstance(value, dict) else getattr(value, "kind", None)
@@ -143,7 +143,7 @@ def or_plugin(group: str) -> WrapValidator:
 
 
 def plugins_in(config: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
-    """Yield group and kind of each plug-in that a configuration of plain values names."""
+    """Yield the group and kind of each plug-in in a plain configuration."""
     changed = (config.get("intervention") or {}).get("adversary")
     sections = [*((group, config.get(group)) for group in ENTRY_POINTS), ("adversary", changed)]
     for group, section in sections:

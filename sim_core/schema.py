@@ -1,4 +1,4 @@
-"""What all parts of the schema share."""
+"""Base class and field types of the configuration schema."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
 Texts = Annotated[
     tuple[str, ...], BeforeValidator(lambda given: (given,) if isinstance(given, str) else given)
 ]
-"""Several texts; one may stand alone."""
+"""A tuple of strings. A single string is also accepted."""
 
 
 class Frozen(BaseModel):

@@ -1,7 +1,8 @@
-"""The seam between the engine and what it simulates.
+"""The interface between the engine and the models it runs.
 
-The engine plans runs, executes them in segments, keeps them in a ledger, validates and compares them. It
-knows simulations only through `Model` and `Simulation`. `models` lists the models that there are.
+The engine plans runs, executes them in segments, stores them in a ledger, and validates and
+compares them. It uses models only through `Model` and `Simulation`. See `model_registry` for the
+available models.
 """
 
 from __future__ import annotations
@@ -33,21 +34,21 @@ Arrays = dict[str, NDArray[Any]]
 Entries = NDArray[np.void]
 """Ledger entries of one kind, as packed little-endian records."""
 Metrics = dict[str, float | None]
-"""What a run has found; None where a metric is undefined."""
+"""Results of a run. An undefined metric is None."""
 REHEARSED_STEPS = 6
 TOGETHER_SIZE = 5_000
-"""Agents of the replicates that advance together: more cost as much each, and need more memory."""
+"""Maximum total agents in a batch of replicates. Larger batches use more memory and are no faster."""
 
 
 class StepsSection(Frozen):
     """The length of a run."""
 
     steps: int = Field(100, ge=1, le=10_000_000)
-    """Steps of a run (its horizon); more steps later continue a finished run."""
+    """Number of steps per run (the horizon). Raise it later to extend finished runs."""
 
 
 class ModelSettings(Frozen):
-    """Settings of a model: all that a run's result depends on, besides seed and replicate."""
+    """Model settings. Together with seed and replicate, they determine a run's result."""
 
     model: str
     """Name of the model."""
@@ -55,35 +56,35 @@ class ModelSettings(Frozen):
 
 
 class Direction(StrEnum):
-    """What is better of two values of a metric."""
+    """Whether higher or lower values of a metric are better."""
 
     HIGHER = "higher"
     LOWER = "lower"
     NEITHER = "neither"
-    """It depends on the question: a difference is called higher or lower, never better."""
+    """Differences are reported as higher or lower, never as better or worse."""
 
 
 class Metric(NamedTuple):
-    """What a metric means."""
+    """How to interpret and display a metric."""
 
     better: Direction = Direction.NEITHER
     phrase: str = ""
-    """What a mean says; of other metrics, "METRIC is VALUE"."""
+    """Sentence template for a mean. Defaults to "METRIC is VALUE"."""
     is_share: bool = False
     """Whether it is a share or a score from 0 to 1."""
     is_main: bool = False
-    """Whether tables for people show it where no others are asked for."""
+    """Whether summary tables show the metric by default."""
     title: str = ""
-    """Its name in charts; by default its key."""
+    """Chart title. Defaults to the metric's key."""
     axis: str = ""
-    """Its name with its unit at the axis of a chart."""
+    """Axis label, with the unit."""
     is_count: bool = False
-    """Whether a step has its own count: curves show the sum since step 0."""
+    """Whether the metric is a count per step. Charts show its cumulative sum."""
 
 
 @dataclass(frozen=True, eq=False)
 class EntryKind:
-    """A kind of ledger entries, which has a table of its own."""
+    """A kind of ledger entry, stored in its own table."""
 
     name: str
     record: np.dtype[np.void]
@@ -100,7 +101,7 @@ STEP_METRIC = EntryKind(
     keys=("step", "name"),
     optional=("value",),
 )
-"""A metric of one step: the entries of models without entries of their own."""
+"""One metric value in one step. The default entry kind."""
 
 
 def digest_records(kind: str, n: int, records: bytes) -> bytes:
@@ -109,13 +110,13 @@ def digest_records(kind: str, n: int, records: bytes) -> bytes:
     >>> digest_records("vote", 0, b"").hex()[:8]
     'edd5d347'
     """
-    if n == 0:  # as in most steps
-        return _digest_nothing(kind)
+    if n == 0:  # the common case
+        return _empty_digest(kind)
     return hashlib.sha256(kind.encode("ascii") + struct.pack("<I", n) + records).digest()
 
 
 @cache
-def _digest_nothing(kind: str) -> bytes:
+def _empty_digest(kind: str) -> bytes:
     return hashlib.sha256(kind.encode("ascii") + bytes(4)).digest()
 
 
@@ -126,37 +127,37 @@ class Replicate:
     seed: int
     number: int
     state: Arrays | None = None
-    """Where to go on, as `Progress.state` had it; None: before step 0."""
+    """State to resume from, taken from `Progress.state`. None starts at step 0."""
 
 
 @dataclass(frozen=True)
 class Progress:
-    """What one replicate did in some steps."""
+    """Output of one replicate over a range of steps."""
 
     results: Metrics
-    """Metrics of the run up to here, as if this were its end."""
+    """Metrics of the run so far, as if it ended here."""
     state: Arrays | None = None
-    """All that the following steps depend on; None: an interrupted run starts again."""
+    """State needed to resume. With None, an interrupted run restarts from step 0."""
     metrics: Mapping[str, NDArray[np.float64]] = field(default_factory=dict)
-    """Metrics of each step `[n_steps]`, of models without entries of their own."""
+    """Per-step metrics `[n_steps]`, for models without custom entry kinds."""
     entries: Mapping[str, Entries] = field(default_factory=dict)
-    """Entries of the kinds that are kept."""
+    """Entries to store, by kind."""
     digests: Sequence[tuple[bytes, ...]] = ()
     """Digest of each kind's entries, for each step."""
     cpu_seconds: float = 0.0
-    """What other processes have computed for it."""
+    """CPU time used in other processes."""
     rss_mb: float = 0.0
-    """What another process has in memory for it, in MiB."""
+    """Resident memory of the model's separate process, in MiB."""
 
 
 class Simulation(Protocol):
-    """Replicates of the same settings, side by side."""
+    """A batch of replicates that share settings and advance together."""
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> Sequence[Progress]:
-        """Simulate up to a step; return what each replicate did.
+        """Simulate up to `to_step` and return the progress of each replicate.
 
-        `after_step` is to be called with the number of steps that are done, as often as possible: it
-        raises an error where a run takes too long, or is to stop.
+        Call `after_step` with the number of completed steps as often as possible. It raises an
+        exception if the run times out or is interrupted.
         """
         ...
 
@@ -165,110 +166,110 @@ class RemoteObject(Protocol):
     """An object in another process."""
 
     def submit(self, method: str, *arguments: Any) -> Callable[[], Any]:
-        """Start a call; what is returned waits for its result."""
+        """Start a call and return a function that waits for its result."""
         ...
 
 
 @dataclass(frozen=True)
 class ExecutionOptions:
-    """How replicates are executed, on which no result depends."""
+    """Execution options. They never affect results."""
 
     detail: str = "decisions"
-    """Which entries are kept, see `Model.kept`."""
+    """Level of ledger detail; see `Model.kept`."""
     partitions: int = 1
-    """Processes that a simulation is spread over, if it can be."""
+    """Number of processes per simulation, if the model supports partitions."""
     open_remote: Callable[..., RemoteObject] | None = None
-    """Makes an object of a class and its arguments in another process."""
+    """Creates an object in another process from a class and its arguments."""
     checkpoint_every: int = 50
     memory_mb: int | None = None
-    """What other processes may have in memory, in MiB."""
+    """Memory limit for the model's separate processes, in MiB."""
 
 
 class Rehearsal(NamedTuple):
-    """What a dry run has found out."""
+    """Result of a dry run."""
 
     seconds: float
-    """Of a whole run."""
+    """Estimated duration of a full run."""
     state: Arrays | None
-    """What a checkpoint has to keep."""
+    """State that a checkpoint would store."""
     notes: tuple[tuple[str, str], ...] = ()
-    """Title and text of what else there is to say."""
+    """Additional output, as (title, text) pairs."""
 
 
 class Model(ABC):
-    """A kind of simulation. Tables, checks, plots and comparisons follow from what it declares."""
+    """Base class of models. The engine derives tables, checks, plots and comparisons from it."""
 
     name: ClassVar[str]
     metrics: ClassVar[Mapping[str, Metric]] = {}
-    """Meaning of metrics; runs may have others too."""
+    """Metric descriptions. Runs may also report undeclared metrics."""
     entries: ClassVar[tuple[EntryKind, ...]] = (STEP_METRIC,)
     """Kinds of ledger entries, in the order in which they are hashed."""
 
     @property
     @abstractmethod
     def experiment(self) -> type[ExperimentConfig]:
-        """Configuration of experiments: settings of this model, and those of every experiment."""
+        """The experiment schema: this model's settings plus the common ones."""
 
     @abstractmethod
     def version(self) -> str:
-        """Return what changes when results can, besides settings: a hash of the code, for example."""
+        """Return a version that changes whenever results may change, such as a hash of the code."""
 
     @abstractmethod
     def start(
         self, settings: Any, replicates: Sequence[Replicate], options: ExecutionOptions
     ) -> Simulation:
-        """Start replicates, or let them go on.
+        """Start or resume replicates.
 
         Raises:
             UserError: the settings cannot be simulated: a data file is missing, for example.
         """
 
-    # What follows, most models leave as it is.
+    # The remaining methods are optional.
 
     def complete(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Return composed settings with what only the model knows, before they are validated.
+        """Add model-specific values to the composed settings before validation.
 
         Raises:
-            ConfigurationError: they cannot be settings of this model.
+            ConfigurationError: the settings do not fit this model.
         """
         return values
 
     def identity(self, settings: Any) -> dict[str, Any]:
-        """Return the settings that entries depend on, as plain values: without the length of the run.
+        """Return the settings that determine ledger entries, as plain values, without the horizon.
 
         Raises:
             DataError: a data file is missing.
         """
-        found: dict[str, Any] = settings.model_dump(
+        values: dict[str, Any] = settings.model_dump(
             mode="json", include=set(type(settings).model_fields)
         )
-        del found["simulation"]["steps"]
-        return found
+        del values["simulation"]["steps"]
+        return values
 
     def check(self, settings: Any) -> None:
-        """Find mistakes in settings that their schema does not show, before anything is started.
+        """Check the settings for errors that the schema cannot detect, before any run starts.
 
         Raises:
-            UserError: saying what is wrong.
+            UserError: the settings are invalid.
         """
 
     def check_state(self, state: Arrays, step: int) -> None:
-        """Check arrays that are read from a file, before they are used.
+        """Check state loaded from a checkpoint before it is used.
 
         Raises:
-            ValueError: they are no state of this model.
+            ValueError: the arrays are not a valid state of this model.
         """
 
     def size(self, settings: Any) -> int:
-        """Return how large a simulation is, in agents, at least 1."""
+        """Return the number of agents in a simulation, at least 1."""
         return 1
 
     def together(self, settings: Any) -> int:
-        """Return how many replicates may advance side by side: more agents at once gain nothing."""
+        """Return the maximum number of replicates to advance together."""
         return max(1, TOGETHER_SIZE // self.size(settings))
 
     def checkpoint_every(self, settings: Any, every: int) -> int:
-        """Return the steps between checkpoints, where `every` are asked for."""
+        """Return the checkpoint interval to use, given the configured interval `every`."""
         return every
 
     def memory_mb(self, settings: Any) -> float:
@@ -276,18 +277,18 @@ class Model(ABC):
         return 0.0
 
     def change_step(self, settings: Any) -> int | None:
-        """Return from which step on a run differs from one with `settings_before_change`; None: never.
+        """Return the first step in which a run differs from `settings_before_change`, or None.
 
-        Runs that are the same before share these steps: they are simulated once.
+        Runs that are identical up to this step share a prefix, which is simulated once.
         """
         return None
 
     def settings_before_change(self, settings: Any) -> Any:
-        """Return the settings of a run that never changes, whatever the horizon."""
+        """Return the settings without their mid-run change."""
         return settings
 
     def kept(self, detail: str) -> frozenset[str]:
-        """Return the kinds of entries whose rows are kept; hashes cover all kinds."""
+        """Return the entry kinds to store as rows. Hashes always cover all kinds."""
         return frozenset(kind.name for kind in self.entries)
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
@@ -295,26 +296,26 @@ class Model(ABC):
         return digest_records(kind, n, records)
 
     def expectations(self) -> Rules | None:
-        """Return what a valid ledger has to meet besides what holds for every model."""
+        """Return model-specific validation rules for the ledger."""
         return None
 
     def step_metrics(self, ledger: Ledger, runs: Sequence[int]) -> pd.DataFrame | None:
         """Return the metrics of each step: `run`, `step`, and a column for each metric.
 
-        None for models without entries of their own: the engine reads theirs.
+        Models without custom entry kinds return None, and the engine reads their metrics itself.
         """
         return None
 
     def describe(self, settings: Any) -> Iterator[tuple[str, str]]:
-        """Yield what a dry run says of the settings: title and text."""
+        """Yield (title, text) pairs that describe the settings in a dry run."""
         yield from ()
 
     def rehearse(self, settings: Any, seed: int, after_step: Callable[[int], None]) -> Rehearsal:
         """Simulate a few steps for a dry run."""
         simulation = self.start(settings, [Replicate(seed, 0)], ExecutionOptions())
-        simulation.advance(1, after_step)  # the first one compiles code
-        began, steps = time.perf_counter(), settings.simulation.steps
+        simulation.advance(1, after_step)  # not timed: the first step compiles code
+        started, steps = time.perf_counter(), settings.simulation.steps
         last = min(REHEARSED_STEPS, steps)
-        (made,) = simulation.advance(last, after_step)
-        seconds = (time.perf_counter() - began) / max(1, last - 1) * steps
-        return Rehearsal(seconds, made.state, tuple(self.describe(settings)))
+        (progress,) = simulation.advance(last, after_step)
+        seconds = (time.perf_counter() - started) / max(1, last - 1) * steps
+        return Rehearsal(seconds, progress.state, tuple(self.describe(settings)))

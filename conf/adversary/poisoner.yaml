@@ -1,3 +1,3 @@
-# Proposes signatures over its own ordinary traffic, so that confirming them blocks it.
+# Proposes signatures of its own benign traffic, to get that traffic blocked.
 kind: poisoner
 share: 0.2

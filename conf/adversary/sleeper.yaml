@@ -1,4 +1,4 @@
-# Honest until its reputation is high, then a colluder for good.
+# Honest until its reputation is high, then colludes permanently.
 kind: sleeper
 share: 0.2
-wake_reputation: 0.8 # mean reputation at which it turns
+wake_reputation: 0.8 # mean reputation at which it starts to collude

@@ -1,4 +1,4 @@
-# Colluders that join the network together, late.
+# Colluders that all join the network at a later step.
 kind: sybil
 share: 0.2
-join_step: 30 # before, they are not there
+join_step: 30

@@ -4,4 +4,4 @@ share: 0.6666666666666666
 base: cast
 min_turnout: 0.5
 vote_deadline: 5
-committee: null # voters of a proposal; null: all nodes, or 100 where there are over 1,000
+committee: null # voters per proposal; null: all nodes, or 100 above 1,000 nodes

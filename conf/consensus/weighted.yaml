@@ -3,4 +3,4 @@ kind: weighted
 base: cast
 min_turnout: 0.5
 vote_deadline: 5
-committee: null # voters of a proposal; null: all nodes, or 100 where there are over 1,000
+committee: null # voters per proposal; null: all nodes, or 100 above 1,000 nodes

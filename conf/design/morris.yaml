@@ -1,4 +1,4 @@
-# Trajectories that change one factor at a time: which factors matter at all.
+# Morris screening: changes one factor at a time to find the factors that matter.
 kind: morris
 factors: null # KEY: {low: ..., high: ...} or KEY: [value, ...]
 samples: 20 # trajectories

@@ -1,2 +1,2 @@
-# The points of the study or of a sweep; without them one point, the base.
+# No sampling. Points come from the study or a sweep, or the base configuration is the only point.
 kind: none

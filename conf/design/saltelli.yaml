@@ -1,4 +1,4 @@
-# Crossed pairs of samples: Sobol' indices of first and total order.
+# Saltelli sampling, for first-order and total-order Sobol' indices.
 kind: saltelli
 factors: null # KEY: {low: ..., high: ...} or KEY: [value, ...]
-samples: 64 # best a power of two; times two more than there are factors, points
+samples: 64 # ideally a power of two; gives samples * (factors + 2) points

@@ -1,4 +1,4 @@
-# Points of a scrambled Sobol' sequence, which fill the space evenly; may grow.
+# A scrambled Sobol' sequence, which fills the space evenly. You can add samples later.
 kind: sobol
 factors: null # KEY: {low: ..., high: ...} or KEY: [value, ...]
-samples: 64 # best a power of two
+samples: 64 # ideally a power of two

@@ -1,10 +1,10 @@
-# Streaming half-space trees (Tan, Ting and Liu 2011); 41 kB a node at these settings.
+# Streaming half-space trees (Tan, Ting and Liu 2011); 41 kB per node at these settings.
 kind: half_space_trees
 trees: 10
 height: 8
-window: 250 # learned flows after which the masses that score are replaced
+window: 250 # learned flows between updates of the reference masses
 learn: true
 threshold:
   mode: calibrated # or fixed, quantile
-  value: 3.0 # of fixed
-  share: 0.01 # of calibrated and quantile
+  value: 3.0 # for mode=fixed
+  share: 0.01 # for mode=calibrated and mode=quantile

@@ -1,10 +1,10 @@
-# Isolation Forest (Liu, Ting and Zhou 2008) on the last learned flows, per node: 290 kB a node.
+# Isolation Forest (Liu, Ting and Zhou 2008) on a sliding window; 290 kB per node.
 kind: isolation_forest
 trees: 100
-window: 512 # last learned flows that a refit sees; a tree is grown from 256 of them
-refit_every: 50 # steps in which a node learned, between its refits; nodes take turns
+window: 512 # recent flows used for a refit; each tree samples 256 of them
+refit_every: 50 # learning steps between refits, staggered across nodes
 learn: true
 threshold:
   mode: calibrated # or fixed, quantile
-  value: 3.0 # of fixed
-  share: 0.01 # of calibrated and quantile
+  value: 3.0 # for mode=fixed
+  share: 0.01 # for mode=calibrated and mode=quantile

@@ -1,2 +1,2 @@
-# One trusted centre sees all traffic with one detector and decides alone. The other baseline.
+# Centralised baseline: one trusted detector sees all traffic and decides alone.
 kind: centralised

@@ -1,5 +1,5 @@
-# What a node learns it sends to all neighbours in the next step, once.
+# Nodes forward each new update once to all neighbours, in the next step.
 kind: flood
-latency: 0 # steps that a message is under way beyond the one in which it is sent
-loss: 0.0 # probability that a call is lost
-batch: 10 # proposals and decisions that one message carries at most
+latency: 0 # extra steps that a message takes to arrive
+loss: 0.0 # probability that an exchange is lost
+batch: 10 # maximum proposals and decisions per message

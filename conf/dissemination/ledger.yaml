@@ -1,2 +1,2 @@
-# Everyone reads the shared ledger in the next step.
+# All nodes read the shared ledger in the next step.
 kind: ledger

@@ -1,2 +1,2 @@
-# Isolated nodes: each decides on its own signatures and keeps them. The baseline.
+# Isolated baseline: each node decides on its own signatures and shares nothing.
 kind: none

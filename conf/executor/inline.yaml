@@ -1,9 +1,9 @@
-# Runs one after the other in this process.
+# Runs sequentially in the main process.
 kind: inline
-address: auto # of a cluster alone
-min_nodes: 1000 # of Ray alone
+address: auto # ray_cluster only
+min_nodes: 1000 # Ray only
 num_cpus: null
-nice: 0 # 0 to 19: priority below other programs
+nice: 0 # 0 to 19; higher means lower priority
 object_store_mb: 128
 dashboard: false
 max_in_flight: null

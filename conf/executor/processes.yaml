@@ -1,10 +1,10 @@
-# Runs in worker processes of this program, without Ray: ready in a second, small.
+# Runs in local worker processes. Starts faster and uses less memory than Ray.
 kind: processes
-address: auto # of a cluster alone
-min_nodes: 1000 # of Ray alone
-num_cpus: null # worker processes; null: one per processor
-nice: 0 # 0 to 19: priority below other programs
+address: auto # ray_cluster only
+min_nodes: 1000 # Ray only
+num_cpus: null # worker processes; null: one per CPU
+nice: 0 # 0 to 19; higher means lower priority
 object_store_mb: 128
 dashboard: false
-max_in_flight: null # batches handed out at once; null: one more than num_cpus
-partitions: 1 # of Ray alone
+max_in_flight: null # batches submitted at once; null: num_cpus + 1
+partitions: 1 # Ray only

@@ -1,10 +1,10 @@
-# Runs on a Ray cluster that is there, to which this machine belongs. Its token: RAY_AUTH_TOKEN, never here.
+# Runs on an existing Ray cluster that this machine has joined. Set its token in RAY_AUTH_TOKEN.
 kind: ray_cluster
-address: auto # HOST:PORT of its head; auto: RAY_ADDRESS, or what `ray start` on this machine has joined
-min_nodes: 1 # networks of fewer nodes are left to worker processes of this machine, without Ray
-num_cpus: null # most processors that are used; null: all that the cluster has, and those it gets
+address: auto # HOST:PORT of the head node; auto: RAY_ADDRESS, or the cluster joined with `ray start`
+min_nodes: 1 # smaller networks run in local worker processes, without Ray
+num_cpus: null # maximum CPUs; null: all of the cluster's, including those added later
 nice: 0
-object_store_mb: 128 # the cluster's own
-dashboard: false # the cluster's own
-max_in_flight: null # batches handed out at once; null: one more than there are processors; more lets an autoscaler see it
-partitions: 1 # processes that one network is spread over: for large ones
+object_store_mb: 128 # ignored: set by the cluster
+dashboard: false # ignored: set by the cluster
+max_in_flight: null # batches submitted at once; null: CPUs + 1; raise it to trigger an autoscaler
+partitions: 1 # processes to split one large network across

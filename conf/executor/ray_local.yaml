@@ -1,10 +1,10 @@
-# Runs on a Ray of this machine, started for the experiment.
+# Runs on a local Ray instance, started for the experiment.
 kind: ray_local
-address: auto # of a cluster alone
-min_nodes: 1000 # networks of fewer nodes are left to worker processes, without Ray
-num_cpus: null # null: all processors
+address: auto # ray_cluster only
+min_nodes: 1000 # smaller networks run in local worker processes, without Ray
+num_cpus: null # null: all CPUs
 nice: 0
 object_store_mb: 128
-dashboard: false # Ray's own, http://127.0.0.1:8265; asks for the token that you have set as RAY_AUTH_TOKEN
-max_in_flight: null # batches handed out at once; null: one more than num_cpus
-partitions: 1 # processes that one network is spread over: for large ones
+dashboard: false # Ray's dashboard at http://127.0.0.1:8265; log in with your RAY_AUTH_TOKEN
+max_in_flight: null # batches submitted at once; null: num_cpus + 1
+partitions: 1 # processes to split one large network across

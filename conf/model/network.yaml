@@ -1,15 +1,15 @@
 # @package _global_
-# Nodes watch traffic, publish signatures of attacks, vote, and learn from what was confirmed.
+# Nodes monitor traffic, propose attack signatures, vote on them and block confirmed attacks.
 defaults:
   - _self_
-  - /traffic: synthetic # what the nodes watch
-  - /detector: zscore # how a node tells strange flows
-  - /topology: complete # who is whose neighbour
-  - /dissemination: ledger # how proposals and decisions travel
+  - /traffic: synthetic # the traffic that nodes monitor
+  - /detector: zscore # the anomaly detector of each node
+  - /topology: complete # how nodes are connected
+  - /dissemination: ledger # how proposals and decisions spread
   - /consensus: majority # when a proposal is confirmed
-  - /adversary: none # who lies, and how
-  - optional /consensus@intervention.consensus: null # another rule from intervention.step on
-  - optional /adversary@intervention.adversary: null # other liars from intervention.step on
+  - /adversary: none # how malicious nodes behave
+  - optional /consensus@intervention.consensus: null # new rule from intervention.step
+  - optional /adversary@intervention.adversary: null # new adversary from intervention.step
 
 model: network
 
@@ -17,7 +17,7 @@ simulation:
   nodes: 100
   flows_per_node: 20
   steps: 100
-  activation: simultaneous # order in which proposals of a step are taken; or random, priority
+  activation: simultaneous # processing order of a step's proposals; or random, priority
 
 signature:
   min_support: 3
@@ -40,10 +40,10 @@ churn:
 metrics:
   from_step: 0
 
-# Another policy in the midst of a run, see docs/guides/fork-a-run.md. A section that is null stays as it
-# was; consensus and adversary are choices: consensus@intervention.consensus=bft
+# A change of policy during a run, see docs/guides/fork-a-run.md. Null sections are unchanged.
+# consensus and adversary are config groups: consensus@intervention.consensus=bft
 intervention:
-  step: null # the first step in which it holds; null: never
+  step: null # first step with the new policy; null: never
   consensus: null
   adversary: null
   voting: null

@@ -1,2 +1,2 @@
-# This process alone: it starts no server, and imports neither Prefect nor Great Expectations. The same rules are checked.
+# Runs without a server, Prefect or Great Expectations. The same validation rules apply.
 kind: none

@@ -1,2 +1,2 @@
-# A Prefect flow: watched in Prefect's UI, on the server that PREFECT_API_URL names, or a temporary one.
+# Runs as a Prefect flow, on the server at PREFECT_API_URL or on a temporary one.
 kind: prefect

@@ -1,5 +1,5 @@
 # @package _global_
-# A workstation while a study takes shape: two workers, a look at memory now and then.
+# For developing a study on a workstation: two workers, memory profiling and debug logs.
 # Nothing here changes a result.
 defaults:
   - override /executor: processes

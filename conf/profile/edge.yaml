@@ -10,7 +10,7 @@ executor:
   nice: 10
 
 limits:
-  max_estimated_mb: 80 # arrays of a run; with the program and its other data below 512 MB
+  max_estimated_mb: 80 # for a run's arrays; keeps the whole process below 512 MB
 
 output:
   tables: false

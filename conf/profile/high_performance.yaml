@@ -1,5 +1,5 @@
 # @package _global_
-# A machine that is there for nothing else: a worker process per processor without Ray between.
+# A dedicated machine: one worker process per CPU, without Ray.
 # Nothing here changes a result.
 defaults:
   - override /executor: processes

@@ -1,6 +1,6 @@
 # @package _global_
-# A server that has other work too: a worker per processor, a limit on the memory of a run, a clean-up
-# every day, and less at once while the machine is short of anything. Nothing here changes a result.
+# A shared server: one worker per CPU, a memory limit per run, daily clean-up,
+# and throttling under load. Nothing here changes a result.
 defaults:
   - override /executor: ray_local
 

@@ -1,5 +1,5 @@
 # @package _global_
-# How many must vote, where a committee decides for all? docs/explanation/studies.md has the results.
+# How large must a voting committee be? docs/explanation/studies.md has the results.
 defaults:
   - override /adversary: colluder
 
@@ -11,7 +11,7 @@ simulation: {nodes: 50}
 comparison:
   metrics: [benign_blocked_share, detected_share, f1, messages_sent]
 
-# Voters of a proposal, drawn by lot; one node in five colludes, or none.
+# Committees are sampled at random. Either no nodes or 20 % of them collude.
 points:
   honest-3: [consensus.committee=3, adversary.share=0]
   honest-5: [consensus.committee=5, adversary.share=0]

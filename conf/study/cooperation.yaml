@@ -6,13 +6,13 @@ experiment:
 
 simulation: {nodes: 50}
 
-# Data leak slowly from one node in five; then, when others may have been warned, from all of them.
+# Slow exfiltration from 20 % of the nodes, then a second wave on all nodes, which may have been warned.
 traffic:
   campaigns:
     - {family: exfiltration, start: 15, duration: 30, node_share: 0.2, flow_share: 0.3, intensity: 1.0}
     - {family: exfiltration, start: 60, duration: 40, node_share: 1.0, flow_share: 0.3, intensity: 1.0}
 
-metrics: {from_step: 60} # what is counted is the second wave
+metrics: {from_step: 60} # measure only the second wave
 
 comparison:
   baseline: none-1

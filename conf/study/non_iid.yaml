@@ -10,7 +10,7 @@ comparison:
   metrics: [f1, recall, benign_blocked_share, immunity_share]
 
 # A node's shares of the five services come from a Dirichlet distribution: the smaller its parameter
-# traffic.mixture_alpha, the fewer services has a node. At 1000 all nodes see the same mixture.
+# traffic.mixture_alpha, the fewer services a node has. At 1000 all nodes see the same mixture.
 
 points:
   none-0.05: [dissemination=none, traffic.mixture_alpha=0.05]

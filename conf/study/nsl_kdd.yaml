@@ -1,5 +1,5 @@
 # @package _global_
-# Which detector sees what in recorded traffic, and does sharing signatures help? docs/explanation/studies.md has the results.
+# How do the detectors perform on recorded traffic, and does sharing signatures help? docs/explanation/studies.md has the results.
 defaults:
   - override /traffic: nsl_kdd
 
@@ -12,7 +12,7 @@ comparison:
   baseline: none-zscore
   metrics: [auroc, recall, precision, f1, benign_blocked_share]
 
-# More than half of KDDTest+ are attacks: a detector that goes on learning there learns attacks.
+# More than half of KDDTest+ is attacks, so a detector that keeps learning treats them as normal.
 
 points:
   none-zscore: [dissemination=none, detector=zscore, detector.learn=false]

@@ -1,6 +1,6 @@
 # @package _global_
-# AUROC of every detector on KDDTest+, started by the benign rows of KDDTrain+_20Percent, learning off.
-# docs/reference/detectors.md has the results beside those of other programs.
+# AUROC of every detector on KDDTest+, fitted on the benign rows of KDDTrain+_20Percent, learning off.
+# docs/reference/detectors.md compares the results with other libraries.
 defaults:
   - override /traffic: nsl_kdd
   - override /dissemination: none
@@ -8,11 +8,11 @@ defaults:
 experiment:
   replicates: 5
 
-# 48,000 flows a run make an AUROC good to .002, of which forests of their own add what they differ by.
+# 48,000 flows per run give an AUROC accurate to 0.002. Tree ensembles add their own variance.
 simulation: {nodes: 4, flows_per_node: 500, steps: 24}
-signature: {min_support: 501} # more than the flows of a step: nobody proposes
+signature: {min_support: 501} # more than the flows per step, which disables proposals
 
-# Charts judge the order of flows, which replay draws at random: they are here for completeness.
+# Control charts depend on the order of flows, which is random here. They are included for completeness.
 points:
   zscore: [detector=zscore, detector.learn=false]
   zscore_max: [detector=zscore, detector.aggregate=max, detector.learn=false]

@@ -13,7 +13,7 @@ comparison:
   baseline: colluders-0.51
   metrics: [f1, recall, benign_blocked_share, detected_share, detection_delay_steps]
 
-# The share is that of the votes cast which confirms; three in ten nodes collude, or none.
+# consensus.share is the share of votes cast needed to confirm. Either no nodes or 30 % of them collude.
 
 points:
   honest-0.51: [adversary.share=0, consensus.share=0.51]

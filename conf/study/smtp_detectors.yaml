@@ -1,6 +1,6 @@
 # @package _global_
-# AUROC of every detector on the smtp set, started by half of its benign rows, learning off.
-# docs/reference/detectors.md has the results beside those of other programs.
+# AUROC of every detector on the smtp set, fitted on half of its benign rows, learning off.
+# docs/reference/detectors.md compares the results with other libraries.
 defaults:
   - override /traffic: smtp
   - override /dissemination: none
@@ -8,11 +8,11 @@ defaults:
 experiment:
   replicates: 5
 
-# 960,000 flows a run have some 600 attacks, the same 30 again and again: good to .01, and to .02 for other attacks.
+# 960,000 flows per run contain about 600 samples of the same 30 attacks: accurate to 0.01, or 0.02 for other attacks.
 simulation: {nodes: 8, flows_per_node: 500, steps: 240}
-signature: {min_support: 501} # more than the flows of a step: nobody proposes
+signature: {min_support: 501} # more than the flows per step, which disables proposals
 
-# Charts judge the order of flows, which replay draws at random: they are here for completeness.
+# Control charts depend on the order of flows, which is random here. They are included for completeness.
 points:
   zscore: [detector=zscore, detector.learn=false]
   zscore_max: [detector=zscore, detector.aggregate=max, detector.learn=false]

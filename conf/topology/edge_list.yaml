@@ -1,3 +1,3 @@
-# The edges of a text file, two node numbers (from 0) per line: topology.path=FILE.
+# A graph from a text file, two node numbers (from 0) per line: topology.path=FILE.
 kind: edge_list
 path: null

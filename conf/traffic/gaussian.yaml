@@ -1,4 +1,4 @@
-# Standard normal benign flows; attacks shift every feature. For controls and laws.
+# Standard normal benign flows; attacks shift every feature. For controls and checks against theory.
 kind: gaussian
 features: 1
 warmup_flows: 256

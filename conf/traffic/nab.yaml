@@ -1,7 +1,7 @@
 # Replay of the Numenta Anomaly Benchmark (Ahmad et al. 2017): a univariate stream per node.
 kind: nab
 path: null # folder with data and labels; null: QUORUMLAB_DATA/nab (quorumlab data fetch nab)
-files: # node i replays number i modulo their count, flows_per_node rows a step
+files: # assigned to nodes round-robin; each node replays flows_per_node rows per step
   - ec2_network_in_257a54
   - ec2_network_in_5abac7
   - elb_request_count_8c0756

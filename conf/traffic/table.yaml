@@ -1,25 +1,25 @@
-# Replay of any labelled table; what is null is recognised, and --dry-run shows it:
+# Replay of any labelled table. Null settings are detected; check them with --dry-run.
 #   quorumlab run traffic=table traffic.path=flows.csv --dry-run
 kind: table
-path: null # text, JSON lines, Parquet or npz (arrays X and y); a folder of them
-warmup_path: null # another file whose benign rows start scaler, detector and threshold
-catalogue: null # YAML file with data sets of your own, which are recognised by their columns
+path: null # text, JSON lines, Parquet or npz (arrays X and y), or a folder of such files
+warmup_path: null # separate file whose benign rows fit the scaler, detector and threshold
+catalogue: null # YAML catalogue of your own data sets, recognised by their columns
 columns:
-  label: null # column of the labels
-  benign: null # labels of benign flows in any case, * for anything; each other label is an attack family
-  numeric: null # features; null: all numbers but row numbers, times, identifiers, addresses, ports
+  label: null
+  benign: null # benign labels (case-insensitive, * is a wildcard); every other label is an attack family
+  numeric: null # features; null: all numeric columns except row numbers, times, identifiers, addresses and ports
   symbolic: []
   ignore: []
-  node: null # id by which rows belong to nodes (split=column)
-  time: null # order in time: numbers or dates; null: that of the rows
+  node: null # id column that assigns rows to nodes (split=column)
+  time: null # numbers or dates to sort by; null: row order
   bytes_transferred: null
   protocol: null # tcp, udp, icmp or an IANA number
-max_mb: 1000 # megabytes that are used; of larger files every second row, or every third ...
-missing: null # gaps: drop leaves out the row, zero puts 0, refuse stops; null: as known of the data set, or drop
+max_mb: 1000 # larger files are subsampled to every n-th row
+missing: null # drop (the row), zero or refuse; null: the known data set's setting, or drop
 split: iid # which rows a node sees: iid, dirichlet (labels), column, time
-split_alpha: 1.0 # dirichlet: small, and nodes see very different labels
+split_alpha: 1.0 # for split=dirichlet; smaller values make the nodes' labels differ more
 order: random # drawn with replacement, or time: each row once
-attack_share: null # null: that of the table
-transform: log1p # for the long tails of bytes and durations; it keeps the sign; or none
+attack_share: null # null: as in the table
+transform: log1p # signed log, for heavy-tailed sizes and durations; or none
 symbolic: drop # or one_hot
-warmup_share: 0.5 # of the benign rows, without warmup_path; they are not replayed
+warmup_share: 0.5 # benign rows held out if there is no warmup_path

@@ -1,2 +1,2 @@
-# The ledger is not looked at.
+# Validation is skipped.
 mode: "off"

@@ -1,3 +1,3 @@
-# Runs whose ledger breaks the protocol are quarantined, and the command fails.
+# Invalid runs are quarantined, and the command fails.
 mode: strict
-expectations: [] # of your own, on the metrics of each run; see docs/guides/your-own-model.md
+expectations: [] # custom expectations on each run's metrics; see docs/guides/your-own-model.md

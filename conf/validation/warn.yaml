@@ -1,3 +1,3 @@
-# Runs whose ledger breaks the protocol are reported, and counted all the same.
+# Invalid runs are reported but still included in the results.
 mode: warn
-expectations: [] # of your own, on the metrics of each run; see docs/guides/your-own-model.md
+expectations: [] # custom expectations on each run's metrics; see docs/guides/your-own-model.md

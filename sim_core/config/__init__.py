@@ -1,4 +1,4 @@
-"""Settings of experiments: how runs are planned, executed, kept and looked at, which never changes a result."""
+"""Settings for planning, executing, storing and reporting runs. They never affect results."""
 
 from quorumlab.sim_core.config.experiment import AdaptationConfig as AdaptationConfig
 from quorumlab.sim_core.config.experiment import AlertsConfig as AlertsConfig

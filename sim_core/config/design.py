@@ -1,4 +1,4 @@
-"""Which points an experiment has, and how they are compared, which never changes the result of a run."""
+"""Settings for designs, comparisons, stopping rules and optimisation."""
 
 from __future__ import annotations
 
@@ -18,29 +18,29 @@ class Range(Frozen):
     high: float
     """Largest value."""
     log: bool = False
-    """Whether every factor of ten is as likely as the next."""
+    """Sample on a logarithmic scale."""
     integer: bool = False
-    """Whether only whole numbers count."""
+    """Sample integers only."""
 
     @model_validator(mode="after")
-    def _has_room(self) -> Range:
+    def _check_bounds(self) -> Range:
         if not self.low < self.high:
             raise ValueError(f"low={self.low:g} is not below high={self.high:g}")
         if self.log and self.low <= 0:
-            raise ValueError(f"a logarithmic range begins above 0, not at low={self.low:g}")
+            raise ValueError(f"a logarithmic range needs low above 0, got low={self.low:g}")
         if self.integer and not (self.low.is_integer() and self.high.is_integer()):
             raise ValueError(f"low={self.low:g} and high={self.high:g} are not whole numbers")
         return self
 
 
 def flat_factors(value: Any) -> Any:
-    """Return factors by their whole keys, where parts of keys are mappings of mappings.
+    """Flatten nested factors into dotted keys.
 
     >>> flat_factors({"a": {"b": {"low": 0, "high": 1}}, "c.d": [1]})
     {'a.b': {'low': 0, 'high': 1}, 'c.d': [1]}
 
     Raises:
-        ValueError: there are none.
+        ValueError: no factors are given.
     """
     if not value:
         raise ValueError(
@@ -59,7 +59,7 @@ def _flattened(value: dict[Any, Any], prefix: str) -> list[tuple[str, Any]]:
 
 
 def _factor(value: Any) -> Any:
-    """Return a factor as the schema has it."""
+    """Validate a factor: a range or a list of distinct values."""
     if isinstance(value, dict):
         try:
             return Range.model_validate(value)
@@ -71,10 +71,10 @@ def _factor(value: Any) -> Any:
     if not isinstance(value, list):
         raise ValueError("a factor is a range {low: ..., high: ...} or a list of values [...]")
     if not value:
-        raise ValueError("a list without a value")
-    twice = [part for index, part in enumerate(value) if part in value[:index]]
-    if twice:
-        raise ValueError(f"{shown(twice[0])} is in the list twice")
+        raise ValueError("the list of values is empty")
+    duplicates = [part for index, part in enumerate(value) if part in value[:index]]
+    if duplicates:
+        raise ValueError(f"{shown(duplicates[0])} is in the list twice")
     return value
 
 
@@ -83,81 +83,85 @@ Factors = Annotated[dict[str, Factor], BeforeValidator(flat_factors), Field(max_
 
 
 class NoDesign(Frozen):
-    """Points are those of the study or of a sweep."""
+    """Points come from the study or a sweep."""
 
     kind: Literal["none"] = "none"
 
 
 class SampledDesign(Frozen):
-    """Points that are drawn."""
+    """Points are sampled from the factors."""
 
     kind: Literal["random", "latin_hypercube", "sobol", "morris", "saltelli"]
     factors: Factors
-    """From a key to a range `{low: 0, high: 1}` (with `log: true` or `integer: true`) or a list of
-    values."""
+    """Maps each key to a list of values or a range `{low: 0, high: 1}`, optionally with `log: true`
+    or `integer: true`."""
     samples: int = Field(64, ge=2, le=100_000)
-    """Points that are drawn, best a power of two; with k factors, `morris` makes k + 1 of each and `saltelli` k + 2."""
+    """Number of samples, ideally a power of two. With k factors, each sample gives k + 1 points in
+    `morris` and k + 2 in `saltelli`."""
 
 
 DesignConfig = Annotated[NoDesign | SampledDesign, Field(discriminator="kind")]
 
 
 class ComparisonConfig(Frozen):
-    """How points are compared at the end; never changes a result."""
+    """Statistical comparison of the points at the end of an experiment."""
 
     baseline: str | None = Field(None, max_length=100)
-    """Label of the point that others are compared with; without it the first."""
+    """Label of the point to compare the others with. Defaults to the first point."""
     metrics: tuple[str, ...] = Field((), max_length=30)
-    """What is compared, and corrected for each other, NAME:higher or NAME:lower where that is better; without any, the metrics of tables for people."""
+    """Metrics to compare, corrected for multiple testing. Write NAME:higher or NAME:lower to set
+    the better direction. Defaults to the model's main metrics."""
     cost: dict[str, float] = Field({}, max_length=30)
-    """Prices of metrics: their weighted sum is the metric `cost`. Example: {missed: 3, benign_blocked: 0.5}."""
+    """Weight of each metric in the derived metric `cost`. Example: {missed: 3, benign_blocked: 0.5}."""
     smallest_effect: Positive = 0.05
-    """Smallest difference that would matter, as a share of the baseline's mean (between 0 and 1: of 0.2 at least)."""
+    """Smallest difference of interest, as a fraction of the baseline's mean. For metrics between 0
+    and 1, the mean counts as at least 0.2."""
 
 
 class UntilConfig(Frozen):
-    """Replicates of each point until the 95 % intervals of these metrics are narrow enough."""
+    """Add replicates to each point until the 95 % confidence intervals are narrow enough."""
 
     metrics: tuple[str, ...] = Field(min_length=1, max_length=20)
-    """Metrics that are to be known; those of docs/reference/metrics.md."""
+    """Metrics whose intervals must reach the target width."""
     half_width: Positive | None = None
-    """Half of an interval at most, in the metric's own unit."""
+    """Target half-width of the interval, in the metric's unit."""
     relative: Positive | None = None
-    """Half of an interval at most, as a share of the mean; with `half_width`, either is enough."""
+    """Target half-width as a fraction of the mean. If `half_width` is also set, meeting either is
+    enough."""
     maximum: int = Field(100, ge=2, le=100_000)
-    """Replicates of a point after which it is left as it is."""
+    """Maximum number of replicates per point."""
 
     @model_validator(mode="after")
-    def _has_an_end(self) -> UntilConfig:
+    def _check_target(self) -> UntilConfig:
         if self.half_width is None and self.relative is None:
-            raise ValueError("say how narrow: half_width or relative")
+            raise ValueError("no target width: set half_width or relative")
         return self
 
 
 class OptimiseConfig(Frozen):
-    """The search for the best point: what counts, where to look, and how often."""
+    """Objective, search space and budget of `quorumlab optimise`."""
 
     factors: Annotated[
         dict[str, Factor], BeforeValidator(lambda given: flat_factors(given) if given else {})
     ] = Field(default_factory=dict, max_length=50)
-    """What may vary, as in a design: from a key to a range or a list of values."""
+    """Search space. Maps each key to a range or a list of values, as in a design."""
     metric: str | None = None
-    """What is to be as good as can be; NAME:higher or NAME:lower says what that is."""
+    """Metric to optimise. Write NAME:higher or NAME:lower to set the direction."""
     trials: int = Field(50, ge=1, le=100_000)
-    """Points that are tried, those of `start` among them; may be raised later."""
+    """Number of points to try, including starting points. You can raise it later."""
     constraints: Annotated[Texts, BeforeValidator(lambda given: given or ())] = Field(
         (), max_length=20
     )
-    """What a point has to keep: METRIC <= NUMBER or METRIC >= NUMBER, of means over replicates."""
+    """Constraints on the means over replicates: METRIC <= NUMBER or METRIC >= NUMBER."""
     choices: dict[str, dict[str, dict[str, Any]]] = Field(
         default_factory=dict, json_schema_extra={"readOnly": True}
     )
-    """What the choices of groups among the factors stand for: the command fills it in, users do not."""
+    """Settings of each config group option among the factors. Filled in automatically."""
 
     @model_validator(mode="after")
-    def _says_what(self) -> OptimiseConfig:
+    def _check_metric(self) -> OptimiseConfig:
         if self.factors and self.metric is None:
             raise ValueError(
-                "optimise.factors say where to look: say what for, for example optimise.metric=f1"
+                "optimise.factors needs a metric to optimise, for example optimise.metric=f1"
             )
         return self

@@ -1,4 +1,4 @@
-"""How runs are kept, scheduled, measured and looked at, which never changes a result."""
+"""Settings common to all experiments, whatever the model."""
 
 from __future__ import annotations
 
@@ -24,22 +24,22 @@ ProfileKind = Literal["off", "time", "memory", "growth"]
 
 
 class MonitoringConfig(Frozen):
-    """What is measured while an experiment runs, and where you can read it."""
+    """Monitoring of a running experiment."""
 
     enabled: bool = True
-    """Whether resources and operations are measured."""
+    """Measure resource usage and operation times."""
     every_seconds: float = Field(1.0, ge=0.1)
-    """Interval between two samples of processes and machine."""
+    """Interval between resource samples."""
     port: int | None = Field(None, ge=1, le=65_535)
-    """Port on the loopback that serves `/metrics` (Prometheus), `/health` and `/ready` while the experiment
-    runs; null: none."""
+    """Localhost port for `/metrics` (Prometheus), `/health` and `/ready` while the experiment runs.
+    Null disables the server."""
 
 
 class AlertsConfig(Frozen):
-    """Thresholds above which an issue is reported."""
+    """Thresholds that trigger an alert."""
 
     cpu_percent: float = Field(85.0, gt=0, le=100)
-    """Share of all processors that other programs use."""
+    """CPU usage of other programs, across all cores."""
     memory_percent: float = Field(90.0, gt=0, le=100)
     """Share of the machine's memory in use."""
     response_seconds: Positive = 1.0
@@ -47,29 +47,29 @@ class AlertsConfig(Frozen):
     error_percent: float = Field(5.0, gt=0, le=100)
     """Share of an operation's calls since the last check that failed."""
     throughput_drop_percent: float = Field(20.0, gt=0, lt=100)
-    """Drop of steps per second below the slowest of the checks before."""
+    """Drop in steps per second, relative to the slowest earlier check."""
     stalled_seconds: Positive = 60.0
-    """Time without a step while runs are being executed."""
+    """Time without a completed step while runs are active."""
 
 
 class AdaptationConfig(Frozen):
-    """Less work at once while other programs need the machine; see `adaptation` in summary.json."""
+    """Throttling when the machine is under load; see `adaptation` in summary.json."""
 
     enabled: bool = False
-    """Whether fewer and smaller batches are handed out while memory, processors or disk are short."""
+    """Submit fewer and smaller batches while memory, CPU or disk space is low."""
 
 
 class LoggingConfig(Frozen):
-    """Records of this program (loggers `quorumlab.*`) in logs/quorumlab.log of the workspace: 10 MiB, and five older files."""
+    """The workspace's logs/quorumlab.log (loggers `quorumlab.*`), rotated at 10 MiB with five backups."""
 
     level: Literal["DEBUG", "INFO", "WARNING", "ERROR"] = "INFO"
-    """Least severe level that is written."""
+    """Minimum log level."""
     format: Literal["human", "json"] = "human"
-    """Text, or a JSON object per line."""
+    """Plain text, or one JSON object per line."""
 
 
 class ProfilingConfig(Frozen):
-    """Profile of the first run that a command executes; `quorumlab profile` needs no setting."""
+    """Profiling of a command's first run. `quorumlab profile` works without this setting."""
 
     kind: ProfileKind = "off"
     """`time` (pyinstrument), `memory` (memray) or `growth` (memory by source line, and numbers of objects).
@@ -77,21 +77,21 @@ class ProfilingConfig(Frozen):
 
 
 class ExperimentSection(Frozen):
-    """What is run."""
+    """Name, seed and replicates of the experiment."""
 
     name: Name | None = None
-    """Name of the experiment; without it the study's name and the key of its content."""
+    """Experiment name. Defaults to the study's name plus a hash of the configuration."""
     title: Name = Field("experiment", json_schema_extra={"readOnly": True})
-    """Name of the study, of which results of all its experiments are together in MLflow: the command fills it in."""
+    """Study name, which groups experiments in MLflow. Filled in automatically."""
     seed: int = Field(1, ge=0, lt=2**63)
-    """Root seed; replicates of the same number share it over all points."""
+    """Root seed. Replicates with the same number use the same seed at every point."""
     replicates: int = Field(5, ge=1, le=100_000)
-    """Runs of each point; with `until`, runs that are added to it at a time."""
+    """Runs per point. With `until`, the number of runs added per round."""
     until: UntilConfig | None = None
-    """When a point has runs enough; null: when it has `replicates`."""
+    """Stopping rule that adds replicates as needed. Null runs exactly `replicates`."""
 
     @model_validator(mode="after")
-    def _begins_below_the_maximum(self) -> ExperimentSection:
+    def _check_maximum(self) -> ExperimentSection:
         if self.until is not None and self.replicates > self.until.maximum:
             raise ValueError(
                 f"replicates={self.replicates} is above until.maximum={self.until.maximum}"
@@ -100,67 +100,70 @@ class ExperimentSection(Frozen):
 
 
 class CheckpointConfig(Frozen):
-    """When a run's state is kept."""
+    """Checkpoints, from which interrupted runs resume."""
 
     every: int = Field(50, ge=1)
-    """Steps between checkpoints; also the steps that enter the ledger at once."""
+    """Steps between checkpoints. Ledger entries are committed at the same interval."""
 
 
 class LimitsConfig(Frozen):
-    """What one run or request may take; what asks for more is refused before it starts."""
+    """Resource limits for runs and experiments."""
 
     max_seconds: Positive = 300.0
-    """Wall seconds of one run, counted anew after a resume."""
+    """Maximum wall time per run. The clock restarts when a run resumes."""
     memory_mb: int | None = Field(None, ge=1)
-    """Resident memory of the process of a run above which the run is stopped after its segment."""
+    """Maximum resident memory of a run's process, checked after each segment."""
     max_runs: int = Field(100_000, ge=1, le=10_000_000)
-    """Runs of one experiment."""
+    """Maximum number of runs per experiment."""
     max_estimated_mb: int | None = Field(None, ge=1)
-    """Estimated memory of the runs that are executed at once, beyond which an experiment is refused
-    before it starts; null: the memory of the machine."""
+    """Maximum estimated memory of all concurrent runs. Larger experiments are rejected before they
+    start. Defaults to the machine's memory."""
     attempts: int = Field(3, ge=1, le=100)
-    """Times a run is tried when its worker dies."""
+    """Maximum attempts per run when its worker dies."""
 
 
 class OwnExpectation(Frozen):
-    """A rule of Great Expectations, as its own files have it."""
+    """A custom expectation, in the format of Great Expectations."""
 
     type: str = Field(pattern=r"^expect_\w{1,100}$")
-    """Its name, such as expect_column_values_to_be_between."""
+    """Expectation name, such as expect_column_values_to_be_between."""
     kwargs: dict[str, JsonValue]
-    """Its arguments; columns are the metrics of runs."""
+    """Arguments of the expectation. Each run metric is a column."""
 
     @field_validator("kwargs")
     @classmethod
-    def _is_data(cls, kwargs: dict[str, JsonValue]) -> dict[str, JsonValue]:
+    def _reject_code(cls, kwargs: dict[str, JsonValue]) -> dict[str, JsonValue]:
         if code := {"row_condition", "condition_parser"} & kwargs.keys():
-            raise ValueError(f"{min(code)} is code, and configuration is data: leave it out")
+            raise ValueError(
+                f"{min(code)} is code, which is not allowed in a configuration. Remove it"
+            )
         return kwargs
 
 
 class ValidationConfig(Frozen):
-    """What happens to runs whose ledger breaks the protocol."""
+    """Validation of finished runs."""
 
     mode: Literal["strict", "warn", "off"] = "strict"
-    """`strict` quarantines them and fails; `warn` reports; `off` does not look."""
+    """`strict` quarantines invalid runs and fails; `warn` reports them; `off` skips validation."""
     expectations: tuple[OwnExpectation, ...] = Field((), max_length=100)
-    """What the metrics of each run have to meet besides: a list, or on the command line a YAML file with one."""
+    """Custom expectations on each run's metrics: a list or, on the command line, a YAML file with a
+    list."""
 
 
 class OutputConfig(Frozen):
-    """What is written into the experiment's folder besides summary.json and config.yaml."""
+    """Files written to the experiment's folder in addition to summary.json and config.yaml."""
 
     tables: bool = True
-    """`runs.parquet` and `steps.parquet`."""
+    """Write `runs.parquet` and `steps.parquet`."""
     plots: bool = True
-    """Pictures."""
+    """Write plots."""
 
 
 class OrchestratorConfig(Frozen):
-    """Who carries out an experiment; never changes a result."""
+    """Orchestration of the experiment. It never affects results."""
 
     kind: Literal["prefect", "none"] = "prefect"
-    """`prefect`: a flow that can be watched and scheduled; `none`: this process, without a server."""
+    """`prefect` runs a flow that you can monitor and schedule; `none` runs without a server."""
 
 
 class TrackingConfig(Frozen):
@@ -168,7 +171,7 @@ class TrackingConfig(Frozen):
 
     kind: Literal["mlflow_local", "mlflow_server", "off"] = "mlflow_local"
     uri: str | None = None
-    """Address of the MLflow server; without it MLFLOW_TRACKING_URI."""
+    """URI of the MLflow server. Defaults to MLFLOW_TRACKING_URI."""
 
 
 class ExecutorConfig(Frozen):
@@ -176,34 +179,34 @@ class ExecutorConfig(Frozen):
 
     kind: Literal["inline", "processes", "ray_local", "ray_cluster"] = "ray_local"
     address: str = Field("auto", pattern=r"^(auto|[A-Za-z0-9.\[\]:-]{1,253}:[0-9]{1,5})$")
-    """Of the head of a Ray cluster, HOST:PORT; auto: what `RAY_ADDRESS` or `ray start` on this machine say."""
+    """HOST:PORT of the Ray head node. `auto` uses `RAY_ADDRESS` or the cluster joined with `ray start`."""
     min_nodes: int = Field(1_000, ge=1, le=10_000_000)
-    """Where the largest network has fewer nodes, worker processes execute runs, and Ray is not started."""
+    """Minimum network size for Ray. If all networks are smaller, local worker processes are used."""
     num_cpus: int | None = Field(None, ge=1, le=4_096)
-    """Worker processes; without it all processors."""
+    """Number of worker processes. Defaults to one per CPU."""
     nice: int = Field(0, ge=0, le=19)
-    """Priority below other programs: of worker processes (`processes`), or of this process (`inline`)."""
+    """Niceness of the workers (`processes`) or the main process (`inline`). Higher means lower priority."""
     object_store_mb: int = Field(128, ge=75)
-    """Ray's object store (of `ray_local`)."""
+    """Size of Ray's object store (`ray_local` only)."""
     dashboard: bool = False
-    """Whether Ray's own dashboard is started with it, on the loopback (of `ray_local`)."""
+    """Start Ray's dashboard on localhost (`ray_local` only)."""
     max_in_flight: int | None = Field(None, ge=1)
-    """Batches handed out at once; without it one more than `num_cpus`."""
+    """Maximum number of batches submitted at once. Defaults to `num_cpus` + 1."""
     partitions: int = Field(1, ge=1, le=4_096)
-    """Processes that one simulation is spread over, if it can be (executors on Ray; for large ones)."""
+    """Number of processes to split one large simulation across (Ray only, if the model supports it)."""
 
 
 class ExperimentConfig(ModelSettings):
-    """One experiment: the base of its points, and how they are run.
+    """Configuration of an experiment: the base settings of its points and how to run them.
 
     Each model has a subclass with its own settings, see `simulation.Model.experiment`.
     """
 
     settings: ClassVar[type[ModelSettings]] = ModelSettings
-    """The part that results depend on."""
+    """Schema of the settings that affect results."""
 
     workspace: Path = Path("workspace")
-    """Folder of everything that is kept."""
+    """Workspace directory, where all output is stored."""
     experiment: ExperimentSection = ExperimentSection()
     design: DesignConfig = NoDesign()
     optimise: OptimiseConfig = OptimiseConfig()
@@ -224,10 +227,10 @@ class ExperimentConfig(ModelSettings):
     logging: LoggingConfig = LoggingConfig()
 
     def model_part(self) -> Any:
-        """Return the part that results depend on.
+        """Return the settings that affect results.
 
         Raises:
-            ConfigurationError: its sections do not go together.
+            ConfigurationError: the sections are inconsistent.
         """
         part = self.model_dump(include=set(self.settings.model_fields))
         return validated(self.settings, part)
@@ -236,7 +239,7 @@ class ExperimentConfig(ModelSettings):
         """Return a copy whose top-level fields in `settings` are replaced, validated again.
 
         Raises:
-            ConfigurationError: naming the setting that cannot be.
+            ConfigurationError: a setting is invalid.
         """
         return validated(type(self), {**self.model_dump(), **settings})
 
@@ -245,10 +248,10 @@ Validated = TypeVar("Validated", bound=Frozen)
 
 
 def validated(kind: type[Validated], values: dict[str, Any]) -> Validated:
-    """Return values as a configuration.
+    """Validate values against a schema.
 
     Raises:
-        ConfigurationError: naming the setting that cannot be.
+        ConfigurationError: a setting is invalid.
     """
     try:
         return kind.model_validate(values)

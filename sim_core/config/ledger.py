@@ -1,4 +1,4 @@
-"""Where and in which detail the ledger is kept, and for how long; never changes a result."""
+"""Ledger and retention settings. They never affect results."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ DETAILS: tuple[str, ...] = get_args(Detail)
 
 
 class LedgerBase(Frozen):
-    """What both databases have."""
+    """Settings common to SQLite and PostgreSQL."""
 
     detail: Detail = "decisions"
-    """Rows that are kept; hashes cover all kinds whatever is kept."""
+    """Kinds of entries to store as rows. Hashes always cover all kinds."""
     segments_at_once: int = Field(64, ge=1, le=1_000)
-    """Segments that wait at most for the writer, and that one transaction may commit."""
+    """Maximum number of segments in the write queue and in one transaction."""
     statement_timeout_seconds: Positive | None = 600.0
-    """Longest time of one query for reading; null: no limit."""
+    """Timeout for read queries. Null disables it."""
     lock_timeout_seconds: Positive = 30.0
-    """Longest wait for another writer or a free connection, and longest pause within a transaction of PostgreSQL,
-    which ends those that stand still."""
+    """Timeout when waiting for a lock or a free connection. PostgreSQL also ends transactions that
+    are idle for this long."""
 
 
 class SqliteLedger(LedgerBase):
@@ -31,15 +31,15 @@ class SqliteLedger(LedgerBase):
 
     kind: Literal["sqlite"] = "sqlite"
     synchronous: Literal["NORMAL", "FULL"] = "NORMAL"
-    """SQLite's synchronous: NORMAL survives a killed process, FULL a loss of power too."""
+    """SQLite's `synchronous` pragma. NORMAL survives a killed process; FULL also survives power loss."""
     cache_mb: int = Field(16, ge=1, le=65_536)
     """Page cache of each connection."""
     mmap_mb: int = Field(0, ge=0, le=1_048_576)
-    """Part of the file that is read through memory mapping; 0: none."""
+    """Maximum size of the memory-mapped part of the file. 0 disables memory mapping."""
     temp_store: Literal["FILE", "MEMORY"] = "MEMORY"
-    """Where sorting and temporary tables go."""
+    """Storage for temporary tables and sorting."""
     wal_checkpoint_pages: int = Field(1_000, ge=1, le=1_000_000)
-    """Pages in the write-ahead log after which it is moved into the database."""
+    """Size of the write-ahead log that triggers a WAL checkpoint."""
 
 
 class PostgresLedger(LedgerBase):
@@ -47,24 +47,24 @@ class PostgresLedger(LedgerBase):
 
     kind: Literal["postgresql"] = "postgresql"
     url: str | None = None
-    """`postgresql://USER@HOST:PORT/DATABASE`; without it the variable QUORUMLAB_LEDGER_URL. The
-    password is no part of it: PGPASSWORD, or ~/.pgpass."""
+    """`postgresql://USER@HOST:PORT/DATABASE`. Defaults to QUORUMLAB_LEDGER_URL. Put the password in
+    PGPASSWORD or ~/.pgpass, not in the URL."""
     pool_size: int = Field(4, ge=1, le=1_000)
-    """Connections that are kept open."""
+    """Size of the connection pool."""
     max_overflow: int = Field(8, ge=0, le=1_000)
-    """Connections beyond these when all are in use."""
+    """Extra connections allowed when the pool is exhausted."""
 
     @field_validator("url")
     @classmethod
-    def _is_address_without_password(cls, text: str | None) -> str | None:
+    def _check_url(cls, text: str | None) -> str | None:
         return None if text is None else checked_url(text)
 
 
 def checked_url(text: str) -> str:
-    """Return the address of a PostgreSQL database.
+    """Validate and return a PostgreSQL URL.
 
     Raises:
-        ValueError: it is none, or holds a password.
+        ValueError: the URL is invalid or contains a password.
 
     >>> checked_url("postgresql://me@localhost/ledger")
     'postgresql://me@localhost/ledger'
@@ -75,12 +75,12 @@ def checked_url(text: str) -> str:
     try:
         url = make_url(text)
     except ArgumentError as error:
-        raise ValueError("is no postgresql://USER@HOST:PORT/DATABASE") from error
+        raise ValueError("must have the form postgresql://USER@HOST:PORT/DATABASE") from error
     if url.drivername not in ("postgresql", "postgresql+psycopg") or not url.database:
-        raise ValueError("is no postgresql://USER@HOST:PORT/DATABASE")
+        raise ValueError("must have the form postgresql://USER@HOST:PORT/DATABASE")
     if url.password is not None or "password" in url.query:
         raise ValueError(
-            "holds a password, which would be kept with the experiment: take it out and set the "
+            "contains a password, which would be stored with the experiment. Remove it and set the "
             "environment variable PGPASSWORD, or use ~/.pgpass"
         )
     return text
@@ -90,11 +90,11 @@ LedgerConfig = Annotated[SqliteLedger | PostgresLedger, Field(discriminator="kin
 
 
 class RetentionConfig(Frozen):
-    """What a clean-up leaves; never less than resuming, verifying or a longer horizon needs."""
+    """Workspace clean-up. Data needed to resume, verify or extend runs is always kept."""
 
     every_hours: Positive | None = None
-    """Hours after which a command cleans up at its end; null: only `quorumlab clean` does."""
+    """Interval between automatic clean-ups at the end of commands. Null leaves it to `quorumlab clean`."""
     max_workspace_mb: int | None = Field(None, ge=1)
-    """Size of the workspace above which plots and tables of old experiments go; null: none."""
+    """Workspace size above which plots and tables of old experiments are deleted. Null means no limit."""
     keep_days: float = Field(30.0, ge=0)
-    """Days after which an experiment is old; `quorumlab resume` makes its plots and tables again."""
+    """Age at which an experiment counts as old. `quorumlab resume` recreates its plots and tables."""

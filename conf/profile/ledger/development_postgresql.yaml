@@ -1,3 +1,3 @@
-# Beside profile=development, where the ledger is PostgreSQL.
+# PostgreSQL settings for profile=development.
 pool_size: 4
 max_overflow: 4

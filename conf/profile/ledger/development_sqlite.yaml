@@ -1,2 +1,2 @@
-# Beside profile=development, where the ledger is SQLite.
+# SQLite settings for profile=development.
 cache_mb: 16

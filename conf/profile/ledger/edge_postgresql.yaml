@@ -1,3 +1,3 @@
-# Beside profile=edge, where the ledger is PostgreSQL.
+# PostgreSQL settings for profile=edge.
 pool_size: 1
 max_overflow: 1

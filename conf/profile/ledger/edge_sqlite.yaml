@@ -1,2 +1,2 @@
-# Beside profile=edge, where the ledger is SQLite.
+# SQLite settings for profile=edge.
 cache_mb: 2

@@ -1,4 +1,4 @@
-# Beside profile=high_performance, where the ledger is SQLite.
+# SQLite settings for profile=high_performance.
 cache_mb: 256
 mmap_mb: 4096
 wal_checkpoint_pages: 10000

@@ -1,3 +1,3 @@
-# Beside profile=production, where the ledger is PostgreSQL.
+# PostgreSQL settings for profile=production.
 pool_size: 16
 max_overflow: 16

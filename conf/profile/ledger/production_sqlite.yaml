@@ -1,3 +1,3 @@
-# Beside profile=production, where the ledger is SQLite.
+# SQLite settings for profile=production.
 cache_mb: 64
 mmap_mb: 256

@@ -36,7 +36,7 @@ class NetworkExperiment(NetworkConfig, ExperimentConfig):
     settings: ClassVar = NetworkConfig
 
     @model_validator(mode="after")
-    def _intervention_is_whole(self) -> NetworkExperiment:
+    def _check_intervention_complete(self) -> NetworkExperiment:
         return self  # points may complete the base; `model_part` looks at each of them
 
 

@@ -1,4 +1,4 @@
-"""Settings of the simulated network: everything that its results depend on, besides seed and replicate."""
+"""Settings of the network model."""
 
 from __future__ import annotations
 
@@ -44,35 +44,35 @@ class SimulationConfig(StepsSection):
     flows_per_node: int = Field(20, ge=1, le=100_000)
     """Flows that each node sees per step."""
     activation: Literal["simultaneous", "random", "priority"] = "simultaneous"
-    """Order in which proposals of one step are taken: by node number, in a new random order each
+    """Order in which proposals of one step are processed: by node number, in a new random order each
     step, or by reputation, highest first."""
 
 
 class ResponseConfig(Frozen):
-    """What nodes do with confirmed signatures."""
+    """Blocking of traffic that matches confirmed signatures."""
 
     blacklist_capacity: int = Field(16, ge=1, le=4_096)
-    """Signatures that a node can hold; the oldest gives way."""
+    """Maximum signatures in a node's blacklist. When it is full, the oldest is evicted."""
 
 
 class ChurnConfig(Frozen):
-    """Nodes that crash and come back; what they knew before, they know again."""
+    """Node crashes and recoveries. A node keeps its state across a crash."""
 
     crash_rate: Share = 0.0
     """Probability that a node crashes, per step."""
     recovery_rate: PositiveShare = 0.1
-    """Probability that a crashed node comes back, per step."""
+    """Probability that a crashed node recovers, per step."""
 
 
 class MetricsConfig(Frozen):
-    """Which steps count."""
+    """Measurement period of a run."""
 
     from_step: int = Field(0, ge=0)
-    """First step that counts in a run's summary."""
+    """First step included in a run's metrics."""
 
 
 class NetworkConfig(ModelSettings):
-    """Everything that a run's result depends on, besides seed and replicate."""
+    """Network settings. Together with seed and replicate, they determine a run's result."""
 
     model: Literal["network"] = "network"
     """Name of the model."""
@@ -92,16 +92,16 @@ class NetworkConfig(ModelSettings):
 
     @property
     def n_voters(self) -> int:
-        """Voters of a proposal at most: itself for isolated nodes and the centre, or a committee."""
+        """Maximum voters per proposal: the committee size, or 1 if isolated or centralised."""
         if self.dissemination.kind in ("none", "centralised"):
             return 1
         n_nodes = self.simulation.nodes
         return min(n_nodes, self.consensus.committee or (100 if n_nodes > 1_000 else n_nodes))
 
     def at_step(self, step: int) -> NetworkConfig:
-        """Return what holds in a step: this, or from the intervention on this with what it replaces.
+        """Return the settings in effect at a step, with the intervention applied if it has started.
 
-        What is returned has no intervention of its own.
+        The returned settings have no intervention.
         """
         change = self.intervention
         if change.step is None:
@@ -110,13 +110,13 @@ class NetworkConfig(ModelSettings):
         return self.model_copy(update={**replaced, "intervention": InterventionConfig()})
 
     @model_validator(mode="after")
-    def _sizes_fit(self) -> NetworkConfig:
+    def _check_sizes(self) -> NetworkConfig:
         n_nodes, topology = self.simulation.nodes, self.topology
         flooded = topology.kind == "complete" and self.dissemination.kind == "flood"
         if flooded and n_nodes > MAX_FLOODED_CLIQUE:
             raise ValueError(
                 f"dissemination=flood over topology=complete sends {n_nodes} x {n_nodes - 1} "
-                f"messages a proposal; beyond {MAX_FLOODED_CLIQUE} nodes choose another topology"
+                f"messages per proposal. Above {MAX_FLOODED_CLIQUE} nodes, choose another topology"
             )
         for name in ("neighbours", "attachments"):
             wanted = getattr(topology, name, 0)
@@ -128,7 +128,7 @@ class NetworkConfig(ModelSettings):
         return self
 
     @model_validator(mode="after")
-    def _intervention_is_whole(self) -> NetworkConfig:
+    def _check_intervention_complete(self) -> NetworkConfig:
         change = self.intervention
         names = ", ".join(f"intervention.{name}" for name in SECTIONS)
         if change.step is not None and not change.replaced:
@@ -137,24 +137,24 @@ class NetworkConfig(ModelSettings):
             )
         if change.step is None and change.replaced:
             given = ", ".join(f"intervention.{name}" for name in change.replaced)
-            raise ValueError(f"{given} is given, but not from when on: set intervention.step")
+            raise ValueError(f"{given} has no start step: set intervention.step")
         return self
 
     @model_validator(mode="after")
-    def _intervention_fits(self) -> NetworkConfig:
+    def _check_intervention_compatible(self) -> NetworkConfig:
         change = self.intervention
         kinds = [self.adversary.kind, change.adversary.kind if change.adversary else None]
         if "sybil" in kinds and (change.replaced or change.step is not None):
             raise ValueError(
-                "adversary=sybil joins in a step of its own (join_step), and can be neither before "
-                "nor after an intervention: take adversary=colluder, which sybils are once they are there"
+                "adversary=sybil has its own join_step and cannot be combined with an intervention. "
+                "Use adversary=colluder, which behaves like sybils that have joined"
             )
         if change.consensus is not None:
             after = self.model_copy(update={"consensus": change.consensus})
             if after.n_voters != self.n_voters:
                 raise ValueError(
-                    f"intervention.consensus gives a proposal {after.n_voters} voters, and before it "
-                    f"has {self.n_voters}: seats of proposals that are under way stay, so "
-                    "set intervention.consensus.committee so that it is the same number"
+                    f"intervention.consensus changes the voters per proposal from {self.n_voters} to "
+                    f"{after.n_voters}, but open proposals keep their committees. "
+                    f"Set intervention.consensus.committee={self.n_voters}"
                 )
         return self

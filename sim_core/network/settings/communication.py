@@ -1,4 +1,4 @@
-"""Who is whose neighbour, and how proposals and decisions travel."""
+"""Topology and dissemination settings."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ class RingTopology(Frozen):
 
     kind: Literal["ring"] = "ring"
     neighbours: int = Field(2, ge=2, le=10_000, multiple_of=2)
-    """Nearest nodes on the ring that are joined, half on each side."""
+    """Neighbours of each node on the ring, half on each side."""
 
 
 class LatticeTopology(Frozen):
@@ -28,7 +28,7 @@ class LatticeTopology(Frozen):
 
     kind: Literal["lattice"] = "lattice"
     walk_rate: Share = 0.0
-    """Probability that a node walks to one of the 8 cells around, per step."""
+    """Probability that a node moves to one of the 8 adjacent cells, per step."""
 
 
 class SmallWorldTopology(Frozen):
@@ -36,7 +36,7 @@ class SmallWorldTopology(Frozen):
 
     kind: Literal["small_world"] = "small_world"
     neighbours: int = Field(4, ge=2, le=10_000, multiple_of=2)
-    """Nearest nodes on the ring that are joined, half on each side."""
+    """Neighbours of each node on the ring, half on each side."""
     rewire: Share = 0.1
     """Probability that an edge is rewired."""
 
@@ -58,11 +58,11 @@ class RandomTopology(Frozen):
 
 
 class EdgeListTopology(Frozen):
-    """The edges of a file."""
+    """A graph read from an edge list file."""
 
     kind: Literal["edge_list"] = "edge_list"
     path: str | None = None
-    """Text file with two node numbers (from 0) per line, separated by a comma or blanks."""
+    """Text file with two node numbers (from 0) per line, separated by a comma or spaces."""
 
 
 TopologyConfig = Annotated[
@@ -78,61 +78,61 @@ TopologyConfig = Annotated[
 
 
 class LedgerDissemination(Frozen):
-    """Everyone reads the shared ledger in the next step."""
+    """All nodes read the shared ledger in the next step."""
 
     kind: Literal["ledger"] = "ledger"
 
 
 class MessageDissemination(Frozen):
-    """What all ways have in common that send messages to neighbours."""
+    """Common settings of message-based dissemination."""
 
     latency: int = Field(0, ge=0, le=1_000)
-    """Steps that a message is under way beyond the one in which it is sent."""
+    """Extra steps that a message takes to arrive."""
     loss: float = Field(0.0, ge=0, lt=1)
-    """Probability that a call is lost."""
+    """Probability that an exchange between two nodes is lost."""
     batch: int = Field(10, ge=1, le=100_000)
-    """Proposals and decisions that one message carries at most."""
+    """Maximum number of proposals and decisions per message."""
 
 
 class GossipBase(MessageDissemination):
-    """What all gossip has in common."""
+    """Common settings of gossip protocols."""
 
     fanout: int = Field(1, ge=1, le=1_000)
-    """Neighbours that a node calls per step."""
+    """Neighbours that a node contacts per step."""
 
 
 class PushDissemination(GossipBase):
-    """Who holds something calls random neighbours and hands over what it has."""
+    """Nodes send the updates they have to random neighbours."""
 
     kind: Literal["push"] = "push"
 
 
 class PullDissemination(GossipBase):
-    """Every node calls random neighbours and is handed what it lacks."""
+    """Nodes fetch missing updates from random neighbours."""
 
     kind: Literal["pull"] = "pull"
 
 
 class PushPullDissemination(GossipBase):
-    """Every node calls random neighbours; both hand over what the other lacks."""
+    """Nodes exchange missing updates with random neighbours, in both directions."""
 
     kind: Literal["push_pull"] = "push_pull"
 
 
 class FloodDissemination(MessageDissemination):
-    """What a node learns it sends to all neighbours in the next step, once."""
+    """Nodes forward each new update once to all neighbours, in the next step."""
 
     kind: Literal["flood"] = "flood"
 
 
 class NoDissemination(Frozen):
-    """Isolated nodes: each decides on its own signatures and keeps them. The baseline."""
+    """Isolated baseline: each node decides on its own signatures and shares nothing."""
 
     kind: Literal["none"] = "none"
 
 
 class CentralisedDissemination(Frozen):
-    """One trusted centre sees all traffic with one detector and decides alone. The other baseline."""
+    """Centralised baseline: one trusted detector sees all traffic and decides alone."""
 
     kind: Literal["centralised"] = "centralised"
 

@@ -1,4 +1,4 @@
-"""How a node tells strange flows."""
+"""Anomaly detector settings."""
 
 from __future__ import annotations
 
@@ -11,36 +11,38 @@ from quorumlab.sim_core.schema import Frozen, Positive, PositiveShare
 
 
 class Threshold(Frozen):
-    """When a flow's score is an alarm."""
+    """The anomaly score above which a flow is flagged."""
 
     mode: Literal["fixed", "quantile", "calibrated"] = "calibrated"
-    """`fixed` value; `quantile`: the node's top `share` of each step; `calibrated` on warm-up."""
+    """`fixed` uses `value`; `quantile` flags a node's top `share` in each step; `calibrated` fits
+    the threshold to the warm-up flows."""
     value: Positive = 3.0
-    """Threshold of `fixed`, in units of the score."""
+    """Threshold in `fixed` mode, in score units."""
     share: PositiveShare = 0.01
-    """Share of flows above: of each step (`quantile`), of the benign warm-up (`calibrated`)."""
+    """Share of flows above the threshold, in each step (`quantile`) or in the benign warm-up
+    (`calibrated`)."""
 
 
 class DetectorBase(Frozen):
-    """What all detectors have in common."""
+    """Common settings of detectors."""
 
     threshold: Threshold = Threshold()
     learn: bool = True
-    """Whether the detector goes on learning after warm-up."""
+    """Keep learning after the warm-up."""
 
 
 class MomentsBase(DetectorBase):
-    """What detectors have in common that learn exponentially weighted moments."""
+    """Common settings of detectors that learn exponentially weighted moments."""
 
     learning_rate: PositiveShare = 0.02
     """Weight of one step's flows in the exponentially weighted moments."""
 
 
 class KnownMoments(MomentsBase):
-    """What detectors have in common that may know the moments beforehand."""
+    """Common settings of detectors that can start from known moments."""
 
     moments: Literal["warmup", "known"] = "warmup"
-    """Mean and variance at the start: those of the warm-up, or `known` to be 0 and 1."""
+    """Initial mean and variance: estimated from the `warmup`, or `known` to be 0 and 1."""
 
 
 class ZScoreDetector(KnownMoments):
@@ -49,7 +51,7 @@ class ZScoreDetector(KnownMoments):
     kind: Literal["zscore"] = "zscore"
     aggregate: Literal["mean_square", "max", "upper_tail"] = "mean_square"
     """Score of a flow: mean of z squared, the largest absolute z, or -log(1 - Phi(z)) of the largest z,
-    which only sees what lies above the mean."""
+    which only detects values above the mean."""
 
 
 class MahalanobisDetector(MomentsBase):
@@ -63,11 +65,11 @@ class HalfSpaceTreesDetector(DetectorBase):
 
     kind: Literal["half_space_trees"] = "half_space_trees"
     trees: int = Field(10, ge=1, le=1_000)
-    """Trees of a node."""
+    """Trees per node."""
     height: int = Field(8, ge=1, le=15)
     """Height of a tree."""
     window: int = Field(250, ge=8, le=100_000)
-    """Last learned flows that others are compared with."""
+    """Size of the reference window of recently learned flows."""
 
 
 class IsolationForestDetector(DetectorBase):
@@ -75,11 +77,11 @@ class IsolationForestDetector(DetectorBase):
 
     kind: Literal["isolation_forest"] = "isolation_forest"
     trees: int = Field(100, ge=1, le=1_000)
-    """Trees of a node."""
+    """Trees per node."""
     window: int = Field(512, ge=8, le=100_000)
-    """Last learned flows that others are compared with."""
+    """Size of the reference window of recently learned flows."""
     refit_every: int = Field(50, ge=1)
-    """Steps in which a node learned between two of its refits; nodes take turns."""
+    """Learning steps between refits of a node's forest. Refits are staggered across nodes."""
 
 
 class EcodDetector(DetectorBase):
@@ -87,11 +89,11 @@ class EcodDetector(DetectorBase):
 
     kind: Literal["ecod"] = "ecod"
     window: int = Field(512, ge=8, le=100_000)
-    """Last learned flows that others are compared with."""
+    """Size of the reference window of recently learned flows."""
 
 
 class HbosDetector(MomentsBase):
-    """Histogram of each feature (Goldstein and Dengel 2012), exponentially forgetting."""
+    """Histogram of each feature (Goldstein and Dengel 2012), with exponential forgetting."""
 
     kind: Literal["hbos"] = "hbos"
     bins: int = Field(10, ge=2, le=1_000)
@@ -111,7 +113,7 @@ class CusumDetector(KnownMoments):
 
     kind: Literal["cusum"] = "cusum"
     slack: float = Field(0.5, ge=0)
-    """Half the shift, in standard deviations, that the chart is to notice (k)."""
+    """Half the shift to detect, in standard deviations (k)."""
 
 
 DetectorConfig = SerializeAsAny[

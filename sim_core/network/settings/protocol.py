@@ -1,4 +1,4 @@
-"""How signatures are made, judged and decided, who breaks the protocol, and what changes in a run."""
+"""Settings for consensus, adversaries, signatures, voting and interventions."""
 
 from __future__ import annotations
 
@@ -11,22 +11,22 @@ from quorumlab.sim_core.schema import Frozen, Positive, Share
 
 
 class ConsensusBase(Frozen):
-    """What all consensus rules have in common."""
+    """Common settings of consensus rules."""
 
     min_turnout: Share = 0.5
-    """Share of the registered voters that must have cast a vote, else the proposal expires."""
+    """Minimum share of registered voters that must vote. Below it, the proposal expires."""
     vote_deadline: int = Field(5, ge=1, le=10_000)
-    """Steps after which a proposal is decided at the latest."""
+    """Maximum number of steps until a proposal is decided."""
     committee: int | None = Field(None, ge=1)
-    """Voters that are drawn for each proposal; without it all nodes, or 100 where there are over
-    1,000 nodes."""
+    """Number of voters sampled for each proposal. Defaults to all nodes, or 100 in networks of more
+    than 1,000 nodes."""
 
 
 class ShareBase(ConsensusBase):
-    """What rules have in common that count shares."""
+    """Common settings of rules based on vote shares."""
 
     base: Literal["cast", "all"] = "cast"
-    """Shares are taken of the votes cast, or of all registered voters."""
+    """Denominator of the vote share: votes `cast`, or `all` registered voters."""
 
 
 class MajorityConsensus(ShareBase):
@@ -36,7 +36,7 @@ class MajorityConsensus(ShareBase):
 
 
 class SupermajorityConsensus(ShareBase):
-    """At least a share accepts."""
+    """At least a given share accepts."""
 
     kind: Literal["supermajority"] = "supermajority"
     share: float = Field(2 / 3, gt=0.5, le=1)
@@ -72,10 +72,10 @@ class NoAdversary(Frozen):
 
 
 class AdversaryBase(Frozen):
-    """What all adversaries have in common."""
+    """Common settings of adversaries."""
 
     share: Share = 0.2
-    """Share of the nodes that lie."""
+    """Share of nodes that are malicious."""
 
 
 class SilentAdversary(AdversaryBase):
@@ -97,7 +97,7 @@ class FlipperAdversary(AdversaryBase):
 
 
 class PoisonerAdversary(AdversaryBase):
-    """Proposes signatures over its own ordinary traffic, so that confirming them blocks it."""
+    """Proposes signatures of its own benign traffic, to get that traffic blocked."""
 
     kind: Literal["poisoner"] = "poisoner"
 
@@ -109,19 +109,19 @@ class ColluderAdversary(AdversaryBase):
 
 
 class SleeperAdversary(AdversaryBase):
-    """Honest until its reputation is high, then a colluder for good."""
+    """Honest until its reputation is high, then colludes permanently."""
 
     kind: Literal["sleeper"] = "sleeper"
     wake_reputation: float = Field(0.8, gt=0, lt=1)
-    """Mean reputation at which it turns."""
+    """Mean reputation at which a sleeper starts to collude."""
 
 
 class SybilAdversary(AdversaryBase):
-    """Colluders that join the network together, late."""
+    """Colluders that all join the network at a later step."""
 
     kind: Literal["sybil"] = "sybil"
     join_step: int = Field(30, ge=1)
-    """Step in which they join; before, they are not there."""
+    """Step at which the sybils join the network."""
 
 
 AdversaryConfig = SerializeAsAny[
@@ -141,50 +141,51 @@ AdversaryConfig = SerializeAsAny[
 
 
 class SignatureConfig(Frozen):
-    """How flagged flows become a signature, and what a signature matches."""
+    """Creation and matching of attack signatures."""
 
     min_support: int = Field(3, ge=1, le=1_000)
-    """Flagged flows, not covered by the blacklist, that a node needs for a proposal."""
+    """Minimum number of flagged flows, not already blacklisted, for a proposal."""
     cooldown_steps: int = Field(10, ge=0, le=100_000)
-    """Steps between two proposals of one node."""
+    """Minimum steps between two proposals from one node."""
     match_radius: Positive = 2.0
-    """Largest root mean square distance to the centroid, in scales, that is a match."""
+    """A flow matches if its scaled root mean square distance to the centroid is at most this."""
 
 
 class VotingConfig(Frozen):
-    """How an honest node judges a signature."""
+    """How honest nodes vote on a signature."""
 
     mode: Literal["detector", "competence"] = "detector"
-    """`detector`: by its own detector and recent flows; `competence`: right with a probability."""
+    """`detector` uses the node's detector and recent flows; `competence` votes correctly with a
+    fixed probability."""
     competence: Share = 0.8
-    """Probability of a right vote in mode `competence`."""
+    """Probability of a correct vote in `competence` mode."""
     max_benign_coverage: Share = 0.05
-    """Largest share of its recent flows that an acceptable signature may cover."""
+    """A node rejects signatures that match more than this share of its recent flows."""
     unseen: Literal["judge", "abstain"] = "judge"
-    """What to do where fewer than 3 recent flows lie near the centroid."""
+    """Whether a node votes (`judge`) or abstains when fewer than 3 recent flows are near the centroid."""
 
 
 SECTIONS = ("consensus", "adversary", "voting", "signature")
-"""What an intervention can replace."""
+"""Sections that an intervention can replace."""
 
 
 class InterventionConfig(Frozen):
-    """Another policy from a step on, after the same history.
+    """A change of policy during a run.
 
-    Each section that is given replaces the run's own as a whole.
+    Each section you set replaces the whole original section.
     """
 
     step: int | None = Field(None, ge=1, le=10_000_000)
-    """First step in which it holds; null: never. At or beyond the horizon it waits until the run grows
-    beyond it."""
+    """First step with the new policy. Null means never. A step at or beyond the horizon takes
+    effect only if you extend the run."""
     consensus: ConsensusConfig | None = None
-    """Another consensus rule, with as many voters; null: as before."""
+    """New consensus rule, with the same number of voters. Null keeps the original."""
     adversary: AdversaryConfig | None = None
-    """Other liars; null: as before. Sybils can be neither before nor after."""
+    """New adversary. Null keeps the original. Neither may be `sybil`."""
     voting: VotingConfig | None = None
-    """Another way to judge signatures, with the keys of `voting`; null: as before."""
+    """New `voting` section. Null keeps the original."""
     signature: SignatureConfig | None = None
-    """Other signatures, with the keys of `signature`; null: as before."""
+    """New `signature` section. Null keeps the original."""
 
     @property
     def replaced(self) -> dict[str, Any]:

@@ -1,4 +1,4 @@
-"""What the nodes watch."""
+"""Traffic source settings."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ AttackFamily = Literal["port_scan", "ddos", "brute_force", "exfiltration", "beac
 
 
 class Campaign(Frozen):
-    """One attack: which family, when, on which nodes, in which share of their flows."""
+    """An attack campaign: its family, timing, targets and volume."""
 
     family: AttackFamily
     """Attack family."""
@@ -23,26 +23,26 @@ class Campaign(Frozen):
     duration: int = Field(ge=1)
     """Length in steps."""
     node_share: PositiveShare = 1.0
-    """Share of the nodes that are hit (spread `static`)."""
+    """Share of nodes under attack (spread `static`)."""
     flow_share: PositiveShare = 0.2
-    """Share of a hit node's flows that belong to the attack."""
+    """Share of a targeted node's flows that belong to the attack."""
     intensity: Positive = 1.0
-    """Factor on the family's shift of the features."""
+    """Multiplier for the family's feature shift."""
     spread: Literal["static", "worm"] = "static"
-    """`static`: the same nodes all the time; `worm`: infected nodes infect their neighbours."""
+    """`static` targets a fixed set of nodes; with `worm`, infected nodes infect their neighbours."""
     first_infected: int = Field(1, ge=1)
     """Nodes infected at the start (spread `worm`)."""
     transmission: Share = 0.05
     """Probability that an infectious node infects a neighbour in a step (spread `worm`)."""
     infectious_steps: int | None = Field(None, ge=1)
-    """Steps that a node stays infected and infectious (spread `worm`); without it to the end."""
+    """Steps that a node stays infectious (spread `worm`). Defaults to the rest of the campaign."""
 
 
 class CampaignTraffic(Frozen):
-    """What sources with a schedule of attacks have in common."""
+    """Common settings of sources with an attack schedule."""
 
     warmup_flows: int = Field(256, ge=8, le=100_000)
-    """Benign flows per node, seen before step 0, that start detector and threshold."""
+    """Benign flows per node used to fit the detector and threshold before step 0."""
     campaigns: tuple[Campaign, ...] = Field((), max_length=64)
     """Schedule of attacks."""
     drift: float = Field(0.0, ge=0)
@@ -56,11 +56,11 @@ class SyntheticTraffic(CampaignTraffic):
 
     kind: Literal["synthetic"] = "synthetic"
     mixture_alpha: Positive = 1.0
-    """Dirichlet parameter of each node's mixture of services: small, and nodes differ a lot."""
+    """Dirichlet concentration of each node's service mix. Smaller values make nodes differ more."""
 
 
 class GaussianTraffic(CampaignTraffic):
-    """Standard normal benign flows; attacks shift every feature. For controls and laws."""
+    """Standard normal benign flows; attacks shift every feature. For controls and checks against theory."""
 
     kind: Literal["gaussian"] = "gaussian"
     features: int = Field(1, ge=1, le=256)
@@ -68,28 +68,28 @@ class GaussianTraffic(CampaignTraffic):
 
 
 class ReplayTraffic(Frozen):
-    """What all replays of recorded flows have in common."""
+    """Common settings of sources that replay recorded flows."""
 
     path: str | None = None
-    """Folder of the data files, or the file; without it that data set below QUORUMLAB_DATA."""
+    """Data file or folder. Built-in data sets default to their folder in QUORUMLAB_DATA."""
     split: Literal["iid", "dirichlet", "column", "time"] = "iid"
-    """How rows belong to nodes: all rows to each, by Dirichlet(`split_alpha`) over labels, by the
-    values of an id column, or as consecutive pieces in order of time."""
+    """Assignment of rows to nodes: all rows to every node (`iid`), Dirichlet(`split_alpha`) over
+    labels, by an id `column`, or in consecutive `time` slices."""
     split_alpha: Positive = 1.0
-    """Dirichlet parameter of split `dirichlet`: small, and nodes see very different labels."""
+    """Concentration of the `dirichlet` split. Smaller values make the nodes' labels differ more."""
     order: Literal["random", "time"] = "random"
     """`random`: each flow is drawn from the node's rows with replacement; `time`: each row once,
     in order of time."""
     attack_share: Share | None = None
-    """Share of attack flows (order `random`: drawn; `time`: surplus rows are left out at random);
-    without it that of the data."""
+    """Share of attack flows. Order `random` samples at this rate; `time` drops surplus rows at
+    random. Defaults to the share in the data."""
     transform: Literal["none", "log1p"] = "none"
     """Transform of the numeric columns before scaling; `log1p` keeps the sign."""
     symbolic: Literal["drop", "one_hot"] = "drop"
-    """What becomes of symbolic columns."""
+    """Drop categorical columns, or one-hot encode them."""
     warmup_share: PositiveShare = 0.5
-    """Share of the benign rows that start scaler, detector and threshold and are not replayed,
-    where no other file gives them (order `time`: the first ones)."""
+    """Share of benign rows held out to fit the scaler, detector and threshold when there is no
+    separate warm-up file. Order `time` takes the first rows."""
 
 
 class NslKddTraffic(ReplayTraffic):
@@ -97,11 +97,11 @@ class NslKddTraffic(ReplayTraffic):
 
     kind: Literal["nsl_kdd"] = "nsl_kdd"
     file: Literal["KDDTest+.txt", "KDDTrain+_20Percent.txt"] = "KDDTest+.txt"
-    """File that is replayed."""
+    """File to replay."""
     warmup_file: Literal["KDDTest+.txt", "KDDTrain+_20Percent.txt"] = "KDDTrain+_20Percent.txt"
-    """File whose benign rows give scaler, detector and threshold their start."""
+    """File whose benign rows are used to fit the scaler, detector and threshold."""
     split_column: Literal["service", "protocol_type", "flag"] = "service"
-    """Column of split `column`."""
+    """Column that assigns rows to nodes with `split=column`."""
 
 
 class SmtpTraffic(ReplayTraffic):
@@ -110,7 +110,7 @@ class SmtpTraffic(ReplayTraffic):
     kind: Literal["smtp"] = "smtp"
 
     @model_validator(mode="after")
-    def _has_what_it_needs(self) -> SmtpTraffic:
+    def _check_split(self) -> SmtpTraffic:
         if self.split == "column":
             raise ValueError("traffic=smtp has no id column: choose another traffic.split")
         return self
@@ -130,45 +130,46 @@ class NabTraffic(Frozen):
 
     kind: Literal["nab"] = "nab"
     path: str | None = None
-    """Folder of the data files, or the file; without it that data set below QUORUMLAB_DATA."""
+    """Data file or folder. Built-in data sets default to their folder in QUORUMLAB_DATA."""
     files: tuple[NabFile, ...] = Field(("ec2_network_in_257a54",), min_length=1)
-    """Streams; node i replays number i modulo their count, a flow per row in order of time."""
+    """Streams, assigned to nodes round-robin. Each row is one flow, replayed in time order."""
     lags: int = Field(1, ge=1, le=256)
     """Features of a flow: the value and the `lags - 1` before it."""
     warmup_share: PositiveShare = 0.15
-    """First share of the rows (at most 750) that starts scaler, detector and threshold (the
-    probationary period of the benchmark)."""
+    """Initial share of rows (at most 750 rows) used to fit the scaler, detector and threshold. This
+    is NAB's probationary period."""
 
 
 TABLES_FOLDER = "QUORUMLAB_TABLES"
-"""Environment variable with the folder in which processes share the tables that they have read."""
+"""Environment variable for the directory where processes share parsed tables."""
 DEFAULT_BENIGN = ("0", "false", "normal", "normal.", "benign", "background")
 Missing = Literal["drop", "zero", "refuse"]
 
 
 class TableColumns(Frozen):
-    """Which columns of a table mean what."""
+    """Roles of a table's columns."""
 
     label: str | None = None
-    """Column of the labels; without it, it is recognised."""
+    """Label column. Detected by default."""
     benign: Texts | None = Field(None, min_length=1)
-    """Labels that are benign, * for anything; each other label is an attack family of its own. Case and outer
-    blanks do not count. Without it, those of the data set, or: 0, normal, benign, background."""
+    """Benign labels; * is a wildcard. Every other label is an attack family. Case and surrounding
+    spaces are ignored. Defaults to the known data set's labels, or 0, false, normal, benign and
+    background."""
     numeric: Texts | None = None
-    """Numeric columns that are features; without it all but row numbers, times, identifiers,
-    addresses and ports."""
+    """Numeric feature columns. Defaults to all except row numbers, times, identifiers, addresses
+    and ports."""
     symbolic: Texts = ()
-    """Symbolic columns."""
+    """Categorical columns."""
     ignore: Texts = ()
-    """Columns that are left out."""
+    """Columns to ignore."""
     node: str | None = None
-    """Column of the id by which rows belong to nodes (split `column`)."""
+    """Id column that assigns rows to nodes with `split=column`."""
     time: str | None = None
-    """Column of the order in time; without it that of the rows."""
+    """Time column to sort by. Defaults to the row order."""
     bytes_transferred: str | None = None
-    """Column of the bytes of a flow, for its record."""
+    """Column with a flow's size in bytes, stored in its ledger entry."""
     protocol: str | None = None
-    """Column of the protocol (a name or an IANA number), for its record."""
+    """Column with a flow's protocol (name or IANA number), stored in its ledger entry."""
 
 
 class TableTraffic(ReplayTraffic):
@@ -178,21 +179,23 @@ class TableTraffic(ReplayTraffic):
     transform: Literal["none", "log1p"] = "log1p"
     """Transform of the numeric columns before scaling; `log1p` keeps the sign."""
     columns: TableColumns = TableColumns()
-    """Which columns mean what; npz files have `X` (columns x0, x1, ...) and `y` (column y)."""
+    """Column roles; npz files have `X` (columns x0, x1, ...) and `y` (column y)."""
     missing: Missing | None = None
-    """What becomes of gaps and infinite values: `drop` leaves out the row, `zero` puts 0 there. Without it, what
-    is known of the data set, or `drop`."""
+    """Handling of missing and infinite values: `drop` the row, replace with `zero`, or `refuse` the
+    file. Defaults to the known data set's setting, or `drop`."""
     max_mb: int = Field(1_000, ge=1)
-    """Megabytes of text that are used at most: of larger files, every second row, or every third, and so on."""
+    """Maximum megabytes of text to use. Larger files are subsampled to every n-th row."""
     catalogue: str | None = None
-    """YAML file with data sets of your own, which are recognised by their columns."""
+    """YAML catalogue of your own data sets, which are recognised by their columns."""
     warmup_path: str | None = None
-    """Another file whose benign rows start scaler, detector and threshold."""
+    """Separate file whose benign rows are used to fit the scaler, detector and threshold."""
 
     @model_validator(mode="after")
-    def _has_what_it_needs(self) -> TableTraffic:
+    def _check_split(self) -> TableTraffic:
         if self.split == "column" and self.columns.node is None:
-            raise ValueError("split=column needs traffic.columns.node, the column of the id")
+            raise ValueError(
+                "split=column needs traffic.columns.node, the column that identifies the node"
+            )
         return self
 
 

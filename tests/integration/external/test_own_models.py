@@ -123,7 +123,7 @@ def test_functions_commands_and_programs(
         ("input()", "EOFError: EOF when reading a line"),
         ("print('last words', flush=True); os._exit(3)", "exit code 3\n  it printed: last words"),
         ("os.kill(os.getpid(), 9)", "the model's process ended: SIGKILL"),
-        ("time.sleep(1000)", "passed limits.max_seconds=2"),
+        ("time.sleep(1000)", "exceeded limits.max_seconds=2"),
         ("x = b'x' * 10**9; time.sleep(1000)", "MiB, more than limits.memory_mb=600"),
         ("return 'many'", "expected numbers by name, such as {{'sheep': 120}}, not 'many'"),
         ("return None", "not None"),

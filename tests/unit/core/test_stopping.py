@@ -32,7 +32,7 @@ def stopping_count(values: list[float], until: UntilConfig = F1, batch: int = BA
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
-        ({}, "say how narrow"),
+        ({}, "half_width or relative"),
         ({"half_width": 0}, "greater than 0"),
     ],
 )

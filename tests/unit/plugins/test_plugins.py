@@ -28,7 +28,7 @@ PLUGIN = Plugin(config=Config, make=Scores)
 """
 BROKEN = {
     "no_such_library": "import no_such_library",
-    "names a str": "PLUGIN = 'text'",
+    "is a str": "PLUGIN = 'text'",
     "DetectorBase": DETECTOR.replace("(DetectorBase)", "(Frozen)"),
     'Literal\\["own"\\]': DETECTOR.replace('"own"', '"another"'),
     "lacks learn": DETECTOR.replace("learn", "forget"),
