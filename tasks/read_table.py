@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.sim_core.analysis.tables import MLFLOW
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DataError
-from quorumlab.tasks.mlflow_client import mlflow_client
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -54,6 +53,8 @@ def read_table(source: str, keys: Sequence[str], workspace: Path) -> pd.DataFram
 def _read_mlflow(name: str, workspace: Path) -> pd.DataFrame:
     """Return parameters and metrics of the finished runs of an experiment, the oldest first."""
     import pandas as pd
+
+    from quorumlab.tasks.mlflow_client import mlflow_client
 
     address = os.environ.get("MLFLOW_TRACKING_URI")
     tracking = TrackingConfig(kind="mlflow_server" if address else "mlflow_local", uri=address)

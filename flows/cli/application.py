@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from importlib.metadata import version
 from pathlib import Path
 from typing import Annotated
 
@@ -21,3 +22,18 @@ WorkspaceOption = Annotated[
     Option("--workspace", envvar="QUORUMLAB_WORKSPACE", help="Folder of everything kept."),
 ]
 DEFAULT_WORKSPACE = Path("workspace")
+
+
+def _show_version(is_asked: bool) -> None:  # noqa: FBT001 - typer passes it
+    if is_asked:
+        print(f"quorumlab {version('quorumlab')}")
+        raise typer.Exit
+
+
+@app.callback()
+def _common_options(
+    _: Annotated[
+        bool, Option("--version", callback=_show_version, help="Show the version and exit.")
+    ] = False,
+) -> None:
+    """Declare the options that come before a command."""

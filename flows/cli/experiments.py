@@ -10,7 +10,6 @@ from rich.console import Console
 from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
-from quorumlab.flows.config.overrides import choose_model
 
 PASSED_TO_HYDRA = ("--help", "-h", "--hydra-help", "--cfg", "-c", "--info", "-i", "--resolve", "-r")
 COMPLETION = ("--shell-completion", "-sc")
@@ -50,6 +49,8 @@ def run(
     A sweep with -m KEY=A,B; a preset with +study=NAME; --cfg job shows the composed configuration
     and --help all choices. The same command again goes on where it was.
     """
+    from quorumlab.flows.config.overrides import choose_model
+
     overrides = [*choose_model(model, python), *context.args]
     if any(word.split("=")[0] in (*PASSED_TO_HYDRA, *COMPLETION) for word in overrides):
         from quorumlab.flows.config.hydra_config import hand_to_hydra
@@ -91,6 +92,7 @@ def optimise(
     a larger optimise.trials adds to it.
     """
     from quorumlab.flows.commands.optimise import optimise as run_optimisation
+    from quorumlab.flows.config.overrides import choose_model
 
     overrides = [*choose_model(model, python), *context.args]
     run_optimisation(overrides, config_name=config_name, as_json=as_json)

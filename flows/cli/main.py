@@ -16,6 +16,7 @@ from quorumlab.flows.cli import experiments, results, services
 from quorumlab.flows.cli.application import app
 from quorumlab.flows.cli.data import data_app
 from quorumlab.flows.environment import leave, prepare_process
+from quorumlab.flows.extras import explain_missing_extra
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
 from quorumlab.sim_core.messages import shortened
 
@@ -35,7 +36,8 @@ def main() -> None:
     arguments = [word for word in sys.argv[1:] if word != "--debug"]
     is_debug = len(arguments) < len(sys.argv) - 1
     try:
-        code = app(args=arguments, standalone_mode=False)
+        with explain_missing_extra("this command"):
+            code = app(args=arguments, standalone_mode=False)
         if code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt
     except TyperException as error:

@@ -57,7 +57,6 @@ def compare(
     Of experiments in the workspace, or of any program's results in a table; nothing is executed.
     """
     from quorumlab.flows.commands.compare import compare_experiments, compare_table
-    from quorumlab.flows.commands.inspect import opened
     from quorumlab.sim_core.analysis.tables import is_table
 
     asked: dict[str, Any] = {
@@ -76,6 +75,8 @@ def compare(
     elif point or seed:
         raise UserError("--point and --seed are for tables: FILE.csv, FILE.parquet or mlflow:NAME")
     else:
+        from quorumlab.flows.commands.inspect import opened
+
         asked |= {"across_versions": across_versions, "html_file": html_file}
         with opened(workspace) as (_, ledger):
             report, about = compare_experiments(ledger, experiments, Console(), **asked)

@@ -7,23 +7,23 @@ from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
-from quorumlab.flows.commands.inspect import find_experiment
 from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, steps_frame
 from quorumlab.sim_core.analysis.tables import runs_of_table
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.row_checks import stored_points
-from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_registry import directed
 from quorumlab.sim_core.simulation import Metric
 from quorumlab.tasks.read_table import read_table
-from quorumlab.tasks.report.page import Origin
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.tasks.report.page import Origin
 
 
 def compare_experiments(
@@ -47,6 +47,11 @@ def compare_experiments(
         UserError: an experiment, point or metric is not there, the versions of the model differ, or
             there is nothing to compare.
     """
+    # Imported here, because `compare_table` works without `quorumlab[all]`.
+    from quorumlab.flows.commands.inspect import find_experiment
+    from quorumlab.sim_core.ledger.row_checks import stored_points
+    from quorumlab.tasks.report.page import Origin
+
     names = list(dict.fromkeys(names))
     about: list[dict[str, Any]] = []
     origins: list[Origin] = []

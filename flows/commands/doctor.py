@@ -96,9 +96,9 @@ def check_all(folder: Path) -> Iterator[CheckResult]:
 
 def check_libraries() -> CheckResult:
     """Compare installed libraries with the requirements."""
-    needed = [text for text in requires("quorumlab") or [] if "extra ==" not in text]
+    needed = requires("quorumlab") or []
     if wrong := unmet(needed):
-        return CheckResult("libraries", "problem", ", ".join(wrong), "make setup installs them")
+        return CheckResult("libraries", "problem", ", ".join(wrong), "pip install 'quorumlab[all]'")
     return CheckResult("libraries", "ok", f"{len(needed)} requirements are met")
 
 
@@ -167,7 +167,7 @@ def unmet(requirements: Sequence[str]) -> list[str]:
     """
     wrong = []
     for wanted in map(Requirement, requirements):
-        if wanted.marker is not None and not wanted.marker.evaluate():
+        if wanted.marker is not None and not wanted.marker.evaluate({"extra": "all"}):
             continue
         try:
             found = version(wanted.name)

@@ -13,13 +13,13 @@ import numpy as np
 from quorumlab.sim_core.analysis.tables import TableRun
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.ledger.rows import read_step_metrics
-from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_registry import load_model, main_metrics
 from quorumlab.sim_core.simulation import Metrics
 
 if TYPE_CHECKING:
     import pandas as pd
+
+    from quorumlab.sim_core.ledger.store import Ledger
 
 CONFIDENCE = 0.95
 ROUNDING = 1e-9
@@ -253,6 +253,8 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     Columns `run_id`, `label` and `replicate` come first.
     """
     import pandas as pd
+
+    from quorumlab.sim_core.ledger.rows import read_step_metrics
 
     runs = pd.DataFrame(
         [(r.number, r.run_id, r.label, r.replicate, r.horizon) for r in records],

@@ -149,7 +149,7 @@ class Traces:
         except ImportError as error:
             raise ConfigurationError(
                 f"{VARIABLES[0]} is set, but the exporter of traces is not installed. Install it with "
-                "pip install 'quorumlab[traces]', or unset the variable"
+                "pip install 'quorumlab[all]', or unset the variable"
             ) from error
         from opentelemetry.sdk.resources import Resource
         from opentelemetry.sdk.trace import TracerProvider

@@ -50,7 +50,7 @@ def with_profiler(spec: RunSpec, kind: ProfileKind) -> RunSpec:
     library = LIBRARIES.get(kind)
     if library is not None and find_spec(library) is None:
         raise ConfigurationError(
-            f"{library} is not installed. Install it with: pip install 'quorumlab[profile]'"
+            f"{library} is not installed. Install it with: pip install 'quorumlab[all]'"
         )
     return replace(spec, profile=kind, max_seconds=SLOWDOWN * spec.max_seconds)
 

@@ -2,7 +2,7 @@
 
 from quorumlab import run
 
-done = run("simulation.nodes=50", points={"honest": [], "liars": ["adversary=poisoner"]})
+done = run("simulation.nodes=50", points={"honest": [], "poisoned": ["adversary=poisoner"]})
 done.runs.groupby("label")["f1"].mean()
 """
 
@@ -18,7 +18,10 @@ __all__ = ["Results", "load", "run"]
 
 def __getattr__(name: str) -> Any:
     if name in __all__:  # commands do not need pandas
-        from quorumlab.flows import api
+        from quorumlab.flows.extras import explain_missing_extra
+
+        with explain_missing_extra(f"quorumlab.{name}"):
+            from quorumlab.flows import api
 
         return getattr(api, name)
     raise AttributeError(f"module 'quorumlab' has no attribute {name!r}")

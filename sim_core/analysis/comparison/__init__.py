@@ -1,4 +1,4 @@
 """Comparisons of points with a baseline: differences, corrected p-values, and a verdict in words.
 
-scipy.stats and statsmodels are imported when they are needed, because they take 100 MB.
+scipy.stats is imported only when needed, because it is large.
 """

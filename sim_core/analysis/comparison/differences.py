@@ -8,7 +8,6 @@ from bisect import bisect_left
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -171,15 +170,15 @@ def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool
     """
     if sd == 0:
         return 2
-    from statsmodels.stats.power import TTestIndPower, TTestPower
-
-    test: Any = TTestPower() if is_paired else TTestIndPower()
+    from scipy import stats
 
     def is_enough(n: int) -> bool:
-        if effect / sd * math.sqrt(n if is_paired else n / 2) > CERTAIN and n > 3:
+        shift = effect / sd * math.sqrt(n if is_paired else n / 2)
+        if shift > CERTAIN and n > 3:
             return True
+        freedom = n - 1 if is_paired else 2 * n - 2
         # one tail: the other adds nothing at such powers, and is NaN for some n (scipy 1.17)
-        return bool(test.power(effect / sd, n, alpha / 2, alternative="larger") >= POWER)
+        return bool(stats.nct.sf(stats.t.isf(alpha / 2, freedom), freedom, shift) >= POWER)
 
     numbers = range(2, MOST + 1)
     found = bisect_left(numbers, True, key=is_enough)

@@ -47,5 +47,5 @@ def test_missing_profiler_is_named(
     make_spec: Callable[..., RunSpec], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(profilers, "find_spec", lambda _: None)
-    with pytest.raises(ConfigurationError, match=r"memray.*quorumlab\[profile\]"):
+    with pytest.raises(ConfigurationError, match=r"memray.*quorumlab\[all\]"):
         with_profiler(make_spec(), "memory")
