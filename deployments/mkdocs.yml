@@ -1,11 +1,11 @@
 # The documentation as a site: `make docs` builds it into site/, `make check` builds it strictly.
-# Nothing in it is loaded from elsewhere: no fonts, no scripts, no pictures.
+# The site loads no external fonts, scripts or images.
 site_name: quorumlab
-site_description: Batch experiments on decentralised threat detection
+site_description: Run simulations in batches and find out which differences are real
 site_url: ""
 docs_dir: ../docs
 site_dir: ../site
-use_directory_urls: false # pages open from the disk as well; search alone needs a server (mkdocs serve)
+use_directory_urls: false # pages open from the disk as well; only search needs a server (mkdocs serve)
 
 theme:
   name: material
@@ -67,7 +67,7 @@ markdown_extensions:
       guess_lang: false
   - toc:
       permalink: true
-      slugify: !!python/object/apply:pymdownx.slugs.slugify # anchors as the forge makes them
+      slugify: !!python/object/apply:pymdownx.slugs.slugify # anchors as GitHub makes them
         kwds:
           case: lower
 
@@ -95,6 +95,7 @@ plugins:
 nav:
   - Start:
       - Contents: index.md
+      - concepts.md
       - Your first experiment: tutorial/first-experiment.md
       - Run it as a service: tutorial/as-a-service.md
   - Guides:

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import re
 import shlex
+import subprocess
+import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.program import Program
+from tests.program import COMMAND, Program
 
 ROOT = Path(__file__).resolve().parents[1]
 README = ROOT / "README.md"
@@ -19,9 +22,9 @@ PAGES = [
 WITH_PLUGINS = ("plugins.md",)
 """Pages whose commands need the example package of tests/plugins."""
 BLOCK = re.compile(r'^```(\w*)(?: title="(.+?)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
-NOT_RUN = re.compile(r"<!-- not run: .+ -->\n+\Z")
-PROGRAM = (".venv/bin/quorumlab", "quorumlab")
-OTHER_PROGRAMS = ("make", "source", "export", ".venv/bin/python")
+MARK = re.compile(r"<!-- ((?:not run|tested by): .+) -->\n+\Z")
+SETUP = ("make", "source")
+"""Commands that set up the checkout or start the tests, so no test can run them."""
 QUICK = ("executor=inline", "tracking=off")
 
 
@@ -31,18 +34,15 @@ class Block:
 
     language: str
     text: str
-    is_run: bool
-    """Whether it has no mark that says why tests cannot run it."""
+    mark: str | None
+    """`tested by: TEST` or `not run: REASON`. `follow_page` skips blocks with a mark."""
     file: str | None = None
     """Name of the file that a reader saves it in."""
 
-
-@dataclass(frozen=True)
-class Command:
-    """Words that a reader types after `quorumlab`."""
-
-    block: Block
-    argv: tuple[str, ...]
+    @property
+    def lines(self) -> list[str]:
+        """Command lines of a shell block."""
+        return self.text.replace("\\\n", " ").splitlines() if self.language == "bash" else []
 
 
 def name_of(page: Path) -> str:
@@ -54,55 +54,72 @@ def blocks_of(page: Path) -> Iterator[Block]:
     """Yield the fenced blocks of a page."""
     text = page.read_text("utf-8")
     for match in BLOCK.finditer(text):
-        is_run = NOT_RUN.search(text, 0, match.start()) is None
-        yield Block(match[1], match[3].rstrip("\n"), is_run, match[2])
+        mark = MARK.search(text, 0, match.start())
+        yield Block(match[1], match[3].rstrip("\n"), mark[1] if mark else None, match[2])
 
 
-def commands_of(page: Path) -> list[Command]:
-    """Return the program's commands in a page's shell blocks, run or not."""
-    found = []
-    for block in blocks_of(page):
-        if block.language not in ("bash", "console"):
-            continue
-        text = block.text.replace("\\\n", " ")
-        if block.language == "console":
-            text = "\n".join(re.findall(r"^\$ (.+)$", text, re.MULTILINE))
-        for line in text.splitlines():
-            argv = shlex.split(line, comments=True)
-            if argv and argv[0] in PROGRAM:
-                found.append(Command(block, tuple(argv[1:])))
-            elif argv and block.is_run:
-                assert argv[0] in OTHER_PROGRAMS, f"{name_of(page)}: no test runs {line!r}"
-    return found
+def commands_of(page: Path, program: str = "quorumlab") -> list[list[str]]:
+    """Return the arguments of each call of a program on a page."""
+    calls = [shlex.split(line, comments=True) for block in blocks_of(page) for line in block.lines]
+    return [argv[1:] for argv in calls if argv[:1] == [program]]
 
 
-def follow(program: Program, commands: list[Command]) -> list[str]:
-    """Run commands as a reader types them; return their output.
+def execute(program: Program, *argv: str) -> str:
+    """Run another program in the reader's folder and environment; return its output."""
+    environment = {
+        **{k: v for k, v in os.environ.items() if not k.startswith(("QUORUMLAB_", "PREFECT_"))},
+        "PATH": f"{COMMAND.parent}{os.pathsep}{os.environ['PATH']}",
+        "PREFECT_HOME": str(program.folder / "prefect_home"),
+        **program.environment,
+    }
+    done = subprocess.run(
+        argv, cwd=program.folder, env=environment, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, f"{argv}:\n{done.stdout}\n{done.stderr}"
+    return done.stdout
 
-    Experiments are inline and untracked where a command does not say otherwise. `RUN` stands for the
+
+def follow_line(program: Program, line: str) -> str:
+    """Run a command line and return its output.
+
+    Experiments are inline and untracked unless the command chooses otherwise. `RUN` stands for the
     key of a run.
     """
-    outputs = []
-    for command in commands:
-        argv = list(command.argv)
-        if "RUN" in argv:
-            ((key,), *_) = program.query("SELECT run_key FROM run ORDER BY id")
-            argv[argv.index("RUN")] = key[:12]
-        if argv[0] in ("run", "optimise") and "--dry-run" not in argv:
-            chosen = {word.split("=")[0] for word in argv}
-            argv += [word for word in QUICK if word.split("=")[0] not in chosen]
-        done = program.run(*argv)
-        assert done.returncode == 0, f"{argv}:\n{done.stderr}"
-        outputs.append(done.stdout)
-    return outputs
+    name, *argv = shlex.split(line, comments=True)
+    if name in SETUP:
+        return ""
+    if name != "quorumlab":
+        return execute(program, "bash", "-ec", line)
+    if "RUN" in argv:
+        ((key,), *_) = program.query("SELECT run_key FROM run ORDER BY id")
+        argv[argv.index("RUN")] = key[:12]
+    chosen = {word.split("=")[0] for word in argv}
+    if argv[0] in ("run", "optimise") and not chosen & {"--dry-run", "profile"}:
+        argv += [word for word in QUICK if word.split("=")[0] not in chosen]
+    done = program.run(*argv)
+    assert done.returncode == 0, f"{argv}:\n{done.stdout}\n{done.stderr}"
+    return done.stdout
 
 
 def follow_page(program: Program, page: Path) -> str:
-    """Save the files of a page and run its commands, as a reader does; return their output."""
+    """Save the files of a page and run its code and commands in order; return their output."""
+    outputs = []
     for block in blocks_of(page):
         if block.file is not None:
             (program.folder / block.file).write_text(block.text)
-    return "\n".join(follow(program, [c for c in commands_of(page) if c.block.is_run]))
+        elif block.mark is None and block.language == "python":
+            outputs.append(execute(program, sys.executable, "-c", block.text))
+        elif block.mark is None:
+            outputs += [follow_line(program, line) for line in block.lines]
+    return "\n".join(outputs)
+
+
+def assert_output_is_shown(page: Path, output: str) -> None:
+    """Check that each line of a page's `text` blocks is in the output, ignoring white space."""
+    printed = " ".join(output.split())
+    shown = "\n".join(block.text for block in blocks_of(page) if block.language == "text")
+    missing = [line for line in shown.splitlines() if " ".join(line.split()) not in printed]
+    assert not missing, f"{name_of(page)} shows {missing}, but the output is:\n{output}"
 
 
 def text_of(page: Path) -> str:

@@ -2,24 +2,28 @@
 
 from __future__ import annotations
 
-import re
+import sys
 
-from tests.pages import README, ROOT, follow_page
+from tests.pages import README, ROOT, assert_output_is_shown, blocks_of, execute, follow_page
 from tests.program import Program
+
+GUIDES = ROOT / "docs" / "guides"
 
 
 def test_first_run_ends_with_the_verdicts_of_the_readme(program: Program) -> None:
     done = program.run("run", "+study=quickstart", "tracking=off")
     assert done.returncode == 0, done.stderr
-    (shown,) = re.findall(r"```text\n(Compared with .+?)```", README.read_text("utf-8"), re.DOTALL)
-    assert " ".join(shown.split()) in " ".join(done.stdout.split())
+    assert_output_is_shown(README, done.stdout)
 
 
 def test_commands_of_the_readme_work(program: Program) -> None:
-    follow_page(program, README)
+    (write_flows,) = (b.text for b in blocks_of(GUIDES / "traffic.md") if b.language == "python")
+    execute(program, sys.executable, "-c", write_flows)
+    output = follow_page(program, README)
+    assert "speed-1.5 is better" in output
+    assert "fast is better" in output
 
 
 def test_page_on_own_models_ends_with_the_verdict_that_it_shows(program: Program) -> None:
-    page = ROOT / "docs" / "guides" / "your-own-model.md"
-    (shown,) = re.findall(r"```text\n(Compared with .+?)```", page.read_text("utf-8"), re.DOTALL)
-    assert " ".join(shown.split()) in " ".join(follow_page(program, page).split())
+    page = GUIDES / "your-own-model.md"
+    assert_output_is_shown(page, follow_page(program, page))

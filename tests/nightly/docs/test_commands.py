@@ -1,77 +1,99 @@
-"""Every command and notebook of the documentation works as written.
+"""The commands and notebooks of the documentation work, and print what the pages show.
 
-The commands of a page share a workspace and run in their order.
+The commands of a page share a workspace and run in order.
 """
 
 from __future__ import annotations
 
-import os
-import subprocess
+import shutil
 import sys
 from pathlib import Path
 
 import nbformat
 import pytest
 
-from tests.pages import PAGES, ROOT, WITH_PLUGINS, blocks_of, commands_of, follow, name_of
+from tests.integration.flows.services import Services
+from tests.pages import (
+    PAGES,
+    README,
+    ROOT,
+    WITH_PLUGINS,
+    assert_output_is_shown,
+    blocks_of,
+    commands_of,
+    execute,
+    follow_line,
+    follow_page,
+    name_of,
+)
 from tests.program import Program
 
 pytestmark = pytest.mark.timeout(3_600)
+GUIDES = ROOT / "docs" / "guides"
+SERVICES = GUIDES / "services.md"
+TESTED_ELSEWHERE = (README, GUIDES / "your-own-model.md", SERVICES)
+"""The first two by tests/integration/docs, the last by its own test below."""
 RUN = [
     page
     for page in PAGES
-    if page.name not in WITH_PLUGINS
-    and (
-        any(command.block.is_run for command in commands_of(page))
-        or any(block.is_run and block.language == "python" for block in blocks_of(page))
-    )
+    if page not in TESTED_ELSEWHERE
+    and any(b.mark is None and b.language in ("bash", "python") for b in blocks_of(page))
 ]
 NOTEBOOKS = sorted((ROOT / "docs" / "notebooks").glob("*.ipynb"))
 EXECUTE = """
 import sys, nbclient, nbformat
 notebook = nbformat.read(sys.argv[1], as_version=4)
-nbclient.execute(notebook, cwd=".", kernel_name="python3", timeout=100)
+nbclient.execute(notebook, cwd=".", kernel_name="python3", timeout=600)
 nbformat.write(notebook, "executed.ipynb")
 """
 
 
-def run_python(folder: Path, *arguments: str) -> str:
-    """Run Python in a folder, without the settings of the tests; return its output."""
-    mine = {k: v for k, v in os.environ.items() if not k.startswith("QUORUMLAB_")}
-    done = subprocess.run(
-        [sys.executable, "-c", *arguments],
-        cwd=folder,
-        env=mine,
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert done.returncode == 0, done.stderr
-    return done.stdout
+def prepare_plugin_package(program: Program) -> None:
+    """Copy the example package to the reader's folder, and make pip install there, offline."""
+    example = ROOT / "tests" / "integration" / "plugins" / "example_package"
+    shutil.copytree(example, program.folder / "quorumlab-example")
+    site = str(program.folder / "site")
+    program.environment |= {
+        "PYTHONPATH": site,
+        "PIP_TARGET": site,
+        "PIP_NO_INDEX": "1",
+        "PIP_NO_DEPS": "1",
+        "PIP_NO_BUILD_ISOLATION": "0",  # pip reads this one inverted
+    }
 
 
 @pytest.mark.parametrize("page", RUN, ids=name_of)
 def test_all_commands_of_a_page_work(
     page: Path, program: Program, request: pytest.FixtureRequest
 ) -> None:
-    text = page.read_text("utf-8")
-    if "QUORUMLAB_DATA" in text:
-        program.environment["QUORUMLAB_DATA"] = str(request.getfixturevalue("data_folder"))
-    if "QUORUMLAB_LEDGER_URL" in text:
+    words = {word for argv in commands_of(page) for word in argv}
+    if "nsl_kdd" in words:
+        data = request.getfixturevalue("data_folder")
+        program.environment["QUORUMLAB_DATA"] = str(data)
+        shutil.copy(data / "samples" / "zeek_conn.log.labeled", program.folder / "conn.log")
+    if "ledger=postgresql" in words:
         program.environment["QUORUMLAB_LEDGER_URL"] = request.getfixturevalue("postgres").create()
-    commands = commands_of(page)
-    for block in blocks_of(page):
-        if block.file is not None:
-            (program.folder / block.file).write_text(block.text)
-        elif block.is_run and block.language == "python":
-            assert run_python(program.folder, block.text)
-        elif block.is_run:
-            follow(program, [command for command in commands if command.block == block])
+    if page.name in WITH_PLUGINS:
+        prepare_plugin_package(program)
+    assert_output_is_shown(page, follow_page(program, page))
+
+
+def test_commands_of_the_services_page_work(tmp_path: Path) -> None:
+    program = Program(tmp_path)
+    up, *others, down = (b.text for b in blocks_of(SERVICES) if b.lines and b.mark is None)
+    try:
+        follow_line(program, up)
+        address = Services(program, ()).entries["Prefect"]["address"]  # port 4200 may be in use
+        script = "\n".join(others).replace("http://127.0.0.1:4200/api", address)
+        execute(program, "bash", "-ec", script)
+    finally:
+        follow_line(program, down)
+    assert program.summary()["state"] == "finished"
 
 
 @pytest.mark.parametrize("path", NOTEBOOKS, ids=name_of)
 def test_notebook_runs(path: Path, tmp_path: Path) -> None:
-    run_python(tmp_path, EXECUTE, str(path))
+    execute(Program(tmp_path), sys.executable, "-c", EXECUTE, str(path))
     cells = nbformat.read(tmp_path / "executed.ipynb", as_version=4).cells
     outputs = [output for cell in cells for output in cell.get("outputs", [])]
     assert {output.output_type for output in outputs} <= {"display_data", "execute_result"}

@@ -9,7 +9,7 @@ import pytest
 
 from quorumlab.flows.cli.main import app
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
-from tests.pages import PAGES, ROOT, WITH_PLUGINS, commands_of, name_of
+from tests.pages import PAGES, ROOT, WITH_PLUGINS, blocks_of, commands_of, name_of
 
 COMMANDS = {info.name or info.callback.__name__ for info in app.registered_commands}
 GROUPS = {group.name for group in app.registered_groups}
@@ -17,8 +17,7 @@ GROUPS = {group.name for group in app.registered_groups}
 
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_commands_exist_and_compose(page: Path) -> None:
-    for command in commands_of(page):
-        name, *argv = command.argv
+    for name, *argv in commands_of(page):
         assert name in COMMANDS | GROUPS
         if "--model" in argv:
             continue  # a process of its own describes it, see tests/integration/docs
@@ -29,6 +28,22 @@ def test_commands_exist_and_compose(page: Path) -> None:
             compose_experiment(overrides, multirun="-m" in argv)
         if name == "optimise":
             compose_optimisation(argv)
+
+
+@pytest.mark.parametrize("page", PAGES, ids=name_of)
+def test_make_targets_exist(page: Path) -> None:
+    for target, *_ in commands_of(page, "make"):
+        assert f"\n{target}:" in (ROOT / "Makefile").read_text("utf-8")
+
+
+@pytest.mark.parametrize("page", PAGES, ids=name_of)
+def test_skipped_blocks_name_the_test_that_runs_them(page: Path) -> None:
+    for block in blocks_of(page):
+        assert block.language not in ("sh", "shell", "console"), "only `bash` blocks are run"
+        kind, _, test = (block.mark or "").partition(": ")
+        if kind == "tested by":
+            path, _, name = test.partition("::")
+            assert f"\ndef {name}(" in (ROOT / path).read_text("utf-8"), test
 
 
 def test_notebooks_are_kept_without_outputs() -> None:
