@@ -96,13 +96,12 @@ nav:
   - Start:
       - Contents: index.md
       - concepts.md
-      - Your first experiment: tutorial/first-experiment.md
-      - Run it as a service: tutorial/as-a-service.md
+      - tutorial/first-experiment.md
+      - tutorial/as-a-service.md
   - Guides:
       - guides/sweep.md
       - guides/compare.md
       - guides/analyse.md
-      - guides/fork-a-run.md
       - guides/python.md
       - guides/your-own-model.md
       - guides/traffic.md
@@ -110,7 +109,6 @@ nav:
       - guides/resume-and-verify.md
       - guides/services.md
       - guides/monitoring.md
-      - guides/profiles.md
       - guides/deploy.md
       - guides/troubleshooting.md
   - Reference:

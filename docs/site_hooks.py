@@ -1,8 +1,7 @@
-"""Pages of docs/ as a site: what they link to outside of docs/ comes along.
+"""MkDocs hooks for links that point outside docs/.
 
-The pages are written for the forge, where a link to `../README.md` or to a source file leads somewhere.
-MkDocs knows the folder docs/ alone. These hooks add the pages of the checkout's root below `project/`,
-every other file that a page links to as text below `source/`, and turn the links to them.
+MkDocs only reads docs/. The hooks add top-level pages under `project/` and other linked files under
+`source/`, and rewrite the links.
 """
 
 from __future__ import annotations
@@ -24,7 +23,7 @@ PAGES = {
     "CONTRIBUTING.md": "project/contributing.md",
     "SECURITY.md": "project/security.md",
 }
-"""Pages of the root, and where the site has them."""
+"""Top-level pages and their paths on the site."""
 _FENCED = re.compile(r"^```.*?^```$", flags=re.DOTALL | re.MULTILINE)
 _LINK = re.compile(r"(!?\[[^\]]*\]\()([^)\s]+)(\))")
 
@@ -41,7 +40,7 @@ def on_files(files: Files, config: MkDocsConfig) -> Files:
 
 
 def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Files) -> str:
-    """Return a page whose links lead to where the site has their targets."""
+    """Return a page with its links rewritten for the site."""
     del config, files
     uri = page.file.src_uri
     origin = _origin(uri)
@@ -58,7 +57,7 @@ def on_page_markdown(markdown: str, page: Page, config: MkDocsConfig, files: Fil
 
 
 def place_of(link: str, origin: str) -> str | None:
-    """Return where the site has what a page links to; None where that is no file of the checkout.
+    """Return the site path of a link's target, or None if it is not a file in the checkout.
 
     Args:
         link: A link's target, without anchor.
@@ -83,7 +82,7 @@ def place_of(link: str, origin: str) -> str | None:
 
 
 def outside_fences(text: str, change: Callable[[str], str]) -> str:
-    r"""Return a text changed where it is no code.
+    r"""Apply a change to the text outside code blocks.
 
     >>> print(outside_fences("a\n```text\na\n```\na", str.upper))
     A

@@ -120,9 +120,9 @@ def generated() -> str:
         (results if name in NetworkConfig.model_fields else rest).append(part)
     return "\n\n".join(
         [
-            "## What a result depends on",
+            "## Keys that affect results",
             *results,
-            "## How runs are kept, scheduled and looked at",
+            "## Execution, storage and analysis",
             *rest,
         ]
     )
@@ -192,7 +192,7 @@ def merged_rows(members: dict[str, list[Row]]) -> tuple[list[Row], dict[str, lis
 def entries(
     name: str, shapes: list[Schema], files: dict[str, Path], chosen: str, definitions: Schema
 ) -> Iterator[str]:
-    """Yield what the entries of lists of mappings have, and those of the default choice."""
+    """Yield the keys of list entries, and the default entries."""
     values = OmegaConf.to_container(OmegaConf.load(files[chosen]))
     assert isinstance(values, dict)
     lists = {key: item for shape in shapes for key, item in shape["properties"].items()}
@@ -254,7 +254,7 @@ def references(field: Schema) -> list[str]:
 
 
 def conf_default(values: Any, name: str, field: Schema) -> str:
-    """Return a key's default as text: what conf/ has, else what the schema has."""
+    """Return a key's default as text: from conf/, or else from the schema."""
     value = values.get(name, field.get("default")) if isinstance(values, dict) else None
     if isinstance(value, list):
         return f"{len(value)} entries, see below" if value else "`[]`"
@@ -338,7 +338,7 @@ def default_choices() -> dict[str, tuple[str, str]]:
 
 
 def first_comment(path: Path) -> str:
-    """Return what a file of conf/ says about itself in its first line."""
+    """Return the description in the first line of a file in conf/."""
     return path.read_text("utf-8").splitlines()[0].removeprefix("#").strip()
 
 

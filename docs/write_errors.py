@@ -15,23 +15,22 @@ from quorumlab.sim_core.ledger.transactions import POSTGRES_ERRORS, SQLITE_ERROR
 PAGE = Path(__file__).resolve().parent / "reference" / "errors.md"
 HEAD = """# Errors
 
-Errors of the ledger, files, runs, workers, Ray, the dashboard, Prefect and MLflow, what the program does
-about each, and the message that you read. `docs/write_errors.py` writes this page from `sim_core/errors.py`; `tests/integration/flows/test_error_table.py` shows each row.
+This page is generated from `sim_core/errors.py`. Each error is handled in one of three ways:
 
-- **retried**: the program tries again. If that does not help, the command or the run ends.
-- **degraded**: the experiment goes on without the part that is concerned, and says so.
-- **fatal**: the command ends. What is committed stays.
+- **retried**: quorumlab tries again. If that fails too, the run or the command ends.
+- **degraded**: the experiment continues without the affected part, and warns you.
+- **fatal**: the command ends. Saved results are kept.
 
-Mistakes in keys, values, data files and names are always fatal, before anything is started, with
-[exit code 2](commands.md#exit-codes). How to recover: [reliability](../explanation/reliability.md#how-to-recover).
+Invalid keys, values, data files and names fail with [exit code 2](commands.md#exit-codes) before anything starts.
+See also [Troubleshooting](../guides/troubleshooting.md).
 
-| error | what happens | it is | exit code | message |
+| Error | Cause | Handling | Exit code | Message |
 |---|---|---|---|---|
 """
 CODES = """
-## Codes of the databases
+## Database error codes
 
-Beginnings of SQLite's names and of PostgreSQL's SQLSTATE; the longest that fits counts.
+These are prefixes of SQLite error names and PostgreSQL SQLSTATE codes. The longest match applies.
 
 | error | SQLite | PostgreSQL |
 |---|---|---|
@@ -59,7 +58,7 @@ def _row(kind: type[QuorumlabError]) -> str:
 
 
 def in_capitals(message: str) -> str:
-    """Return a message with the places for evidence as readers know them.
+    """Return a message with its placeholders in capitals.
 
     >>> in_capitals("run {run} of {place!r}: {reason}")
     'run RUN of PLACE: REASON'

@@ -17,6 +17,7 @@ from tests.pages import (
     PAGES,
     README,
     ROOT,
+    SETUP,
     WITH_PLUGINS,
     assert_output_is_shown,
     blocks_of,
@@ -37,7 +38,11 @@ RUN = [
     page
     for page in PAGES
     if page not in TESTED_ELSEWHERE
-    and any(b.mark is None and b.language in ("bash", "python") for b in blocks_of(page))
+    and any(
+        block.language == "python" or not all(line.startswith(SETUP) for line in block.lines)
+        for block in blocks_of(page)
+        if block.mark is None
+    )
 ]
 NOTEBOOKS = sorted((ROOT / "docs" / "notebooks").glob("*.ipynb"))
 EXECUTE = """
