@@ -40,7 +40,7 @@ churn:
 metrics:
   from_step: 0
 
-# A change of policy during a run, see docs/guides/fork-a-run.md. Null sections are unchanged.
+# A change of policy during a run, see docs/guides/sweep.md. Null sections are unchanged.
 # consensus and adversary are config groups: consensus@intervention.consensus=bft
 intervention:
   step: null # first step with the new policy; null: never
