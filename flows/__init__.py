@@ -1,1 +1,1 @@
-"""What is launched: flows, the composition of configurations, the command line, the Python API."""
+"""Entry points: Prefect flows, configuration, the command line and the Python API."""

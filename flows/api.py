@@ -41,7 +41,7 @@ class Results:
 
     name: str
     state: str
-    """finished; failed if a run has no result that counts; running, interrupted."""
+    """`finished`, `running`, `interrupted`, or `failed` if a run has no valid result."""
     folder: Path
     """Folder of its files: plots, report, Parquet tables."""
     config: ExperimentConfig = field(repr=False)
@@ -67,7 +67,7 @@ class Results:
             baseline: Label of a point; by default the configuration's, or the first.
             metrics: Metrics to compare; by default the configuration's, or the main ones.
             alpha: Family-wise error rate; by default 0.05.
-            smallest_effect: Share of the baseline's mean that matters; by default the configuration's.
+            smallest_effect: Smallest relevant difference, as a share of the baseline's mean.
 
         Raises:
             UserError: there is no such point or metric, or nothing to compare.
@@ -87,12 +87,12 @@ class Results:
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None
     ) -> pd.DataFrame:
-        """Return the source addresses with the most alerts, at most 100; those with 10 alerts or more.
+        """Return up to 100 source addresses with at least 10 alerts, most alerts first.
 
         Args:
             run_id: The run, as in column `run_id` of `runs`.
-            first_step: First step to look at.
-            last_step: Last step to look at; None: the run's last.
+            first_step: First step to include.
+            last_step: Last step to include; by default the last step of the run.
 
         Raises:
             UserError: there is no such run, or it keeps no alerts. `ledger.detail=alerts` keeps them.
@@ -112,16 +112,16 @@ def run(
     orchestrator: str = "none",
     quiet: bool = False,
 ) -> Results:
-    """Run an experiment, or the part of it that has no result yet, and return its results.
+    """Run an experiment and return its results. Finished runs are reused.
 
     Args:
         overrides: As on the command line, such as `"adversary=poisoner"` or `"+study=quorum"`.
         points: Overrides of each point, by its label; by default those of the study.
         model: A model of your own, as with `--model`: `"wolves.py:WolfSheep"`.
-        workspace: Folder of everything kept; by default QUORUMLAB_WORKSPACE, or `workspace`.
+        workspace: Workspace folder; by default QUORUMLAB_WORKSPACE, or `workspace`.
         orchestrator: `none` for this process; `prefect` for a flow (not within a running event loop,
             such as a notebook's).
-        quiet: Whether to print nothing.
+        quiet: Print nothing.
 
     Raises:
         UserError: the configuration cannot be used.
@@ -129,11 +129,7 @@ def run(
 
     If runs fail, the state of the results is `failed`.
     """
-    arguments = [
-        f"orchestrator={orchestrator}",
-        *choose_model(model),
-        *overrides,
-    ]  # the last counts
+    arguments = [f"orchestrator={orchestrator}", *choose_model(model), *overrides]
     for label, settings in (points or {}).items():
         if isinstance(settings, str):
             raise ConfigurationError(

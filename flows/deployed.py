@@ -1,7 +1,7 @@
-"""What the flows that prefect.yaml deploys have in common: they are started from a form or by a schedule.
+"""Shared code for deployed flows, which a form or a schedule starts.
 
-Each does what a command does. Its worker decides on the workspace, `QUORUMLAB_WORKSPACE`, and on settings of
-all experiments, `QUORUMLAB_OVERRIDES`.
+The worker's environment sets the workspace (`QUORUMLAB_WORKSPACE`) and default overrides
+(`QUORUMLAB_OVERRIDES`).
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ MAX_VERDICTS = 20
 
 
 def run_from_form(overrides: list[str]) -> str:
-    """Run an experiment as a flow within this one, and show its results here; return its name.
+    """Run an experiment as a subflow, show its results on this flow run, and return its name.
 
     Raises:
         UserError: the configuration cannot be used, or exceeds the limits.
@@ -38,7 +38,7 @@ def run_from_form(overrides: list[str]) -> str:
     """
     folder = workspace_folder()
     prepare_environment(folder)
-    common = shlex.split(os.environ.get("QUORUMLAB_OVERRIDES", ""))  # of a key, the last one counts
+    common = shlex.split(os.environ.get("QUORUMLAB_OVERRIDES", ""))  # later overrides win
     everything = [*common, *overrides, f"workspace={folder}"]
     config, points = compose_experiment(everything, multirun=True)
     plan, _ = check_before_start(config, points)
@@ -63,7 +63,7 @@ class OutcomeListener(ProgressListener):
     outcome: Outcome | None = None
 
     def finished(self, outcome: Outcome, run: ExperimentRun) -> None:
-        """Keep it."""
+        """Store the outcome."""
         del run
         self.outcome = outcome
 
@@ -77,7 +77,7 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
     if outcome.comparison is not None:
         findings = [each.sentence for each in outcome.comparison.findings[:MAX_VERDICTS]]
         lines.append(f"## Compared with {outcome.comparison.baseline}")
-        lines += [f"- {text}" for text in findings or ["no difference is shown"]]
+        lines += [f"- {text}" for text in findings or ["no significant difference"]]
     lines += ["## More", *(f"- [{text}]({address})" for text, address in links.items())]
     lines.append(f"- `experiments/{outcome.name}/report.html` in the workspace")
     try:
@@ -88,7 +88,7 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
 
 
 def run_command(name: str, work: Callable[[Console], bool | None]) -> None:
-    """Do what a command does; show its output in the log and as an artifact.
+    """Run a command and show its output in the log and as an artifact.
 
     Raises:
         RunFailed: the work returns False.
@@ -97,10 +97,10 @@ def run_command(name: str, work: Callable[[Console], bool | None]) -> None:
     prepare_environment(workspace_folder())
     output = StringIO()
     try:
-        is_right = work(Console(file=output, width=120, no_color=True))
+        succeeded = work(Console(file=output, width=120, no_color=True))
     finally:
         text = output.getvalue().rstrip()
         get_run_logger().info("%s", text)
         create_markdown_artifact(f"```text\n{text}\n```", key=name, description=name)
-    if is_right is False:
-        raise RunFailed(f"{name}: something is wrong, see the artifact")
+    if succeeded is False:
+        raise RunFailed(f"{name} found a problem. See the artifact of this flow run")

@@ -1,4 +1,4 @@
-"""The flows that are due by the clock: `benchmark`, `canary`, `reconcile` and `clean`."""
+"""The flows that run on a schedule: `benchmark`, `canary`, `reconcile` and `clean`."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ CANARY = (
 
 @flow(name="benchmark", persist_result=False)
 def benchmark(repeat: Annotated[int, Field(ge=1, le=100)] = 5) -> None:
-    """Measure how fast this program is on this machine, and fail if it has become slower.
+    """Measure the speed of quorumlab, and fail if it has become slower.
 
-    The figures are compared with the newest ones of the same cases in WORKSPACE/benchmarks.
+    The baseline is the latest report in WORKSPACE/benchmarks.
 
     Args:
         repeat: Samples of each case, from 1 to 100.
@@ -49,9 +49,9 @@ def benchmark(repeat: Annotated[int, Field(ge=1, le=100)] = 5) -> None:
 
 @flow(name="canary", persist_result=False)
 def canary() -> None:
-    """Simulate a small fixed experiment again, and fail if a ledger head has changed.
+    """Repeat a small fixed experiment, and fail if its results have changed.
 
-    The first time, its heads are recorded. Another version of the model begins a new record.
+    The first run with each model version records the expected results.
     """
     name, folder = run_from_form(list(CANARY)), workspace_folder()
     with opened(folder) as (_, ledger):
@@ -73,7 +73,7 @@ def reconcile(*, dry_run: bool = False) -> None:
 
 @flow(name="clean", persist_result=False)
 def clean(*, dry_run: bool = True) -> None:
-    """Remove what is neither a result nor needed to resume or verify one.
+    """Free disk space. Results and everything needed to resume or verify them are kept.
 
     Args:
         dry_run: Only report what would be removed.

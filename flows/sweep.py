@@ -1,4 +1,4 @@
-"""The flows that people start from a form in Prefect's UI: `quickstart`, `sweep` and `compare`.
+"""Flows that you start from a form in Prefect's UI: `quickstart`, `sweep` and `compare`.
 
 Prefect makes a form from a flow's signature and docstring, and validates the values again before the flow
 runs. There is no free text: names have a pattern, choices are listed, numbers have bounds.
@@ -31,7 +31,9 @@ class ChoiceOf(NamedTuple):
 
     def __get_pydantic_core_schema__(self, *_: Any) -> CoreSchema:
         """Return a schema that lists them."""
-        choices = set(choices_of(self.group)) - {"external"}  # a form names no program
+        choices = set(choices_of(self.group)) - {
+            "external"
+        }  # forms must not run arbitrary programs
         return core_schema.literal_schema(sorted(choices))
 
 
@@ -46,7 +48,7 @@ Consensus = Annotated[str, ChoiceOf("consensus")]
 Adversary = Annotated[str, ChoiceOf("adversary")]
 
 MAX_VALUES = 20
-"""Of one list in a form; points are all combinations of the values of all lists."""
+"""Maximum length of a list in a form."""
 MANY = Field(max_length=MAX_VALUES)
 
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
@@ -64,11 +66,11 @@ AdversaryShare = Annotated[float, Field(ge=0, le=1)]
 
 @flow(name="quickstart", persist_result=False)
 def quickstart(replicates: Replicates = 20, profile: Profile | None = None) -> None:
-    """Compare five voters with fifty where one node in five colludes: the study of `make run`.
+    """Run the quick start: are five voters enough when one node in five colludes?
 
     Args:
-        replicates: Runs of each of its two points, from 1 to 1,000.
-        profile: A preset for a kind of machine.
+        replicates: Runs per point, from 1 to 1,000.
+        profile: Resource preset for your machine.
     """
     overrides = ["+study=quickstart", f"experiment.replicates={replicates}"]
     run_from_form([*overrides, *([f"profile={profile}"] if profile else [])])
@@ -93,28 +95,27 @@ def sweep(
     seed: Seed | None = None,
     executor: Executor | None = None,
 ) -> None:
-    """Run every replicate of every combination of the lists.
+    """Run every combination of the values that you choose.
 
-    What is left empty stays as the study, the profile, or the defaults have it.
+    Empty fields take their values from the study, the profile or the defaults.
 
     Args:
-        name: Of the experiment: letters, digits, - and _. The same name and settings again reuse what
-            is there; none: one from its content.
-        study: A preset whose points are combined with the lists.
-        profile: A preset for a kind of machine.
-        model: What is simulated: a model that is registered in `conf/model`, or a network.
-        parameters: Values for parameters of a registered model, such as {"masks": [true, false]}.
-        detectors: How a node tells strange flows.
-        topologies: Who is whose neighbour.
-        disseminations: How proposals and decisions travel.
-        consensus_rules: When a proposal is confirmed.
-        adversaries: Who lies, and how.
-        adversary_shares: Of all nodes, from 0 to 1.
-        nodes: Sizes of the network, from 2 to 10,000.
+        name: Experiment name (letters, digits, - and _). Generated if empty.
+        study: Preset experiment. Its points are combined with the lists below.
+        profile: Resource preset for your machine.
+        model: Model to simulate: the built-in network, or one registered in `conf/model`.
+        parameters: Parameter values for a registered model, such as {"masks": [true, false]}.
+        detectors: Anomaly detectors that the nodes use.
+        topologies: Shapes of the network.
+        disseminations: Protocols that spread proposals and decisions.
+        consensus_rules: Voting rules that confirm a proposal.
+        adversaries: Behaviours of malicious nodes.
+        adversary_shares: Fractions of nodes that are malicious, from 0 to 1.
+        nodes: Network sizes, from 2 to 10,000.
         steps: Length of each run, from 1 to 100,000.
-        replicates: Runs of each point, from 1 to 1,000.
-        seed: Of the whole experiment, from 0.
-        executor: Where runs are executed.
+        replicates: Runs per point, from 1 to 1,000.
+        seed: Random seed of the experiment, 0 or greater.
+        executor: Backend that executes the runs.
     """
     lists: dict[str, Sequence[object]] = {
         "detector": detectors,
@@ -149,8 +150,9 @@ def compare(
     """Compare points of one or more experiments with a baseline: verdicts, and a page with plots.
 
     Args:
-        experiments: Their names, ten at most; of several, points are called EXPERIMENT/POINT.
-        baseline: The point that others are compared with; by default the configuration's, or the first.
+        experiments: Up to ten experiment names.
+        baseline: Point to compare with (EXPERIMENT/POINT for several experiments). By default the
+            configured baseline, or the first point.
     """
 
     def work(console: Console) -> None:
@@ -166,5 +168,5 @@ def compare(
 
 
 def _written(value: object) -> str:
-    """Return a value as Hydra reads it back."""
+    """Format a value for a Hydra override."""
     return quoted(value) if isinstance(value, str) else json.dumps(value)

@@ -1,1 +1,1 @@
-"""One step of an experiment per module: each touches one service, none imports another."""
+"""The stages of an experiment, and the services that they use."""

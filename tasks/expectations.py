@@ -25,7 +25,7 @@ from quorumlab.sim_core.messages import shortened
 
 MAX_REASON = 400
 ADDRESS = "QUORUMLAB_LEDGER"
-"""Stands for the database's address, which may hold a password, where Great Expectations shows it."""
+"""Placeholder for the database URL, so that Great Expectations never shows its password."""
 
 
 def validate_with_great_expectations(
@@ -46,7 +46,7 @@ def own_expectations(expectations: Sequence[OwnExpectation]) -> list[Any]:
     """Return a user's expectations as objects of Great Expectations.
 
     Raises:
-        ConfigurationError: there is none of this name, it has other arguments, or is not about single runs.
+        ConfigurationError: an expectation is unknown, has wrong arguments, or is not row-wise.
     """
     with _library():
         from great_expectations.exceptions.exceptions import GreatExpectationsError
@@ -80,7 +80,7 @@ def own_expectations(expectations: Sequence[OwnExpectation]) -> list[Any]:
 def check_results(
     runs: Sequence[Run], expectations: Sequence[OwnExpectation]
 ) -> tuple[Failure, ...]:
-    """Return the runs whose metrics a user's expectations do not allow.
+    """Return the runs whose metrics fail the user's expectations.
 
     Raises:
         ConfigurationError: see `own_expectations`.
@@ -104,7 +104,7 @@ def check_results(
         name = outcome.expectation_config.meta["name"]
         if not outcome.result:
             known = ", ".join(table.columns[1:])
-            raise ValidationFailed(f"{name}: there is no such metric; there are: {known}")
+            raise ValidationFailed(f"{name}: no such metric. Available: {known}")
         broken = () if outcome.success else outcome.result.get("unexpected_index_list")
         for row in broken or ():
             values = ", ".join(f"{key} is {value}" for key, value in row.items() if key != "run")
@@ -114,7 +114,7 @@ def check_results(
 
 @contextmanager
 def _library() -> Iterator[Any]:
-    """Give Great Expectations, without what it says of what it imports itself."""
+    """Import Great Expectations with its warnings and analytics turned off."""
     os.environ.setdefault("GX_ANALYTICS_ENABLED", "false")
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
@@ -131,9 +131,9 @@ def _context(great_expectations: Any, **options: Any) -> Any:
 
 @contextmanager
 def _source(url: URL) -> Iterator[Any]:
-    """Give the database as a data source of Great Expectations.
+    """Open the database as a Great Expectations data source.
 
-    Its source for PostgreSQL knows no addresses of sockets, that for any SQL knows them all.
+    Uses the generic SQL source, because the PostgreSQL one rejects socket URLs.
     """
     with _library() as great_expectations:
         from great_expectations.datasource.fluent.interfaces import TestConnectionError
@@ -154,7 +154,7 @@ def _source(url: URL) -> Iterator[Any]:
 
 
 def _ask(source: Any, url: URL, rules: Rules, runs: Sequence[Run]) -> Iterator[Broken]:
-    """Yield what breaks the queries; the batch is a query for the runs."""
+    """Run the validation queries on these runs and yield the violations."""
     import great_expectations
 
     asset = source.add_query_asset(f"runs from {runs[0]['id']}", rules.batch(runs).strip())
@@ -176,7 +176,7 @@ def _ask(source: Any, url: URL, rules: Rules, runs: Sequence[Run]) -> Iterator[B
 
 @cache
 def _no_rows() -> Any:
-    """Return the expectation that a query finds nothing. That of the library asks it twice: for a count too."""
+    """Return an expectation that a query finds no rows. The built-in one runs each query twice."""
     from great_expectations.expectations.core.unexpected_rows_expectation import (
         UnexpectedRowsExpectation,
     )

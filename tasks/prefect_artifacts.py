@@ -44,7 +44,7 @@ class ProgressArtifact:
         self._percent = float(100 * min(done_steps, self._total) // self._total)
 
     def close(self) -> None:
-        """Send the last figure, unless the server takes too long."""
+        """Send the final value, unless the server takes too long."""
         self._closed.set()
         self._thread.join(CLOSE_SECONDS)
 
@@ -89,7 +89,7 @@ def show_results(name: str, findings: ExperimentResults, comparison: Report | No
 
 
 def result_rows(findings: ExperimentResults) -> list[dict[str, Any]]:
-    """Return a row per metric and a column per point; of many points a row per point.
+    """Return a row per metric and a column per point, or the transpose for many points.
 
     Prefect's page has room for about five columns of figures.
     """
@@ -104,7 +104,7 @@ def result_rows(findings: ExperimentResults) -> list[dict[str, Any]]:
 
 
 def verdict_rows(comparison: Report) -> list[dict[str, str]]:
-    """Return a row per comparison; differences that are shown first, the surest of them first."""
+    """Return a row per comparison, most significant first."""
     others = [c for c in comparison.comparisons if not c.is_finding]
     return [
         {
@@ -112,9 +112,9 @@ def verdict_rows(comparison: Report) -> list[dict[str, str]]:
             "point": c.point,
             "metric": c.metric,
             "difference": c.amount,
-            "p after Holm": probability(c.p_adjusted),
+            "p (Holm)": probability(c.p_adjusted),
             "in words": c.sentence,
-            "variance saved": c.saved.replace("-", "−"),  # Prefect takes a cell for Markdown
+            "variance saved": c.saved.replace("-", "−"),  # Prefect renders cells as Markdown
         }
         for c in [*comparison.findings, *others][:MAX_VERDICTS]
     ]

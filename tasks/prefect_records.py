@@ -1,4 +1,4 @@
-"""Prefect's records of experiments, corrected after what the ledger says."""
+"""Correct the states of Prefect's flow runs to match the ledger."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ from prefect.states import AwaitingRetry, Completed, Crashed, Failed
 FLOW = "experiment"
 PAGE = 200
 OPEN = [StateType.RUNNING, StateType.PENDING, StateType.CRASHED, StateType.CANCELLING]
-REASON = "set by quorumlab reconcile, after the ledger"
+REASON = "set by quorumlab reconcile to match the ledger"
 
 
 @dataclass(frozen=True)
 class Record:
-    """A flow run of an experiment that has not ended well, as far as Prefect knows."""
+    """A flow run that Prefect lists as running, pending, crashed or cancelling."""
 
     ids: tuple[UUID, ...]
     """The flow run `experiment`, and the deployed one that has started it, such as `sweep`."""
@@ -36,7 +36,7 @@ class Record:
 
 
 def open_records(workspace: Path) -> list[Record]:
-    """Return the records of experiments in a workspace that have not ended well, latest first.
+    """Return the open flow runs of a workspace, latest first.
 
     Raises:
         httpx.HTTPError: the server does not answer.
@@ -47,7 +47,7 @@ def open_records(workspace: Path) -> list[Record]:
             if _workspace_of(run.parameters) != workspace.absolute():
                 continue
             parent = _parent(client, run)
-            is_first = parent is not None and parent.id not in seen  # of several tries
+            is_first = parent is not None and parent.id not in seen  # retries share a parent
             outer = parent if parent is not None and is_first else run
             assert outer.state is not None
             seen.add(outer.id)
@@ -80,7 +80,7 @@ def _open_runs(client: SyncPrefectClient) -> Iterator[FlowRun]:
 
 
 def _parent(client: SyncPrefectClient, run: FlowRun) -> FlowRun | None:
-    """Return the flow run that has started one, if that has not ended well either."""
+    """Return the parent flow run, if it is also open."""
     if run.parent_task_run_id is None:
         return None
     parent = client.read_task_run(run.parent_task_run_id).flow_run_id

@@ -21,8 +21,8 @@ def read_table(source: str, keys: Sequence[str], workspace: Path) -> pd.DataFram
     Args:
         source: A file; or `mlflow:EXPERIMENT`, on the server that MLFLOW_TRACKING_URI names, or in the
             workspace.
-        keys: Columns that are read as they are written: `NA` may be the name of a point.
-        workspace: Folder of everything that is kept.
+        keys: Columns that are read as text, because `NA` may be the name of a point.
+        workspace: Workspace folder.
 
     Raises:
         DataError: it cannot be read, or is empty.
@@ -43,7 +43,7 @@ def read_table(source: str, keys: Sequence[str], workspace: Path) -> pd.DataFram
                     source, usecols=[key], dtype=str, keep_default_na=False, **options
                 )
                 table[key] = as_text[key]
-    except (OSError, ValueError) as error:  # errors of pandas and Arrow are among them
+    except (OSError, ValueError) as error:  # includes the errors of pandas and Arrow
         raise DataError(f"{source}: {getattr(error, 'strerror', None) or error}") from error
     if table.empty:
         raise DataError(f"{source}: it has no rows")

@@ -1,4 +1,4 @@
-"""Validate the ledger of an experiment: finished runs beside the simulation, all at the end."""
+"""Validate finished runs during the simulation, and the remaining ones at its end."""
 
 from __future__ import annotations
 
@@ -20,9 +20,9 @@ from quorumlab.sim_core.ledger.validation import (
 from quorumlab.tasks.experiment_run import ExperimentRun
 
 RUNS_AT_ONCE = 200
-"""That are validated beside the others; with fewer, Great Expectations' own work would weigh more."""
+"""Batch size. Smaller batches increase the overhead of Great Expectations."""
 LAST_RUNS_AT_ONCE = 25
-"""Of the last hundred: what is not validated when the last run ends keeps the user waiting."""
+"""Minimum batch size. Batches shrink near the end to shorten the final validation."""
 
 
 def validate(run: ExperimentRun) -> ValidationReport | None:
@@ -79,7 +79,7 @@ def validate_changed(
 def with_own_expectations(
     report: ValidationReport, runs: Sequence[Run], expectations: Sequence[OwnExpectation]
 ) -> ValidationReport:
-    """Return a report with what the user's own expectations say of the metrics of all finished runs.
+    """Check the user's expectations on the metrics of finished runs, and add them to the report.
 
     Raises:
         ConfigurationError: an expectation cannot be used.
@@ -97,7 +97,7 @@ def with_own_expectations(
 class EarlyValidation:
     """Validates finished runs while workers simulate others, in a thread, until it is closed.
 
-    `validate` validates those whose turn has not come when the simulation ends.
+    `validate` handles the runs that remain when the simulation ends.
     """
 
     def __init__(self, run: ExperimentRun) -> None:
@@ -107,7 +107,7 @@ class EarlyValidation:
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="validation")
 
     def close(self) -> None:
-        """End the thread after the runs that it is at."""
+        """Stop the thread after its current batch."""
         self._thread.shutdown(cancel_futures=True)
 
     def ended(self, run_key: str) -> None:
@@ -126,5 +126,5 @@ class EarlyValidation:
         try:
             runs = finished_runs(self._run.ledger, self._run.plan.name, keys)
             validate_changed(self._run, runs)
-        except Exception as error:  # noqa: BLE001 - `validate` meets it again
+        except Exception as error:  # noqa: BLE001 - `validate` will report it
             self._run.log.warning("validation waits until all runs have ended: %s", error)

@@ -1,4 +1,4 @@
-"""Write the files of an experiment: the summary always, tables, plots and pages when they are new."""
+"""Write the result files of an experiment."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.report.page import Origin
 
-if TYPE_CHECKING:  # charts take half a second to import: only who draws pays for it
+if TYPE_CHECKING:  # charts are slow to import
     from quorumlab.tasks.charts.theme import Picture
 
 HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "mlflow_run_id"}
@@ -37,8 +37,8 @@ def write_results(
 ) -> MadeFiles:
     """Write the files of an experiment: summary, tables, plots, pages.
 
-    Tables, plots and page stay where they would become the same; what is new of them is noted by
-    whoever has published it.
+    Tables, plots and the report are skipped if they are up to date. Call `note` on the result
+    after publishing the new files.
     """
     with run.stage("write", "writing results"):
         fault_point("write.begin")
@@ -52,7 +52,7 @@ def write_results(
             write_json(run.folder / "validation.json", report.to_json())
             write_whole(run.folder / "validation.html", render_html(report, outcome.name))
         config, points = run.config.model_dump(mode="json"), outcome.findings.point_descriptions
-        runs = [  # whose heads say what their steps are
+        runs = [  # the ledger head covers the steps
             [r.run_id, r.state, r.horizon, r.ledger_head, r.ledger_rows, r.metrics, r.error]
             for r in outcome.findings.records
         ]
@@ -64,7 +64,7 @@ def write_results(
 
 
 def make_files(run: ExperimentRun, outcome: Outcome) -> list[Path]:
-    """Make what takes time: tables, charts, and the page with charts; return the files."""
+    """Write the tables, charts and report, and return their paths."""
     files: list[Path] = []
     findings, counts, environment = outcome.findings, outcome.counts, outcome.environment
     if run.config.output.tables:
@@ -155,12 +155,12 @@ def write_summary(run: ExperimentRun, outcome: Outcome) -> None:
 
 
 def write_json(path: Path, content: object) -> None:
-    """Write a JSON file, whole or not at all."""
+    """Write a JSON file atomically."""
     write_whole(path, json.dumps(content, indent=2, allow_nan=False) + "\n")
 
 
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
-    """Write into summary.json which MLflow run each point has, by its label."""
+    """Add the MLflow run ID of each point to summary.json."""
     path = folder / "summary.json"
     summary = json.loads(path.read_text("utf-8"))
     for point in summary["points"]:
@@ -169,16 +169,16 @@ def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
 
 
 class MadeFiles:
-    """Files in a folder that need not be made again while they, and what they are made of, stay."""
+    """Tracks whether generated files are up to date with their inputs."""
 
     def __init__(self, folder: Path, origin: Any) -> None:
-        """`origin` is what the files are made of, as values that JSON has."""
+        """`origin` is the inputs of the files, as JSON-compatible values."""
         self._folder, self._origin = folder, content_hash(origin)
         self.new: list[Path] = []
-        """Files that have been made again and are not noted yet."""
+        """Regenerated files that `note` has yet to record."""
 
     def are_current(self) -> bool:
-        """Return whether the files are there, untouched, and made of the same."""
+        """Return whether the files exist, are unmodified, and have the same inputs."""
         try:
             record = json.loads((self._folder / RECORD).read_bytes())
             files = [self._folder / name for name in record["files"]]
@@ -187,7 +187,7 @@ class MadeFiles:
             return False
 
     def note(self) -> None:
-        """Note what is new: it has been published, and need not be made again."""
+        """Record the new files as published and up to date."""
         if self.new:
             write_json(
                 self._folder / RECORD, {"made_of": self._origin, "files": self._times(self.new)}

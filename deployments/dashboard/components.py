@@ -1,4 +1,4 @@
-"""Components that all pages share: questions to the ledger, controls, tiles, charts and tables."""
+"""Components that all pages share: cached queries, controls, tiles, charts and tables."""
 
 from __future__ import annotations
 
@@ -39,14 +39,10 @@ def workspace() -> Workspace:
     return Workspace(workspace_folder())
 
 
-# --- questions to the ledger --------------------------------------------------------------
-
-
 def ask(question: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments) -> Answer | None:
-    """Return what a question to the ledger gives.
+    """Run a cached query on the ledger.
 
-    Where the ledger is unavailable, the page says so, and the last answer is returned if this visit
-    has one.
+    If the ledger is unavailable, show a warning and return this visitor's last result, if any.
     """
     name, place = f"{question.__module__}.{question.__name__}", workspace()
     answers = st.session_state.setdefault("answers", {})
@@ -68,27 +64,24 @@ def ask(question: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments
 
 @st.cache_data(ttl=60, max_entries=256, show_spinner=False)
 def _ask(folder: Path, version: Hashable, name: str, arguments: Any, _question: Any) -> Any:
-    """Return an answer, from the cache while the ledger is the same."""
+    """Run a query. `version` and `name` only serve as cache keys."""
     del version, name
     with open_ledger(folder) as ledger:
         return _question(ledger, *arguments)
 
 
 def _version(place: Workspace) -> tuple[int, ...]:
-    """Return values that change with the ledger: of its files or, for PostgreSQL, the time."""
+    """Return a cache key: modification times for SQLite, the current time for PostgreSQL."""
     files = (place.database, place.database.with_name("ledger.db-wal"))
     found = [file.stat() for file in files if file.is_file()]
     return tuple(stat.st_mtime_ns for stat in found if stat.st_size) or (int(time.time()),)
 
 
-# --- controls -----------------------------------------------------------------------------
-
-
 def show_controls() -> None:
     """Show the sidebar: how pages are refreshed, and links to Prefect and MLflow."""
     with st.sidebar:
-        st.slider("Refresh every … seconds (0: off)", 0, 30, 5, key="every")
-        st.number_input("Points per chart, at most", 100, 10_000, 1_000, step=100, key="points")
+        st.slider("Refresh interval in seconds (0: off)", 0, 30, 5, key="every")
+        st.number_input("Maximum points per chart", 100, 10_000, 1_000, step=100, key="points")
         prefect, mlflow = links(workspace().folder)
         if prefect:
             st.link_button("New experiment", prefect, icon=":material/play_arrow:", width="stretch")
@@ -121,13 +114,13 @@ def max_points() -> int:
 
 
 def live(part: Callable[..., None], *arguments: Any) -> None:
-    """Show a part of a page, and refresh it alone as often as the sidebar says."""
+    """Show a page fragment that refreshes at the interval set in the sidebar."""
     seconds = st.session_state.get("every", 5)
     st.fragment(partial(part, *arguments), run_every=seconds or None)()
 
 
 def choose_experiment() -> str | None:
-    """Return the chosen experiment, at first the latest; None if there is none."""
+    """Show the experiment selector and return the choice, or None if there are no experiments."""
     if workspace().has_ledger:
         found = ask(experiments)
         if found is None:
@@ -142,37 +135,34 @@ def choose_experiment() -> str | None:
 
 
 def choose_run(name: str) -> Any:
-    """Return the row of `run_table` of the chosen run; None if none has begun."""
+    """Show the run selector and return its `run_table` row, or None if no run has started."""
     table = ask(run_table, name)
     if table is None:
         return None
     begun = table[table["steps"] > 0].set_index("run", drop=False)
     if begun.empty:
-        st.info("No run has a step yet.", icon=":material/info:")
+        st.info("No run has started yet.", icon=":material/info:")
         return None
     caption = begun["point"] + ", replicate " + begun["replicate"].astype(str)
     caption += " (" + begun.index.str[:12] + ", " + begun["state"] + ")"
     chosen = st.selectbox("Run", begun.index, format_func=caption.to_dict().__getitem__, key="run")
-    return begun.loc[chosen].to_dict()  # plain numbers: SQLite takes those of NumPy for bytes
-
-
-# --- what pages show ----------------------------------------------------------------------
+    return begun.loc[chosen].to_dict()  # SQLite would treat NumPy numbers as bytes
 
 
 def tile(title: str, value: float | str, note: str = "", *, form: str = "{:,.0f}") -> None:
-    """Show a figure with its change within the last minute of this visit.
+    """Show a value and its change over the last minute.
 
     Use it in a horizontal container.
     """
     change = None
     if not isinstance(value, str):
-        looks = st.session_state.setdefault(
+        recent = st.session_state.setdefault(
             f"{title} of {st.session_state.get('experiment')}", deque()
         )
-        looks.append((time.time(), value))
-        while time.time() - looks[0][0] > RECENT_SECONDS:
-            looks.popleft()
-        change = form.format(value - looks[0][1])
+        recent.append((time.time(), value))
+        while time.time() - recent[0][0] > RECENT_SECONDS:
+            recent.popleft()
+        change = form.format(value - recent[0][1])
         value = form.format(value)
     with st.container(border=True, width=150, height="stretch", gap=None):
         st.metric(title, value, change if re.search("[1-9]", change or "") else None, "off")
@@ -190,7 +180,7 @@ def show_chart(
 def show_lines(
     table: pd.DataFrame, x: str, y: str, caption: str, *, key: str, series: str | None = None
 ) -> None:
-    """Show a line per series, told apart by colour and dashes."""
+    """Show one line per series, each with its own colour and dash pattern."""
     n_series = table[series].nunique() if series else 0
     chart = alt.Chart(table, title=y, height=280 + 18 * n_series).encode(
         alt.X(x, title=None if x == "time" else x),
@@ -217,7 +207,7 @@ def show_issue(severity: str, what: str, advice: str) -> None:
 
 
 def plain(text: str) -> str:
-    """Return Markdown that shows a text as it is."""
+    """Escape Markdown in a text."""
     return "".join(f"\\{letter}" if letter in MARKUP else letter for letter in text)
 
 

@@ -19,7 +19,6 @@ from quorumlab.tasks.monitoring.issues import SEVERITIES
 from quorumlab.tasks.monitoring.sampling import read_issues
 
 MAX_EXPERIMENTS = 50
-"""The latest, whose summaries are read."""
 Advice = tuple[str, str, str]
 """Severity, problem, and what to do."""
 
@@ -34,7 +33,7 @@ def show() -> None:
     st.subheader("Duration of operations")
     table = operations(read_summary(ui.workspace(), name))
     if table.empty:
-        st.caption("They are written when a command on this experiment ends.")
+        st.caption("Durations appear when the experiment ends.")
     else:
         ui.show_table(table, f"Operations of the last command on {name}", key="operations")
 
@@ -47,7 +46,7 @@ def _advice() -> None:
     for advice in sorted(found, key=lambda each: SEVERITIES.index(each[0]), reverse=True):
         ui.show_issue(*advice)
     if not found and states is not None:
-        st.success("Services and the latest experiments have no problem.")
+        st.success("No problems found in services or recent experiments.")
 
 
 def service_advice(place: Workspace) -> Iterator[Advice]:
@@ -67,7 +66,7 @@ def service_advice(place: Workspace) -> Iterator[Advice]:
 
 
 def experiment_advice(place: Workspace, name: str, state: str) -> Iterator[Advice]:
-    """Yield problems of an experiment: its state, and what its commands have found."""
+    """Yield the problems of an experiment, from its state, alerts and summary."""
     if state in ("abandoned", "interrupted"):
         yield "high", f"{name} is {state}", f"quorumlab resume {name}"
     elif state == "failed":

@@ -15,9 +15,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
 
 MAX_RUNS = 20_000
-"""Runs that a page compares. `quorumlab compare` has no such limit."""
+"""`quorumlab compare` has no such limit."""
 HEIGHT = 1_000
-"""Pixels of the comparison, which scrolls within them."""
 
 
 def show() -> None:
@@ -25,7 +24,7 @@ def show() -> None:
     st.title("Compare")
     known = ask(experiments) if workspace().has_ledger else None
     if not known:
-        choose_experiment()  # says what to do
+        choose_experiment()  # shows the hint for an empty workspace
         return
     names = st.multiselect("Experiments", known, list(known)[:1], max_selections=10, key="compared")
     if not names:
@@ -42,7 +41,7 @@ def show() -> None:
 
 
 def labels_of(ledger: Ledger, names: tuple[str, ...]) -> list[str]:
-    """Return the points of experiments; of several, they are called EXPERIMENT/POINT."""
+    """Return point labels, as EXPERIMENT/POINT if there are several experiments."""
     prefixes = {name: f"{name}/" if len(names) > 1 else "" for name in names}
     return [p + label for name, p in prefixes.items() for label in point_labels(ledger, name)]
 

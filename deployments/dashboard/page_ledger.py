@@ -35,7 +35,7 @@ def show() -> None:
         if broken:
             st.error(ui.plain(broken))
         elif broken is not None:
-            st.success(f"All {run['steps']:,} blocks are right.")
+            st.success(f"All {run['steps']:,} blocks verified.")
     if run["model"] != "network":
         return
     st.subheader("Proposals")
@@ -63,7 +63,7 @@ def show() -> None:
 
 
 def broken_block(ledger: Ledger, run: int) -> str:
-    """Recompute the hash chain of a run; return what is wrong first, or an empty text."""
+    """Verify the hash chain of a run and return the first error, or an empty string."""
     found = verify_run(ledger, {"id": run})
     return "" if found is None else f"Step {found.step}, {found.entry}: {found.message}"
 
@@ -90,7 +90,7 @@ def proposals(ledger: Ledger, run: int, first_step: int, n: int) -> pd.DataFrame
 
 
 def votes(ledger: Ledger, run: int, proposal: int, first: int, last: int) -> pd.DataFrame:
-    """Return who supported and who voted on a proposal between two steps: step, event, node."""
+    """Return the support and votes for a proposal between two steps: step, event, node."""
     rows = []
     with ledger.reading() as connection:
         for kind in ("support", "vote"):
@@ -105,7 +105,7 @@ def votes(ledger: Ledger, run: int, proposal: int, first: int, last: int) -> pd.
 
 
 def history(proposal: Any, answers: pd.DataFrame) -> pd.DataFrame:
-    """Return what happened to a proposal, in order: step, event, nodes, detail.
+    """Return the events of a proposal in order: step, event, nodes, detail.
 
     Args:
         proposal: A row of `proposals`.

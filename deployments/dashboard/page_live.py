@@ -21,7 +21,7 @@ from quorumlab.sim_core.model_registry import main_metrics
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 
 RATE, RATE_SAMPLES = "steps_per_minute", 10
-"""Throughput, and over how many samples it is taken: many steps are committed at once."""
+"""Throughput is averaged over several samples, because steps are committed in batches."""
 CHARTS = {
     "Processors, percent": {
         "process_tree_cpu_percentage": "experiment (100: one processor)",

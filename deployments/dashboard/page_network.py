@@ -1,6 +1,6 @@
 """The network of a run after any step: behaviour, activity and trust of nodes, and what they block.
 
-The ledger has no state of each node, so the run is simulated again.
+The ledger does not store node states, so the run is simulated again.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 
 MAX_NODES = 500
 MAX_LINKS = 4_000
-"""Links that are drawn; of more, an even selection."""
+"""Larger networks are drawn with an evenly spaced sample of their links."""
 TRUSTED = 0.5
 """Mean reputation below which a node is anomalous: most of its votes were against the decision."""
 GREY = "#7f7f7f"
@@ -123,7 +123,7 @@ def _replay(key: str, name: str) -> Replay:
 
 
 def _steps(replay: Replay, key: str, last: int) -> None:
-    """Show the chosen step; while the run is played, the next one each time."""
+    """Show the selected step. During playback, advance on each refresh."""
     state, place = st.session_state, f"step of {key}"
     state.setdefault(place, last)
     if state.get("play"):
@@ -142,7 +142,7 @@ def _steps(replay: Replay, key: str, last: int) -> None:
     )
     ui.show_chart(draw_network(found.nodes, found.links), caption, key="network")
     if ui.ask(recorded_digests, key, step) != found.digests:
-        st.error("The ledger has another hash for this step. To find out why: `quorumlab verify`")
+        st.error("This step does not match its hash in the ledger. Run `quorumlab verify`.")
     nodes, blocked = st.columns(2)
     with nodes:
         st.subheader("Nodes")
@@ -217,7 +217,7 @@ def _links(network: SimulatedNetwork) -> np.ndarray[Any, Any]:
 
 
 def _place(n_nodes: int, links: np.ndarray[Any, Any]) -> np.ndarray[Any, Any]:
-    """Return where nodes are drawn `[n_nodes, 2]`."""
+    """Return node positions `[n_nodes, 2]`."""
     graph: Any = nx.Graph()
     graph.add_nodes_from(range(n_nodes))
     graph.add_edges_from(links.tolist())

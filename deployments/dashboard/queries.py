@@ -1,4 +1,4 @@
-"""Questions to the ledger that several pages ask."""
+"""Ledger queries that several pages share."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from quorumlab.sim_core.workspace import existing_workspace, read_ledger_setting
 
 MAX_CURVES = 12
 MAX_ROWS = 500_000
-"""Rows of the ledger that a chart reads."""
+"""Maximum number of ledger rows read for a chart."""
 METRICS: Any = ENTRY_TABLES["metrics"]
 STEP_METRICS: Table = entry_table(STEP_METRIC)
 USES = EXPERIMENT_RUNS.c
@@ -52,7 +52,7 @@ def experiments(ledger: Ledger) -> dict[str, str]:
 
 
 def run_table(ledger: Ledger, name: str) -> pd.DataFrame:
-    """Return a row per run of an experiment: its key `run`, and what pages show of it."""
+    """Return one row per run of an experiment. The column `run` is its key."""
     # A longer experiment may continue a run that this one has finished.
     is_finished = (RUNS.c.state == "running") & SUMMARIES.c.run.is_not(None)
     has_summary = (SUMMARIES.c.run == RUNS.c.id) & (SUMMARIES.c.horizon == USES.horizon)
@@ -121,7 +121,7 @@ def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd
     """Return the mean of a metric over replicates: point, step, mean, runs.
 
     Args:
-        ledger: Where to read.
+        ledger: An open ledger.
         name: The experiment; its first 12 points are read.
         metric: One of `step_metric_names`.
         max_points: Rows to return at most. Steps between them are left out.

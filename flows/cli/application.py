@@ -1,4 +1,4 @@
-"""The application that all commands belong to, and their common options."""
+"""The Typer application and options that commands share."""
 
 from __future__ import annotations
 
@@ -11,7 +11,9 @@ from typer import Option
 
 app = typer.Typer(
     name="quorumlab",
-    help="Batch experiments on decentralised threat detection.\n\n--debug shows the traceback of an error.",
+    help="Run simulations in batches and find out which design is better.",
+    epilog="Start with [bold]quorumlab run +study=quickstart[/].\n\n"
+    "Add --debug to any command to see the traceback of an error.",
     no_args_is_help=True,
     add_completion=False,
     pretty_exceptions_enable=False,
@@ -19,7 +21,7 @@ app = typer.Typer(
 )
 WorkspaceOption = Annotated[
     Path,
-    Option("--workspace", envvar="QUORUMLAB_WORKSPACE", help="Folder of everything kept."),
+    Option("--workspace", envvar="QUORUMLAB_WORKSPACE", help="Folder for all results."),
 ]
 DEFAULT_WORKSPACE = Path("workspace")
 

@@ -1,4 +1,4 @@
-"""Commands that carry out experiments."""
+"""Commands that run experiments."""
 
 from __future__ import annotations
 
@@ -17,13 +17,11 @@ COMPLETION = ("--shell-completion", "-sc")
 PANEL = "Experiments"
 ModelOption = Annotated[
     str | None,
-    Option(metavar="FILE.py:NAME", help="A model of your own: a function, a class, or a command."),
+    Option(metavar="FILE.py:NAME", help="Your model: a function, a class, or a command."),
 ]
 PythonOption = Annotated[
     Path | None,
-    Option(
-        help="The Python of your model, or the folder of its environment; by default the active one."
-    ),
+    Option(help="Python interpreter or environment for your model. Default: the active one."),
 ]
 
 
@@ -44,13 +42,7 @@ def run(
     python: PythonOption = None,
     config_name: Annotated[str, Option("--config-name", "-cn")] = "config",
 ) -> None:
-    """Run an experiment: every replicate of a configuration, [bold]KEY=VALUE[/] ...
-
-    A sweep with -m KEY=A,B; a preset with +study=NAME; --cfg job shows the composed configuration
-    and --help all choices. The same command again goes on where it was.
-    """
-    from quorumlab.flows.config.overrides import choose_model
-
+    """Run an experiment, or a sweep with -m [bold]KEY=A,B[/]."""
     overrides = [*choose_model(model, python), *context.args]
     if any(word.split("=")[0] in (*PASSED_TO_HYDRA, *COMPLETION) for word in overrides):
         from quorumlab.flows.config.hydra_config import hand_to_hydra
@@ -80,16 +72,18 @@ def run(
 def optimise(
     context: typer.Context,
     as_json: Annotated[
-        bool, Option("--json", help="One JSON document; what else there is goes to stderr.")
+        bool, Option("--json", help="Print JSON. Other output goes to stderr.")
     ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
-    config_name: Annotated[str, Option("--config-name", "-cn")] = "config",
+    config_name: Annotated[
+        str, Option("--config-name", "-cn", help="Hydra config to use.")
+    ] = "config",
 ) -> None:
-    """Find the best point: [bold]optimise.metric=... optimise.factors=...[/] and any KEY=VALUE.
+    """Search for the settings that give the best result.
 
-    Points are chosen by what those before have found. The same command again goes on where it was;
-    a larger optimise.trials adds to it.
+    Pass [bold]optimise.metric=... optimise.factors=...[/] and any other KEY=VALUE.
+    Repeat the command to resume. Raise optimise.trials to search further.
     """
     from quorumlab.flows.commands.optimise import optimise as run_optimisation
     from quorumlab.flows.config.overrides import choose_model
@@ -103,7 +97,7 @@ def resume(
     experiment: Annotated[str, Argument(help="Name of the experiment.")],
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Go on with an experiment after a crash or an interruption."""
+    """Continue an experiment after a crash or an interruption."""
     from quorumlab.flows.commands.run import launch_experiment, stored_experiment
 
     launch_experiment(*stored_experiment(workspace, experiment))
@@ -111,10 +105,10 @@ def resume(
 
 @app.command(rich_help_panel=PANEL)
 def status(
-    experiment: Annotated[str | None, Argument(help="Name; without it all.")] = None,
+    experiment: Annotated[str | None, Argument(help="Experiment name. Default: all.")] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Show progress and states, and what failed and why."""
+    """Show the progress of experiments and why runs failed."""
     from quorumlab.flows.commands.inspect import show_experiments, show_runs
 
     if experiment is None:

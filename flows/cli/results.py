@@ -1,4 +1,4 @@
-"""Commands that say what was found, and whether it still holds."""
+"""Commands that analyse, export and verify results."""
 
 from __future__ import annotations
 
@@ -21,10 +21,13 @@ PANEL = "Results"
 def compare(
     experiments: Annotated[
         list[str],
-        Argument(help="Names of experiments; or one table: FILE.csv, .parquet or mlflow:NAME."),
+        Argument(help="Experiment names, or one table: FILE.csv, FILE.parquet or mlflow:NAME."),
     ],
     baseline: Annotated[
-        str | None, Option(help="Point; of several experiments NAME/POINT.")
+        str | None,
+        Option(
+            metavar="POINT", help="Point to compare with. Use NAME/POINT for several experiments."
+        ),
     ] = None,
     metric: Annotated[
         list[str] | None,
@@ -33,28 +36,34 @@ def compare(
         ),
     ] = None,
     point: Annotated[
-        str | None, Option(metavar="COLUMN,...", help="Columns of a table that make a point.")
+        str | None, Option(metavar="COLUMN,...", help="Table columns that identify a point.")
     ] = None,
     seed: Annotated[
-        str | None, Option(metavar="COLUMN", help="Column of a table by which runs are paired.")
+        str | None, Option(metavar="COLUMN", help="Table column that pairs the runs.")
     ] = None,
-    alpha: Annotated[float, Option(min=1e-9, max=0.999, help="Level after correction.")] = 0.05,
+    alpha: Annotated[
+        float, Option(min=1e-9, max=0.999, metavar="P", help="Significance level.")
+    ] = 0.05,
     smallest_effect: Annotated[
-        list[str] | None, Option(help="What matters: 5%, f1=2% or f1=0.01; repeatable.")
+        list[str] | None,
+        Option(help="Smallest relevant difference: 5%, f1=2% or f1=0.01. Repeatable."),
     ] = None,
     across_versions: Annotated[
-        bool, Option("--across-versions", help="Compare results of different models too.")
+        bool, Option("--across-versions", help="Allow different model versions.")
     ] = False,
-    json_file: Annotated[Path | None, Option("--json", help="File for everything.")] = None,
-    csv_file: Annotated[Path | None, Option("--csv", help="File for a row per comparison.")] = None,
-    html_file: Annotated[
-        Path | None, Option("--html", help="File for a page: verdicts, plots, tables.")
+    json_file: Annotated[
+        Path | None, Option("--json", help="Write the full report as JSON.")
     ] = None,
+    csv_file: Annotated[Path | None, Option("--csv", help="Write one row per comparison.")] = None,
+    html_file: Annotated[Path | None, Option("--html", help="Write a report with plots.")] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Say which points differ from a baseline, in what, and how sure that is.
+    """Test which points differ from a baseline.
 
-    Of experiments in the workspace, or of any program's results in a table; nothing is executed.
+    A point is one combination of settings. Compare the points of an experiment,
+    or of a table from any program with one row per run:
+
+    quorumlab compare results.csv --point policy --seed seed
     """
     from quorumlab.flows.commands.compare import compare_experiments, compare_table
     from quorumlab.sim_core.analysis.tables import is_table
@@ -67,7 +76,7 @@ def compare(
     }
     if any(map(is_table, experiments)):
         if len(experiments) > 1 or html_file is not None:
-            raise UserError("a table is compared alone, and without --html")
+            raise UserError("a table cannot be combined with other tables, experiments or --html")
         columns = point.split(",") if point else []
         report, about = compare_table(
             experiments[0], workspace, Console(), points=columns, seed=seed, **asked
@@ -93,14 +102,14 @@ def compare(
 def sensitivity(
     experiment: Annotated[str, Argument(help="Name of the experiment.")],
     metric: Annotated[
-        list[str] | None, Option("--metric", "-m", help="Metric; may be given repeatedly.")
+        list[str] | None, Option("--metric", "-m", help="Metric to analyse. Repeatable.")
     ] = None,
-    as_json: Annotated[bool, Option("--json", help="One JSON document.")] = False,
+    as_json: Annotated[bool, Option("--json", help="Print JSON.")] = False,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Show which factors of a design matter, and how much of the variance is the seeds'.
+    """Show which factors affect the results most.
 
-    For experiments with design=saltelli (Sobol' indices) or design=morris (elementary effects).
+    Needs design=saltelli (Sobol' indices) or design=morris (elementary effects).
     """
     from quorumlab.flows.commands.sensitivity import report_sensitivity
 
@@ -109,11 +118,11 @@ def sensitivity(
 
 @app.command(rich_help_panel=PANEL)
 def export(
-    experiment: Annotated[str, Argument(help="Name.")],
-    folder: Annotated[Path, Argument(help="Folder that is made.")],
+    experiment: Annotated[str, Argument(help="Name of the experiment.")],
+    folder: Annotated[Path, Argument(help="New or empty folder.")],
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Write ledger, results and configuration as Parquet and JSON, with the SHA-256 of each file."""
+    """Export an experiment as Parquet and JSON, with checksums."""
     from quorumlab.flows.commands.export import export_experiment
 
     export_experiment(workspace, experiment, folder, Console())
@@ -122,14 +131,15 @@ def export(
 @app.command(rich_help_panel=PANEL)
 def publish(
     experiment: Annotated[
-        str | None, Argument(help="Name; without it all that is not published.")
+        str | None, Argument(help="Experiment name. Default: all unpublished ones.")
     ] = None,
     to: Annotated[str | None, Option(metavar="URL", help="Address of an MLflow server.")] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Publish finished experiments to MLflow, with tables and plots; nothing is executed again.
+    """Publish finished experiments to MLflow.
 
-    With PREFECT_API_URL set, Prefect shows them too. For experiments that ran where no server was.
+    Use this for experiments that ran without a server.
+    Set PREFECT_API_URL to show them in Prefect too.
     """
     from quorumlab.flows.commands.reconcile import publish_experiments
 
@@ -139,11 +149,12 @@ def publish(
 @app.command(rich_help_panel=PANEL)
 def verify(
     target: Annotated[
-        str | None, Argument(metavar="[EXPERIMENT|RUN]", help="Name, or start of a run's key.")
+        str | None,
+        Argument(metavar="[EXPERIMENT|RUN]", help="Experiment name or run ID. Default: all."),
     ] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Recompute hash chains and repeat the validation from the database alone."""
+    """Check the hashes of stored results and validate them again."""
     from quorumlab.flows.commands.inspect import verify_workspace
 
     if not verify_workspace(workspace, target, Console()):
@@ -152,10 +163,10 @@ def verify(
 
 @app.command(rich_help_panel=PANEL)
 def replay(
-    run: Annotated[str, Argument(help="Start of a run's key.")],
+    run: Annotated[str, Argument(help="Run ID, as shown by quorumlab status.")],
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Run one run again, alone, from its record, and compare or restore its rows."""
+    """Repeat one run to check or restore its stored results."""
     from quorumlab.flows.commands.inspect import replay_run
 
     if not replay_run(workspace, run, Console()):

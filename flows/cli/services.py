@@ -1,4 +1,4 @@
-"""Commands that measure this program, start and stop services, and keep a workspace in order."""
+"""Commands for benchmarks, services and workspace maintenance."""
 
 from __future__ import annotations
 
@@ -14,20 +14,27 @@ from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, 
 from quorumlab.sim_core.errors import UserError
 
 PANEL = "Services and workspace"
-MEASURING = "Measuring this program"
+MEASURING = "Performance"
 
 
 @app.command(rich_help_panel=MEASURING)
 def benchmark(
-    names: Annotated[list[str] | None, Argument(help="Cases; the usual ones without.")] = None,
-    output: Annotated[Path | None, Option(help="File for the figures: .json or .csv.")] = None,
+    names: Annotated[
+        list[str] | None, Argument(help="Cases to run. Default: the standard set.")
+    ] = None,
+    output: Annotated[
+        Path | None, Option(help="Write the results to a .json or .csv file.")
+    ] = None,
     baseline: Annotated[Path | None, Option(help="Earlier .json file to compare with.")] = None,
     repeat: Annotated[int, Option(min=1, help="Samples of each case.")] = 5,
     agents: Annotated[int | None, Option(min=2, help="Measure a run of N nodes instead.")] = None,
-    steps: Annotated[int | None, Option(min=1, help="Its steps.")] = None,
+    steps: Annotated[int | None, Option(min=1, help="Number of steps in that run.")] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Measure how fast this program is on this machine. Exit code 1: slower than the baseline."""
+    """Measure the speed of quorumlab on this machine.
+
+    Exits with code 1 if it is slower than --baseline.
+    """
     from quorumlab.flows.commands import benchmark as benchmarks
 
     cases = benchmarks.choose_cases(names or [], agents, steps)
@@ -45,12 +52,15 @@ def benchmark(
 )
 def profile(
     context: typer.Context,
-    config_name: Annotated[str, Option("--config-name", "-cn")] = "config",
-    workspace: Annotated[Path | None, Option(help="Folder of everything kept.")] = None,
+    config_name: Annotated[
+        str, Option("--config-name", "-cn", help="Hydra config to use.")
+    ] = "config",
+    workspace: Annotated[Path | None, Option(help="Folder for all results.")] = None,
 ) -> None:
-    """Execute one run of a configuration, [bold]KEY=VALUE[/] ..., under profilers of time and memory.
+    """Profile the time and memory of one run.
 
-    The first replicate of the first point. Nothing is written to the ledger.
+    Takes [bold]KEY=VALUE[/] like run, and runs the first replicate of the first point.
+    Nothing is written to the ledger.
     """
     from quorumlab.flows.commands.run import profile_run
     from quorumlab.flows.config.compose import compose_experiment
@@ -62,14 +72,14 @@ def profile(
 
 @app.command(rich_help_panel=PANEL)
 def up(
-    prefect_port: Annotated[int, Option(min=1, max=65_435)] = 4200,
-    mlflow_port: Annotated[int, Option(min=1, max=65_435)] = 5000,
-    dashboard_port: Annotated[int, Option(min=1, max=65_435)] = 8501,
+    prefect_port: Annotated[int, Option(min=1, max=65_435, metavar="PORT")] = 4200,
+    mlflow_port: Annotated[int, Option(min=1, max=65_435, metavar="PORT")] = 5000,
+    dashboard_port: Annotated[int, Option(min=1, max=65_435, metavar="PORT")] = 8501,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Start Prefect's server and worker, MLflow's server and the dashboard on the loopback, with all deployments.
+    """Start Prefect, MLflow and the dashboard on localhost.
 
-    What is there already stays; a port that is taken gives way to the next free one.
+    Running services are left alone. If a port is in use, the next free one is used.
     """
     from quorumlab.flows.services.processes import DASHBOARD, MLFLOW, PREFECT
     from quorumlab.flows.services.start_stop import start_services
@@ -80,7 +90,7 @@ def up(
 
 @app.command(rich_help_panel=PANEL)
 def down(workspace: WorkspaceOption = DEFAULT_WORKSPACE) -> None:
-    """Stop what `up` has started; flows that are running can be resumed."""
+    """Stop the services. You can resume interrupted experiments."""
     from quorumlab.flows.services.start_stop import stop_services
 
     stop_services(workspace, Console())
@@ -88,15 +98,10 @@ def down(workspace: WorkspaceOption = DEFAULT_WORKSPACE) -> None:
 
 @app.command(rich_help_panel=PANEL)
 def dashboard(
-    port: Annotated[
-        int, Option(min=1, max=65_435, help="The first to try; the next free one is taken.")
-    ] = 8501,
+    port: Annotated[int, Option(min=1, max=65_435, metavar="N", help="First port to try.")] = 8501,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Serve the dashboard on the loopback until Ctrl-C: live experiments, network, ledger, comparisons.
-
-    `up` starts it too, beside Prefect and MLflow.
-    """
+    """Serve only the dashboard, until you press Ctrl-C."""
     from quorumlab.flows.services.start_stop import serve_dashboard
 
     serve_dashboard(workspace, Console(), port=port)
@@ -105,15 +110,17 @@ def dashboard(
 @app.command(rich_help_panel=PANEL)
 def reconcile(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
-    dry_run: Annotated[bool, Option("--dry-run", help="Only say what is wrong.")] = False,
+    dry_run: Annotated[
+        bool, Option("--dry-run", help="Report problems without fixing them.")
+    ] = False,
     grace: Annotated[
-        float, Option(min=0, help="Seconds that a flow run of Prefect may take to begin its work.")
+        float, Option(min=0, metavar="SECONDS", help="Time that a flow run may take to start.")
     ] = 60.0,
 ) -> None:
-    """Repair what was left behind when something died or was away.
+    """Repair the workspace after a crash or an outage.
 
-    Goes on with experiments whose process is gone, publishes what is not in MLflow yet, tells
-    Prefect how flow runs ended, and recomputes all hash chains.
+    Resumes abandoned experiments, publishes missing results to MLflow,
+    corrects flow run states in Prefect, and verifies all hash chains.
     """
     from quorumlab.flows.commands.reconcile import reconcile_workspace
 
@@ -123,18 +130,14 @@ def reconcile(
 
 @app.command(rich_help_panel=PANEL)
 def clean(
-    experiment: Annotated[
-        str | None, Argument(help="Name of an experiment to delete; without it none is.")
-    ] = None,
-    dry_run: Annotated[
-        bool, Option("--dry-run", help="Only say what would go, and how much.")
-    ] = False,
-    yes: Annotated[bool, Option("--yes", "-y", help="Delete without a question.")] = False,
+    experiment: Annotated[str | None, Argument(help="Experiment to delete.")] = None,
+    dry_run: Annotated[bool, Option("--dry-run", help="Only list what would be removed.")] = False,
+    yes: Annotated[bool, Option("--yes", "-y", help="Do not ask for confirmation.")] = False,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Remove what nobody needs any more; with a name, delete that experiment.
+    """Free disk space, or delete an experiment.
 
-    What resuming, verifying or a longer horizon needs is never removed.
+    Without a name, keeps everything needed to resume, verify or extend a run.
     """
     if experiment is None:
         from quorumlab.flows.commands.clean import clean_workspace
@@ -153,10 +156,10 @@ def clean(
 
 @app.command(rich_help_panel=PANEL)
 def doctor(
-    as_json: Annotated[bool, Option("--json", help="One JSON document.")] = False,
+    as_json: Annotated[bool, Option("--json", help="Print JSON.")] = False,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Look at versions, memory, disk, ports, services and the ledger, and say what to mend."""
+    """Check that quorumlab works on this machine, and suggest fixes."""
     from quorumlab.flows.commands.doctor import diagnose
 
     if not diagnose(workspace, Console(), as_json=as_json):

@@ -1,1 +1,1 @@
-"""What the commands of `quorumlab` do."""
+"""Implementations of the commands."""

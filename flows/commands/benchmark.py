@@ -1,7 +1,6 @@
-"""How fast this program is on this machine: `quorumlab benchmark`.
+"""The `benchmark` command.
 
-After a warm-up, each case is measured several times, in turn with the case that its ratio refers to:
-a slow moment of the machine affects both.
+Samples of a case alternate with those of its reference, so that background load affects both.
 """
 
 from __future__ import annotations
@@ -41,35 +40,33 @@ from quorumlab.tasks.mlflow_client import find_experiment, mlflow_client
 
 FEATURES = 8
 REGRESSION = 0.2
-"""Worsening from which a significant difference is a regression."""
+"""Minimum slowdown that counts as a regression."""
 ALPHA = 0.05
 FOLDER = "benchmarks"
-"""Folder of a workspace that keeps all reports."""
 MIN_REPORTS = 5
-"""Reports that a trend needs."""
+"""Minimum number of reports for a trend."""
 ALONE = ("executor=processes", "orchestrator=none", "tracking=off")
 SETTINGS = ("PREFECT_", "MLFLOW_", "QUORUMLAB_")
 """Environment variables that a measured program does not inherit."""
 FIGURES = {"std": "sd", "50%": "median", "95%": "p95", "99%": "p99", "count": "n"}
-"""Names that pandas gives to statistics, and those of a report."""
+"""Maps pandas' names of statistics to those in a report."""
 Sample = tuple[float, float]
 """A measured value, and the peak of resident memory in megabytes."""
 
 
 @dataclass(frozen=True)
 class Case:
-    """Something to measure."""
+    """A benchmark case."""
 
     name: str
     unit: str
     sample: Callable[[], Sample]
-    """Measures once, in the unit."""
     reference: Case | None = None
-    """Measured in turn with this case; the ratio of both is comparable between machines."""
+    """Measured alternately with this case. Their ratio is comparable between machines."""
 
 
 def measure_here(work: Callable[..., float], *arguments: Any) -> Sample:
-    """Return what a function measures in this process, with the peak of memory meanwhile."""
+    """Call a measuring function in this process, and add its peak memory."""
     Path("/proc/self/clear_refs").write_text("5")  # resets the peak
     value = work(*arguments)
     status = Path("/proc/self/status").read_text("utf-8")
@@ -113,7 +110,7 @@ def draw_on_all_processors(runs: int) -> float:
 
 
 def run_program(*arguments: str) -> Sample:
-    """Return the seconds of the whole program in a new workspace, and its peak of memory.
+    """Run `quorumlab run` in a new workspace and return its duration and peak memory.
 
     Raises:
         QuorumlabError: it failed.
@@ -130,13 +127,13 @@ def run_program(*arguments: str) -> Sample:
         seconds = time.perf_counter() - began
         process.returncode = os.waitstatus_to_exitcode(status)
         if process.returncode:
-            said = log.read_text(errors="replace")[-2_000:]
-            raise QuorumlabError(f"{' '.join(command[2:])} failed:\n{said}")
+            tail = log.read_text(errors="replace")[-2_000:]
+            raise QuorumlabError(f"{' '.join(command[2:])} failed:\n{tail}")
     return seconds, usage.ru_maxrss / 1024
 
 
 def use_ledger(what: str) -> float:
-    """Return the milliseconds to `insert` 1,000 rows, or the 95th percentile of a `query` meanwhile."""
+    """Time an `insert` of 1,000 rows (median) or a concurrent `query` (p95), in milliseconds."""
     from quorumlab.sim_core.ledger.engine import open_engine
     from quorumlab.sim_core.ledger.rows import insert_entries
     from quorumlab.sim_core.ledger.store import Ledger
@@ -189,11 +186,11 @@ CASES = (
     Case("tiny_alone", "s", partial(run_program, *_size(2, 10, 10), *ALONE)),
 )
 USUAL = CASES[:6]
-"""The other cases are measured when they are named."""
+"""The other cases run only when requested by name."""
 
 
 def choose_cases(names: Sequence[str], agents: int | None, steps: int | None) -> list[Case]:
-    """Return the cases with these names, or the usual ones; with a size, a run of that size.
+    """Return the named cases, the default cases, or one case of the given size.
 
     Raises:
         UserError: there is no such case.
@@ -208,7 +205,7 @@ def choose_cases(names: Sequence[str], agents: int | None, steps: int | None) ->
 
 
 def measure(cases: Sequence[Case], *, repeat: int, console: Console) -> dict[str, Any]:
-    """Return the report of some cases, as `--output` has it, from `repeat` samples after a warm-up.
+    """Warm up each case, take `repeat` samples, and return the report.
 
     Raises:
         QuorumlabError: a measured program fails at its warm-up, or each time.
@@ -249,7 +246,7 @@ def read_report(path: Path) -> dict[str, Any]:
     """Return the report in a file.
 
     Raises:
-        DataError: it is missing, or is no report.
+        DataError: the file is missing or is not a report.
     """
     try:
         report: dict[str, Any] = json.loads(path.read_bytes())
@@ -262,13 +259,13 @@ def read_report(path: Path) -> dict[str, Any]:
 
 
 def newest_report(workspace: Path, cases: Sequence[Case]) -> Path | None:
-    """Return the newest report of a workspace that has figures of these cases."""
+    """Return the newest report that includes any of these cases."""
     names, files = {case.name for case in cases}, (workspace / FOLDER).glob("*.json")
     return next((f for f in sorted(files, reverse=True) if names & cases_of(read_report(f))), None)
 
 
 def cases_of(report: Mapping[str, Any]) -> set[str]:
-    """Return the names of all cases that a report has figures of."""
+    """Return the names of the cases in a report."""
     return {row["name"] for row in report["results"]}
 
 
@@ -282,7 +279,7 @@ def write_report(report: Mapping[str, Any], path: Path) -> None:
 
 
 def changes(before: Mapping[str, Any], report: Mapping[str, Any]) -> dict[str, tuple[float, bool]]:
-    """Return by case how much slower it is than before (0.1 for 10 %), and if that is a regression.
+    """Return each case's slowdown (0.1 for 10 %) and whether it is a regression.
 
     Ratios are compared where there are any, since they do not depend on the machine. A regression is
     worse by more than 20 %, and significant (Mann-Whitney).
@@ -302,7 +299,7 @@ def changes(before: Mapping[str, Any], report: Mapping[str, Any]) -> dict[str, t
 
 
 def trend(medians: Sequence[float]) -> str:
-    """Return where the medians of reports tend, the oldest first (Theil-Sen, Kendall).
+    """Classify the trend of medians, given oldest first (Theil-Sen, Kendall).
 
     >>> trend([1.0, 1.1, 1.2, 1.3, 1.4, 1.5]), trend([1.0, 1.1, 1.0, 1.1, 1.0]), trend([1.0])
     ('degrading', 'stable', '')
@@ -319,7 +316,7 @@ def trend(medians: Sequence[float]) -> str:
 
 
 def history(workspace: Path) -> list[dict[str, Any]]:
-    """Return the reports that a workspace keeps, the oldest first."""
+    """Return the reports in a workspace, oldest first."""
     return [read_report(path) for path in sorted((workspace / FOLDER).glob("*.json"))]
 
 
@@ -332,13 +329,13 @@ def benchmark(
     output: Path | None = None,
     baseline: Path | None = None,
 ) -> list[str]:
-    """Measure, show and keep figures; return the names of cases that have failed or regressed.
+    """Run benchmarks, print and save the results, and return the cases that failed or regressed.
 
     The report goes to the folder `benchmarks` of the workspace, to its MLflow, and to `output`, a file
     `.json` or `.csv`. `baseline` is an earlier report to compare with.
 
     Raises:
-        DataError: the baseline is no report, or not of these cases.
+        DataError: the baseline is not a report of these cases.
         QuorumlabError: a measured program fails each time.
     """
     prepare_environment(workspace)
@@ -346,7 +343,7 @@ def benchmark(
     if before is not None and cases_of(before).isdisjoint(names := [case.name for case in cases]):
         known = ", ".join(sorted(cases_of(before)))
         raise DataError(
-            f"{baseline}: no figures of {', '.join(names)}, only of {known}. Measure the same cases"
+            f"{baseline}: no results for {', '.join(names)}, only for {known}. Measure the same cases"
         )
     medians = defaultdict(list)
     for row in (row for earlier in history(workspace) for row in earlier["results"]):
@@ -372,7 +369,7 @@ def benchmark(
 
 
 def _publish(report: Mapping[str, Any], file: Path, workspace: Path, console: Console) -> None:
-    """Make a run of the report in the MLflow experiment `benchmarks`, if MLflow is available."""
+    """Log the report to the MLflow experiment `benchmarks`, if MLflow is available."""
     kind = "mlflow_server" if os.environ.get("MLFLOW_TRACKING_URI") else "mlflow_local"
     try:
         with mlflow_client(TrackingConfig(kind=kind), workspace) as client:

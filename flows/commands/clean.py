@@ -1,4 +1,4 @@
-"""The command `clean`: remove what is neither a result nor needed to resume, verify or extend one.
+"""The `clean` command: remove data that is not needed to resume, verify or extend a run.
 
 It needs no lock: files are removed only where no running process can need them, and rows
 together with the claims of the processes that wrote them.
@@ -51,12 +51,12 @@ TEMPORARY = re.compile(
 """Names of unfinished files of `write_whole` and MLflow. Without a digit it may be a user's file, such as
 `.config.yaml.template`."""
 DERIVED = ("plots", "runs.parquet", "steps.parquet", "report.html")
-"""Files of an experiment that `quorumlab resume` makes again from the ledger."""
+"""Files of an experiment that `quorumlab resume` regenerates from the ledger."""
 
 
 @dataclass(frozen=True)
 class Removal:
-    """Something that can be removed."""
+    """A group of files or rows that can be removed."""
 
     what: str
     n: int
@@ -65,7 +65,7 @@ class Removal:
 
 
 def clean_workspace(folder: Path, console: Console, *, dry_run: bool = False) -> None:
-    """Clean up a workspace, and print what was removed; with `dry_run`, what would be.
+    """Clean up a workspace and list the removals. With `dry_run`, only list them.
 
     Raises:
         WorkspaceError: there is no such workspace.
@@ -87,7 +87,7 @@ def clean_workspace(folder: Path, console: Console, *, dry_run: bool = False) ->
 
 @contextmanager
 def cleaning_afterwards(config: ExperimentConfig, console: Console) -> Iterator[None]:
-    """Clean up after a block if `retention.every_hours` have passed, also if runs have failed in it.
+    """Clean up after the block, even if runs failed, once `retention.every_hours` have passed.
 
     An error is printed, and does not change the result of the experiment.
     """
@@ -113,7 +113,7 @@ def newest_retention(ledger: Ledger) -> RetentionConfig:
     stored = newest.config.get("retention", {}) if newest is not None else {}
     try:
         return RetentionConfig.model_validate(stored)
-    except ValidationError:  # of another version of this program
+    except ValidationError:  # written by another version
         return RetentionConfig()
 
 
@@ -154,14 +154,14 @@ def find_removals(
             folder.remove(name)
 
     garbage = [folder.folder / name for name in find_garbage(ledger, folder)]
-    finished = "checkpoints of finished runs before the last one"
+    finished = "older checkpoints of finished runs"
     found = [
         _of_files("checkpoints without a row in the ledger", garbage),
         Removal(finished, len(spares), sum(spare.n_bytes for spare in spares), drop),
         _of_files("unfinished files", unfinished_files(workspace)),
     ]
     derived = _old_derived_files(workspace, ledger, retention, sum(r.n_bytes for r in found))
-    what = f"plots and tables older than {retention.keep_days:g} days (resume makes them again)"
+    what = f"plots and tables older than {retention.keep_days:g} days (resume regenerates them)"
     found += [_of_files(what, derived), *of_database(ledger)]
     return [removal for removal in found if removal.n]
 
@@ -190,7 +190,7 @@ def of_database(ledger: Ledger) -> list[Removal]:
 
 
 def unfinished_files(workspace: Workspace) -> list[Path]:
-    """Return temporary files that are too old for their writer to be at work."""
+    """Return temporary files that are too old to be in use."""
     latest = time.time() - HOUR
     folders = [workspace.folder, *workspace.experiment("x").parent.glob("*/")]
     files = (path for folder in folders for path in folder.iterdir() if path.is_file())
@@ -200,9 +200,9 @@ def unfinished_files(workspace: Workspace) -> list[Path]:
 def _old_derived_files(
     workspace: Workspace, ledger: Ledger, retention: RetentionConfig, n_removed: int
 ) -> list[Path]:
-    """Return the oldest plots and tables to remove until a workspace has the size that it may have.
+    """Return the oldest plots and tables whose removal brings the workspace under its size limit.
 
-    `n_removed` bytes are removed anyway. Files that this version cannot make again stay.
+    `n_removed` bytes are removed anyway. Files that this version cannot regenerate are kept.
     """
     if retention.max_workspace_mb is None:
         return []

@@ -1,4 +1,4 @@
-"""Comparing the points of experiments that are in a workspace, from the ledger alone."""
+"""The `compare` command, for experiments and for tables from other programs."""
 
 from __future__ import annotations
 
@@ -38,13 +38,13 @@ def compare_experiments(
     across_versions: bool = False,
     html_file: Path | None = None,
 ) -> tuple[Report, dict[str, Any]]:
-    """Print what distinguishes points from a baseline; return the report, and what it is about.
+    """Print a comparison with a baseline, and return the report and its metadata.
 
-    Points of several experiments are called EXPERIMENT/POINT. Without a baseline, metrics or a
-    smallest effect, the first experiment's configuration has them.
+    Points of several experiments are called EXPERIMENT/POINT. Baseline, metrics and smallest
+    effect default to the configuration of the first experiment.
 
     Raises:
-        UserError: an experiment, point or metric is not there, the versions of the model differ, or
+        UserError: an experiment, point or metric is unknown, the versions of the model differ, or
             there is nothing to compare.
     """
     # Imported here, because `compare_table` works without `quorumlab[all]`.
@@ -115,10 +115,10 @@ def compare_table(
     alpha: float,
     smallest_effect: Sequence[str],
 ) -> tuple[Report, dict[str, Any]]:
-    """Print what distinguishes points of another program's results; return it as `compare_experiments`.
+    """Compare the points of a table, and return the report and its metadata.
 
-    `points` are the columns whose values together make a point, `seed` is the one by which runs are
-    paired, and `baseline` has the values of a point, joined with commas.
+    The columns in `points` identify a point, and the column `seed` pairs the runs. `baseline`
+    is the comma-separated values of one point.
 
     Raises:
         UserError: the table cannot be read, or has no such column or point.
@@ -140,10 +140,10 @@ def compare_table(
 
 
 def expect_one_version(origins: Sequence[Origin], *, across_versions: bool) -> list[str]:
-    """Return what is to be noted about the versions of the model.
+    """Return a note if the model versions differ.
 
     Raises:
-        UserError: they differ, and that was not asked for.
+        UserError: they differ and `across_versions` is not set.
     """
     versions: dict[str, list[str]] = {}
     for origin in origins:
@@ -154,15 +154,14 @@ def expect_one_version(origins: Sequence[Origin], *, across_versions: bool) -> l
     shown = "; ".join(f"{', '.join(names)} with {key[:12]}" for key, names in versions.items())
     if not across_versions:
         raise UserError(
-            f"what is to be compared was run by different versions of the model: {shown}. Results may "
-            "differ for that reason alone. Run them again with this version, or compare all the same "
-            "with --across-versions"
+            f"these results come from different versions of the model: {shown}. They may differ "
+            "for that reason alone. Run them again, or pass --across-versions"
         )
     return [f"different versions of the model: {shown}"]
 
 
 def _notes(records: Sequence[RunRecord], report: Report) -> list[str]:
-    """Return what a reader has to know about the experiments."""
+    """Return caveats to print below the comparison."""
     notes = []
     horizons = {record.horizon for record in records}
     if len(horizons) > 1:
@@ -172,8 +171,7 @@ def _notes(records: Sequence[RunRecord], report: Report) -> list[str]:
         )
     if any(not c.found.is_paired and c.found.n for c in report.comparisons):
         notes.append(
-            "points without common replicates are compared as independent samples (Welch): another "
-            "seed, or other replicates"
+            "points with no seed and replicate in common are compared as independent samples (Welch)"
         )
     return notes
 
@@ -182,13 +180,13 @@ SIZE = re.compile(r"(?:(?P<metric>[^=]+)=)?(?P<size>\d*\.?\d+(?:e-?\d+)?)(?P<per
 
 
 def parse_smallest(texts: Sequence[str], relative: float = 0.05) -> SmallestEffect:
-    """Return the smallest effects of interest: `5%` of all metrics, `f1=2%` or `f1=0.01` of one.
+    """Parse `--smallest-effect`: `5%` for all metrics, `f1=2%` or `f1=0.01` for one.
 
     >>> parse_smallest(["2%", "f1=0.01"])
     SmallestEffect(relative=0.02, absolute={'f1': 0.01}, shares={})
 
     Raises:
-        UserError: a text is none of these.
+        UserError: a value has another form.
     """
     absolute: dict[str, float] = {}
     shares: dict[str, float] = {}
@@ -197,8 +195,8 @@ def parse_smallest(texts: Sequence[str], relative: float = 0.05) -> SmallestEffe
         size = float(match["size"]) if match else 0.0
         if match is None or size <= 0 or not (match["metric"] or match["percent"]):
             raise UserError(
-                f"--smallest-effect {text}: give a share of the baseline for all metrics (5%), or of "
-                "one (f1=2%), or a size of one (f1=0.01)"
+                f"--smallest-effect {text}: expected a percentage for all metrics (5%), a "
+                "percentage for one (f1=2%), or an absolute size for one (f1=0.01)"
             )
         if match["percent"] and match["metric"]:
             shares[match["metric"]] = size / 100

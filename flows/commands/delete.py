@@ -34,10 +34,10 @@ def delete_named(
 ) -> None:
     """Delete an experiment: its folder, its rows, its checkpoints, its MLflow runs.
 
-    Runs that another experiment uses stay. A process that still works on the experiment cannot write
-    any more. After an interruption, the same command continues.
+    Runs shared with another experiment are kept. A process that is running the experiment loses
+    its claims. The command can be repeated after an interruption.
 
-    `ask` returns whether the user agrees; without it there is no question.
+    `ask`, if given, asks the user for confirmation.
 
     Raises:
         UserError: there is no such experiment.
@@ -45,13 +45,13 @@ def delete_named(
     with opened(folder) as (workspace, ledger):
         place = workspace.experiment(name)
         if place.name != name or name in (".", ".."):
-            raise UserError(f"{name!r} is no name of an experiment; quorumlab status lists them")
+            raise UserError(f"{name!r} is not an experiment name; quorumlab status lists them")
         experiment = ledger.experiment(name)
         if experiment is None and not place.is_dir():  # an interrupted deletion leaves the folder
             find_experiment(ledger, name)
         console.print(removals_table(_parts(ledger, name, place), "to delete"))
         if is_at_work(ledger.engine, name):
-            console.print(f"[yellow]a process works on {name}:[/] it will not write any more")
+            console.print(f"[yellow]{name} is still running:[/] deleting it stops it")
         if dry_run:
             return
         state = "only its folder" if experiment is None else state_of(ledger, experiment)
@@ -71,7 +71,7 @@ def _parts(ledger: Ledger, name: str, place: Path) -> list[Removal]:
         Removal("checkpoints of these runs", held.checkpoints, held.checkpoint_bytes),
         Removal(f"files in experiments/{name}", len(files), sum(p.stat().st_size for p in files)),
         Removal("MLflow runs", held.mlflow_runs + (held.mlflow_runs > 0), 0),
-        Removal("runs that stay, since another experiment uses them", held.shared, 0),
+        Removal("runs kept because another experiment uses them", held.shared, 0),
     ]
     return [removal for removal in found if removal.n]
 
@@ -98,10 +98,10 @@ def _delete(
 
 
 def _delete_from_mlflow(workspace: Workspace, experiment: Experiment, console: Console) -> None:
-    """Delete its MLflow runs from the configured server and from the workspace, or say that they stay."""
+    """Delete the experiment's MLflow runs from the server and the workspace. Warn on failure."""
     title = experiment.config.get("experiment", {}).get("title")
     places = []
-    with suppress(ValidationError):  # of another version of this program
+    with suppress(ValidationError):  # written by another version
         tracking = TrackingConfig.model_validate(experiment.config.get("tracking", {}))
         places += [tracking] if tracking.kind == "mlflow_server" else []
     if (workspace.folder / "mlflow.db").exists():
@@ -115,4 +115,4 @@ def _delete_from_mlflow(workspace: Workspace, experiment: Experiment, console: C
         try:
             delete_published(tracking, title, experiment.name, workspace.folder)
         except (ServiceUnavailable, ConfigurationError) as error:
-            console.print(f"[yellow]its MLflow runs stay:[/] {escape(str(error))}")
+            console.print(f"[yellow]MLflow runs not deleted:[/] {escape(str(error))}")

@@ -36,7 +36,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         UserError: there is no such experiment; the folder is not empty.
     """
     if target.exists() and (not target.is_dir() or any(target.iterdir())):
-        raise UserError(f"{target} exists and is not empty: name another folder")
+        raise UserError(f"{target} exists and is not empty. Choose another folder")
     with opened(folder) as (place, ledger):
         experiment = find_experiment(ledger, name)
         config, _ = stored_points(experiment)
@@ -71,7 +71,7 @@ def _write_table(ledger: Ledger, runs: Sequence[dict[str, Any]], table: Table, p
     schema = pa.schema([("run_id", pa.string()), *columns])
     with pq.ParquetWriter(path, schema, compression="zstd") as writer:
         for run in runs:
-            for rows in stream_entries(ledger, run["id"], table.name):  # memory holds one batch
+            for rows in stream_entries(ledger, run["id"], table.name):  # one batch at a time
                 within = [(run["run_key"], *row[1:]) for row in rows if row[1] < run["horizon"]]
                 values = zip(*within, strict=True) if within else [()] * len(schema)
                 arrays = [pa.array(v, f.type) for v, f in zip(values, schema, strict=True)]

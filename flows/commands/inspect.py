@@ -35,10 +35,10 @@ from quorumlab.sim_core.workspace import Workspace, existing_workspace, read_led
 
 @contextmanager
 def opened(folder: Path) -> Iterator[tuple[Workspace, Ledger]]:
-    """Give an existing workspace and its ledger.
+    """Open an existing workspace and its ledger.
 
     Raises:
-        WorkspaceError: there is none.
+        WorkspaceError: the workspace does not exist.
     """
     workspace = existing_workspace(folder)
     engine = open_engine(workspace.database, read_ledger_settings(workspace))
@@ -53,17 +53,17 @@ def find_experiment(ledger: Ledger, name: str) -> Experiment:
     """Return an experiment.
 
     Raises:
-        UserError: there is none of this name.
+        UserError: no experiment has this name.
     """
     found = ledger.experiment(name)
     if found is None:
         known = ", ".join(e.name for e in ledger.experiments()) or "none"
-        raise UserError(f"no experiment {name!r} in this workspace; there are: {known}")
+        raise UserError(f"no experiment {name!r} in this workspace. Available: {known}")
     return found
 
 
 def state_of(ledger: Ledger, experiment: Experiment) -> str:
-    """Return the state of an experiment: `abandoned` if it is running and no process works on it."""
+    """Return the state of an experiment, or `abandoned` if its process has died."""
     if experiment.state == "running" and not is_at_work(ledger.engine, experiment.name):
         return "abandoned"
     return experiment.state
@@ -122,11 +122,11 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         if states[what]:
             console.print(f"to {verb} a {what} run: quorumlab replay RUN")
     if state in ("abandoned", "interrupted"):
-        console.print(f"no process works on it; to continue: quorumlab resume {name}")
+        console.print(f"not running; to continue: quorumlab resume {name}")
 
 
 def verify_workspace(folder: Path, target: str | None, console: Console) -> bool:
-    """Recompute chains and repeat the validation; print what breaks, and return whether all is right.
+    """Verify hash chains, repeat the validation, print failures, and return whether all passed.
 
     `target` is an experiment or the start of a run's key; without it, all experiments are verified.
 
@@ -209,14 +209,14 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
 
 
 def stored_plan(ledger: Ledger, experiment: Experiment) -> Plan:
-    """Return the plan of an experiment with all replicates that the ledger has of its points."""
+    """Return the plan of an experiment, including every replicate in the ledger."""
     replicates = Counter(row["point"] for row in ledger.runs_of(experiment.name))
     counts = [replicates[index] for index in range(len(experiment.points))]
     return plan_runs(*stored_points(experiment), counts)
 
 
 def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:
-    """Return a run's specification, planned anew from its experiment: one of `names`, or any.
+    """Rebuild the specification of a run. `names` limits the experiments to search.
 
     Raises:
         UserError: the code of the model or a data file has changed since.

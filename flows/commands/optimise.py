@@ -1,4 +1,4 @@
-"""The command `optimise`: from overrides to an experiment whose points are chosen as it goes."""
+"""The `optimise` command: an experiment that chooses new points from earlier results."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from quorumlab.tasks.write_results import OPTIMISATION
 def optimise(
     overrides: Sequence[str], *, config_name: str = "config", as_json: bool = False
 ) -> None:
-    """Choose points, run them, and say which is the best.
+    """Run a search and print the best point.
 
-    With `as_json`, stdout has `optimisation.json` in place of tables, and stderr the rest.
+    With `as_json`, print `optimisation.json` to stdout and everything else to stderr.
 
     Raises:
         UserError: before anything is started or written.
-        RunFailed: a run failed, or broke the protocol.
+        RunFailed: a run failed or is invalid.
     """
     config = named(compose_optimisation(overrides, config_name=config_name))
     points = points_so_far(config)
@@ -47,9 +47,9 @@ def optimise(
 
 
 def named(config: ExperimentConfig) -> ExperimentConfig:
-    """Return a configuration with a name: without one of its own, by what it searches.
+    """Give an unnamed search a name derived from its settings.
 
-    More trials have the same name, so that they go on where it was.
+    The number of trials does not affect the name, so a search can be extended.
     """
     if config.experiment.name is not None:
         return config
@@ -66,10 +66,10 @@ def named(config: ExperimentConfig) -> ExperimentConfig:
 
 
 def points_so_far(config: ExperimentConfig) -> list[Point]:
-    """Return the points that the ledger has of an optimisation, or those to begin with.
+    """Return the stored points of a search, or the initial points of a new one.
 
     Raises:
-        UserError: the search makes no sense, or an experiment of this name is another one.
+        UserError: the search is invalid, or a different experiment has this name.
     """
     search, settings = Search(config), config.optimise
     n_runs = settings.trials * config.experiment.replicates
@@ -86,6 +86,6 @@ def points_so_far(config: ExperimentConfig) -> list[Point]:
             before, points = stored_points(existing)
             expect_same_search(before, config)
             return points
-    start = Point(label=START, settings={})  # the configuration as it is
+    start = Point(label=START, settings={})  # no overrides
     n_more = min(BATCH, settings.trials) - 1
     return [start, *search.next_points(search.trials([start], []), n_more)]

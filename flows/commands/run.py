@@ -1,4 +1,4 @@
-"""Run an experiment from a command or from Python; estimate it before, or profile one of its runs."""
+"""Launch, estimate or profile an experiment."""
 
 from __future__ import annotations
 
@@ -43,9 +43,9 @@ from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_as_asked, w
 from quorumlab.tasks.monitoring.sampling import append_entry, resource_samples
 
 SAMPLED_POINTS, SAMPLED_SECONDS = 4, 10
-"""How many are tried at most, and how long."""
+"""Limits on the points and the time that a dry run samples."""
 LEDGER_BYTES = 300
-"""Per step."""
+"""Estimated ledger growth per step."""
 
 
 def launch_experiment(
@@ -55,13 +55,13 @@ def launch_experiment(
     execute: bool = True,
     console: Console | None = None,
 ) -> None:
-    """Check what can be checked, then run the experiment with a display on the terminal.
+    """Check the configuration, then run the experiment and show its progress.
 
     Without `execute`, the results in the ledger are validated, written and published.
 
     Raises:
         UserError: before anything is started or written.
-        RunFailed: a run failed, or broke the protocol.
+        RunFailed: a run failed or is invalid.
     """
     with tempfile.TemporaryDirectory(prefix="quorumlab-tables-") as tables:
         os.environ[TABLES_FOLDER] = tables  # workers inherit it
@@ -98,9 +98,9 @@ def launch_experiment(
 def check_before_start(
     config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True
 ) -> tuple[Plan, bool]:
-    """Return the plan, and whether all its runs have results, so that nothing has to start.
+    """Check for user errors before anything is written.
 
-    Finds the user's mistakes before anything is written.
+    Return the plan and whether all its runs already have results.
 
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.
@@ -129,21 +129,23 @@ def check_before_start(
 
 
 def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
-    """Print what an experiment would be, after simulating a few steps; nothing is written."""
+    """Simulate a few steps and print estimates for the whole experiment. Nothing is written."""
     plan, _ = check_before_start(config, points)
     samples = plan.configs[:: max(1, len(plan.configs) // SAMPLED_POINTS)]
     limit, began = config.limits.max_seconds, time.monotonic()
 
-    def look(step: int) -> None:
+    def check_timeout(step: int) -> None:
         if time.monotonic() > began + limit:
             steps = config.simulation.steps
             raise RunTimeout(run="that was tried", limit=f"{limit:g}", step=step, steps=steps)
 
     tried: list[Rehearsal] = []
     until = time.monotonic() + SAMPLED_SECONDS
-    with console.status("trying it"):
+    with console.status("estimating"):
         for sample in samples:
-            tried.append(load_model(sample.model).rehearse(sample, config.experiment.seed, look))
+            tried.append(
+                load_model(sample.model).rehearse(sample, config.experiment.seed, check_timeout)
+            )
             if time.monotonic() > until:
                 break
     seconds = sum(each.seconds for each in tried) / len(tried)
@@ -173,7 +175,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
 def profile_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
     """Execute the first replicate of the first point once per profiler, and keep the reports.
 
-    The run is executed once before, so that no report is about loading code. Nothing is written to the ledger.
+    A warm-up run keeps imports out of the reports. Nothing is written to the ledger.
 
     Raises:
         UserError: the configuration, a data file or the workspace cannot be used, or a profiler is missing.

@@ -1,4 +1,4 @@
-"""The command `sensitivity`: which factors of an experiment's design matter, and what seeds do."""
+"""The `sensitivity` command: split the variance of results between factors and seeds."""
 
 from __future__ import annotations
 
@@ -43,15 +43,15 @@ HEADINGS = {
     "sigma": "sigma",
     "noise": "mu* by seeds alone",
 }
-"""Columns of the tables, by the fields of indices and effects."""
+"""Column headings by field name."""
 
 
 def report_sensitivity(
     folder: Path, name: str, metrics: Sequence[str], console: Console, *, as_json: bool = False
 ) -> None:
-    """Print what the metrics of an experiment depend on.
+    """Print the sensitivity of metrics to each factor.
 
-    Without `metrics`, these are the main ones that are defined and vary.
+    `metrics` defaults to the main metrics that are defined and vary.
 
     Raises:
         UserError: there is no such experiment, it has another design, runs are missing, or a metric
@@ -112,7 +112,7 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
     if config.design.kind not in ("saltelli", "morris"):
         raise UserError(
             f"experiment {experiment.name} has design={config.design.kind}; sensitivity needs points "
-            "of design=saltelli (indices) or design=morris (which factors matter at all)"
+            "of design=saltelli (indices) or design=morris (screening)"
         )
     design = make_design(config.design, config.experiment.seed)
     base = config.model_dump(mode="json")
@@ -121,8 +121,8 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
     is_same = all(isinstance(mine, Mapping) or mine == drawn for mine, drawn in pairs)
     if len(stored) != len(design.rows) or not is_same:
         raise UserError(
-            f"the points of experiment {experiment.name} are not those that its design gives here: "
-            "other versions of scipy or SALib drew them. Use the version of quorumlab that ran it"
+            f"the design of experiment {experiment.name} cannot be reproduced: it was sampled with "
+            "other versions of scipy or SALib. Use the version of quorumlab that ran it"
         )
     return config.design, design
 
@@ -149,9 +149,9 @@ def complete_replicates(ledger: Ledger, name: str, n_points: int) -> pd.DataFram
 
 
 def objection(results: pd.DataFrame, metric: str) -> str | None:
-    """Return why a metric has no sensitivity; None if it has one."""
+    """Return why a metric cannot be analysed, or None if it can."""
     if metric not in results:
-        return f"there is no such metric; there are {', '.join(sorted(results.columns))}"
+        return f"no such metric. Available: {', '.join(sorted(results.columns))}"
     if undefined := results[metric].isna().sum():
         return f"it is undefined in {undefined} of {len(results)} runs"
     return "it is the same in all runs" if results[metric].nunique() == 1 else None
@@ -183,11 +183,11 @@ def in_words(parts: VarianceParts) -> str:
     """Return how the variance of single runs is split."""
     if parts.seeds.value is None or parts.parameters.value is None:
         return (
-            f"Runs vary by {plain(parts.sd)} (standard deviation). With one replicate, what seeds do "
-            "counts as if the parameters did it: take two or more."
+            f"Runs vary by {plain(parts.sd)} (standard deviation). With one replicate, random "
+            "variation is attributed to the parameters. Use two or more."
         )
-    shared = f", {parts.shared:.0%} the same at all points" if parts.shared else ""
+    shared = f" ({parts.shared:.0%} is common to all points)" if parts.shared else ""
     return (
-        f"Of the variance of single runs (standard deviation {plain(parts.sd)}), "
-        f"{parts.parameters.value:.0%} is the parameters', {parts.seeds.value:.0%} the seeds'{shared}."
+        f"Runs vary by {plain(parts.sd)} (standard deviation). Parameters explain "
+        f"{parts.parameters.value:.0%} of the variance and seeds {parts.seeds.value:.0%}{shared}."
     )

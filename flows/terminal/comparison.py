@@ -1,4 +1,4 @@
-"""A report of comparisons as people read it: verdicts first, then tables."""
+"""Print a comparison: verdicts first, then tables."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 
 MAX_SENTENCES = 20
 WIDE = 96
-"""Columns of a terminal that has room for everything."""
+"""Terminal width needed to show all columns."""
 MAX_GAPS = 10
 STYLES = {
     Verdict.BETTER: "green",
@@ -35,7 +35,7 @@ STYLES = {
 
 
 def show_report(report: Report, console: Console, *, title: str, notes: Sequence[str] = ()) -> None:
-    """Print verdicts, a table per point or metric, and what to know about them."""
+    """Print verdicts, a table per point or metric, and notes."""
     console.print(f"[bold]{escape(title)}[/]: compared with [bold]{escape(report.baseline)}[/]")
     if not report.comparisons:
         console.print("there is only one point: nothing to compare")
@@ -59,13 +59,13 @@ def show_report(report: Report, console: Console, *, title: str, notes: Sequence
 
 
 def verdict_lines(report: Report, most: int) -> list[str]:
-    """Return a sentence per difference that is shown, then what the other comparisons say."""
+    """Return a sentence per significant difference, then a summary of the other comparisons."""
     findings = report.findings
     lines = [f"[{STYLES[c.verdict]}]•[/] {escape(c.sentence)}" for c in findings[:most]]
     if len(findings) > most:
         lines.append(f"• and {len(findings) - most} more differences")
     if not findings and report.comparisons:
-        lines.append("• no difference is shown")
+        lines.append("• no significant difference")
     return lines + [f"• {escape(line)}" for line in others(report.comparisons)]
 
 

@@ -1,4 +1,4 @@
-"""What an optimisation has found: the verdict first, then tables."""
+"""Print the result of an optimisation."""
 
 from __future__ import annotations
 
@@ -17,14 +17,12 @@ from quorumlab.sim_core.analysis.results import in_words
 from quorumlab.tasks.write_results import OPTIMISATION
 
 MAX_ROWS = 10
-"""Trials of a table."""
 MAX_FAILED = 5
 WIDEST_NAME = 13
-"""Letters of a metric's name in one line of a table's head."""
 
 
 def show_optimisation(found: Optimisation, console: Console) -> None:
-    """Print the verdict, the best trials, what matters, and what failed."""
+    """Print the verdict, the best trials and the failures."""
     first, *others = verdict(found)
     console.print(f"[bold]{escape(first)}[/]", highlight=False)
     for line in others:
@@ -39,11 +37,11 @@ def show_optimisation(found: Optimisation, console: Console) -> None:
 
 
 def progress_line(aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float) -> str:
-    """Return how far an optimisation is, in a line."""
+    """Return a one-line summary of the progress of a search."""
     best = best_trial(trials, aim)
     text = f"{len(trials)} of {max(wanted, len(trials))} trials"
     if best is None:
-        text += ", none that keeps the constraints" if aim.constraints else ", none with a result"
+        text += ", none meets the constraints" if aim.constraints else ", none with a result"
     else:
         text += f", best {aim.metric} {plain(best.value)} ({best.label})"
     failed = sum(trial.value is None for trial in trials)
@@ -55,7 +53,7 @@ def progress_line(aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float
 
 
 def shown_trials(found: Optimisation) -> list[Trial]:
-    """Return the trials of the table: the best, the start, then those that come next."""
+    """Return the trials to list: the best, the starting point, then the runners-up."""
     first = [t for t in (found.best, found.start) if t is not None]
     first = first[:1] if found.best == found.start else first
     rest = [t for t in found.trials if t.is_feasible and t not in first]
@@ -64,7 +62,7 @@ def shown_trials(found: Optimisation) -> list[Trial]:
 
 
 def trials_table(found: Optimisation) -> Table:
-    """Return the best trials with their values and what they gave."""
+    """Return a table of the best trials with their settings and results."""
     shown = shown_trials(found)
     few = f" ({len(shown)} of {len(found.trials)})" if len(shown) < len(found.trials) else ""
     table = Table(
@@ -92,7 +90,7 @@ def trials_table(found: Optimisation) -> Table:
 
 
 def in_lines(name: str) -> str:
-    """Return a name in lines that end after its words, where it is longer than a column should be.
+    """Wrap a long name at its underscores.
 
     >>> in_lines("recall").splitlines(), in_lines("benign_blocked_share").splitlines()
     (['recall'], ['benign_', 'blocked_share'])
@@ -101,7 +99,7 @@ def in_lines(name: str) -> str:
 
 
 def short_keys(keys: Sequence[str]) -> list[str]:
-    """Return the last parts of keys where those differ.
+    """Shorten keys to their last part, unless that is ambiguous.
 
     >>> short_keys(["adversary.share", "voting.mode"]), short_keys(["a.share", "b.share"])
     (['share', 'mode'], ['a.share', 'b.share'])

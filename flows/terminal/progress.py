@@ -1,4 +1,4 @@
-"""What `quorumlab run` prints: progress, results, and where to find more."""
+"""Output of `quorumlab run`: progress, results and next steps."""
 
 from __future__ import annotations
 
@@ -42,14 +42,13 @@ from quorumlab.tasks.experiment_run import ExperimentRun, Outcome, ProgressListe
 MAX_VERDICTS = 8
 MAX_BARS = 24
 MAX_ROWS = 24
-"""Points of a table."""
 
 
 class Terminal(ProgressListener):
     """Shows a bar per point while runs are executed, then the results."""
 
     def __init__(self, console: Console) -> None:
-        """Write to `console`: without a terminal, a line when each tenth of the steps is done."""
+        """Write to `console`. If it is not a terminal, print a line for every 10 % of the steps."""
         self.console = console
         self._lock = threading.Lock()
         self._bar_of: dict[str, TaskID] = {}
@@ -206,7 +205,7 @@ def _table(title: str, headings: Sequence[str], rows: Sequence[Sequence[str]]) -
 
 
 def _notes(outcome: Outcome, run: ExperimentRun) -> list[str]:
-    """Return what became of the runs and of the machine's time."""
+    """Return summary lines about run states, validation and worker utilisation."""
     counts, records = outcome.counts, outcome.findings.records
     validity = "ledger not validated"
     if outcome.validation is not None:
@@ -223,7 +222,7 @@ def _notes(outcome: Outcome, run: ExperimentRun) -> list[str]:
     if (until := run.config.experiment.until) is not None:
         stops = stops_of(records, outcome.findings.labels, until)
         wide = [label for label, stop in stops.items() if not stop.reached]
-        found = f"{len(stops) - len(wide)} of {len(stops)} points are as precise as experiment.until asks"
+        found = f"{len(stops) - len(wide)} of {len(stops)} points reached the precision in experiment.until"
         lines.append(f"{found}; not {escape(', '.join(wide[:5]))}" if wide else found)
     if run.config.design.kind in ("saltelli", "morris"):
         lines.append(f"which factors matter: {_program()} sensitivity {outcome.name}")
@@ -231,12 +230,12 @@ def _notes(outcome: Outcome, run: ExperimentRun) -> list[str]:
         lines.append(f"[dim]{utilisation}[/]")
     if run.adjustments:
         reasons = ", ".join(dict.fromkeys(a["reason"].split()[0] for a in run.adjustments))
-        lines.append(f"fewer runs at once, since the machine was short of {reasons}: summary.json")
+        lines.append(f"ran fewer runs at once for lack of {reasons}; see summary.json")
     return lines
 
 
 def _places(run: ExperimentRun) -> str:
-    """Return where files and pages are, or the command that starts the pages."""
+    """Return the paths of the results, and links to the services or the command to start them."""
     workspace = run.workspace.folder
     lines = [f"results      {_short(run.folder)}"]
     if run.page is not None:
@@ -271,6 +270,6 @@ def _program() -> str:
 
 
 def _short(path: Path) -> str:
-    """Return a path as seen from the current folder."""
+    """Return a path relative to the current folder, if it is inside it."""
     here = Path.cwd()
     return str(path.relative_to(here) if path.is_relative_to(here) else path)

@@ -1,4 +1,4 @@
-"""The charts of an experiment or a comparison in the order of its report, and all charts over time."""
+"""Select the charts of a report, and draw the time series."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ KINDS = {
     "best": (BLUE, "circle"),
     "fresh replicates, 95 % interval": (GREEN, "diamond"),
 }
-"""Colour and shape of what a trial can be."""
+"""Colour and shape of each kind of trial."""
 TRIAL, BROKEN, BEST, FRESH = KINDS
 MAX_PLACES = 300
 WIDTH, HEIGHT = 400, 220
@@ -57,7 +57,7 @@ def gallery(
     report: Report | None,
     steps_of: StepsOf,
 ) -> Gallery:
-    """Return the pictures of an experiment; without a report, no differences are among them."""
+    """Render the charts of an experiment. Charts of differences need a `report`."""
     finished = [record for record in records if record.state == "finished"]
     runs = runs_frame(finished)
     shown = main_metrics([m for m in metric_names(records) if m in runs and runs[m].notna().any()])
@@ -94,7 +94,7 @@ def gallery(
 
 
 def _clearest(points: Sequence[PointResult], report: Report | None) -> list[str]:
-    """Return the baseline and the points that differ from it the surest; without report the first."""
+    """Return the labels to plot: the baseline and the points with the smallest p-values."""
     labels = [point.label for point in points if any(i.n for i in point.intervals.values())]
     if report is None or len(labels) <= MAX_CURVES:
         return labels[:MAX_CURVES]
@@ -104,9 +104,9 @@ def _clearest(points: Sequence[PointResult], report: Report | None) -> list[str]
 
 
 def step_curves(steps: pd.DataFrame, metric: str, n_points: int) -> alt.TopLevelMixin | None:
-    """Return a metric over steps, a curve with its interval for each point; None where there is no curve.
+    """Plot a metric over steps, one curve per point. Return None if there is too little data.
 
-    `steps` are those of finished runs, as `steps_frame` returns them, of some of the `n_points` points.
+    `steps` comes from `steps_frame` and may cover only some of the `n_points` points.
     """
     if metric not in steps:
         return None
@@ -130,7 +130,7 @@ def step_curves(steps: pd.DataFrame, metric: str, n_points: int) -> alt.TopLevel
 
 
 def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:
-    """Return processors and memory over the seconds of the last command, see `read_resources`."""
+    """Plot the CPU and memory use of the last command. See `read_resources`."""
     history = history.iloc[np.flatnonzero(history["seconds"] == 0)[-1] :]
     thinned = history.iloc[:: -(-len(history) // MAX_PLACES)]
     panels = {

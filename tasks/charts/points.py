@@ -33,18 +33,18 @@ from quorumlab.tasks.charts.theme import (
 
 MAX_POINTS = 40
 MAX_DOTS = 100
-"""Single runs of a point: more of them hide each other, and take seconds to draw."""
+"""Runs drawn per point. More would overlap and take seconds to draw."""
 ROW = 26
 MAX_BAND = 4.0
-"""A smallest effect of more than so many times the largest difference does not set the scale."""
+"""The shaded band is clipped to this multiple of the largest difference."""
 MAX_CURVES = 8
 MAX_LEVELS = 24
-"""Values of a factor in a map."""
+"""Maximum number of values of a factor in a heat map."""
 MAX_PANELS = 8
 SHIFT = 0.012
 """Distance between the marks of neighbouring curves, as a share of the axis."""
 LOGARITHMIC = 100.0
-"""Ratio of the largest to the smallest value from which on an axis is logarithmic."""
+"""An axis is logarithmic if its values span at least this ratio."""
 X = "M-1,-1L1,1M-1,1L1,-1"
 VERDICTS = {
     Verdict.BETTER: (GREEN, "circle", GREEN),
@@ -55,7 +55,7 @@ VERDICTS = {
     Verdict.TOO_FEW: (ORANGE, "diamond", PAPER),
     Verdict.EQUAL: (GREY, "square", GREY),
 }
-"""Colour, shape and filling of a verdict's marker; hollow ones show no difference."""
+"""Colour, shape and fill of each verdict's marker."""
 
 
 def intervals(runs: pd.DataFrame, metrics: Sequence[str]) -> alt.TopLevelMixin:
@@ -137,8 +137,8 @@ def over_factors(
 ) -> dict[str, alt.TopLevelMixin]:
     """Return charts of a metric over the factors that vary, by the names of their files.
 
-    One or two factors have curves over a number and a map. Where points form no grid, or more
-    factors vary, each has a panel. Two named policies have none of these.
+    A grid of one or two factors gets curves and a heat map. Other designs get one panel per
+    factor. A single categorical factor gets no chart.
     """
     factors = sorted(factors_of(points), key=lambda f: (f.is_number, len(f.levels)), reverse=True)
     labels = [point.label for point in points]

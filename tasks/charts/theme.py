@@ -1,4 +1,4 @@
-"""What all charts share: their look, names and means of metrics, and how they become files."""
+"""Shared chart code: theme, metric labels, means and rendering."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ DARK = {
     INK: "#e6edf3", GREY: "#9da7b3", GRID: "#2a313a", PAPER: "#0d1117",
     BLUE: "#4aa3df", BLACK: "#e6edf3",
 }  # fmt: skip
-"""What colours become on dark pages; the others stay."""
+"""Replacement colours for dark pages."""
 PIXELS = 2
-"""Of a PNG file per pixel of the chart: 192 dots per inch."""
+"""Scale of PNG files: 192 dots per inch."""
 CONTROL = "(\\\\\\\\)|\\\\(?:u00..|[bfnrt])|[\ufffe\uffff]"
-"""Control characters as JSON has them, with which vl-convert crashes; the group is a backslash that stays."""
+"""Matches JSON-escaped control characters, which crash vl-convert. Group 1 is a backslash to keep."""
 CONFIG: dict[str, Any] = {
     "font": "Liberation Sans, Arial, Helvetica, sans-serif",
     "aria": False,
@@ -76,7 +76,7 @@ def series(field: str, names: Sequence[str], title: str | None = None) -> dict[s
 
 
 def metric_label(metric: str) -> Metric:
-    """Return what a metric is called in charts: its `title`, and `axis` with its unit.
+    """Return a metric with its chart `title` and `axis` label filled in.
 
     >>> metric_label("bytes_sent").title
     'bytes sent'
@@ -88,7 +88,7 @@ def metric_label(metric: str) -> Metric:
 def mean_table(values: pd.DataFrame, metric: str, by: Sequence[str]) -> pd.DataFrame:
     """Return mean, 95 % t interval (`low`, `high`) and number `n` of a metric's values in each group.
 
-    Intervals are cut where no value of the metric can be; those of fewer than two values are NaN.
+    Intervals are clipped to the metric's range. They are NaN for fewer than two values.
 
     >>> mean_table(pd.DataFrame({"label": "a", "auroc": [0.5, 0.7]}), "auroc", ["label"]).round(2).values.tolist()
     [['a', 0.6, 0.0, 1.0, 2]]
@@ -106,7 +106,7 @@ def mean_table(values: pd.DataFrame, metric: str, by: Sequence[str]) -> pd.DataF
 
 
 def heading(metric: str, means: pd.DataFrame, note: str) -> alt.Title:
-    """Return a chart's title: the metric, what is drawn, and of how many runs."""
+    """Return a chart title with the metric, a note and the sample size."""
     low, high = means.loc[means["n"] > 0, "n"].agg(["min", "max"])
     size = f"n = {low}" if low == high else f"n = {low} to {high}"
     return alt.Title(metric_label(metric).title, subtitle=[f"{note}; {size}"])
@@ -117,7 +117,7 @@ class Picture:
     """A rendered chart."""
 
     name: str
-    """Of its files, without a suffix."""
+    """File name without a suffix."""
     svg: str
     """An element that `dark_style` adapts to dark pages."""
 

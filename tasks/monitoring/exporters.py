@@ -1,4 +1,4 @@
-"""What other programs get of a running experiment: metrics for Prometheus, and OpenTelemetry traces.
+"""Export Prometheus metrics and OpenTelemetry traces of a running experiment.
 
 Metrics are served on the loopback, or pushed to a gateway. A trace has spans for experiment, stage, batch
 and run; OpenTelemetry's own variable OTEL_EXPORTER_OTLP_ENDPOINT names its receiver.
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 LOG = logging.getLogger("quorumlab.telemetry")
 HOST = "127.0.0.1"
 PUSH_GATEWAY = "QUORUMLAB_PUSH_GATEWAY"
-"""HOST:PORT of a push gateway, for experiments that are over before Prometheus asks."""
+"""HOST:PORT of a push gateway, for experiments that end before Prometheus scrapes them."""
 PUSH_SECONDS = 5.0
 METRICS = {
     "quorumlab_experiment_info": "1: the running experiment.",
@@ -33,7 +33,7 @@ METRICS = {
     "quorumlab_operation_busy_seconds_total": "Sum of all durations.",
     "quorumlab_operations_total": "Operations that have ended.",
     "quorumlab_operation_errors_total": "Operations that failed.",
-    "quorumlab_operation_in_flight": "Operations at work.",
+    "quorumlab_operation_in_flight": "Operations in progress.",
     "quorumlab_steps_total": "Steps of all runs.",
     "quorumlab_node_steps_total": "Steps times the network's nodes.",
     "quorumlab_runs": "Runs by state: planned, finished, failed.",
@@ -50,7 +50,7 @@ Row = tuple[str, Mapping[str, str], float]
 
 
 def registry_of(rows: Callable[[], Iterable[Row]]) -> CollectorRegistry:
-    """Return a registry that asks for its values when Prometheus does."""
+    """Return a registry that calls `rows` on each scrape."""
     from prometheus_client import CollectorRegistry
     from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily
 
@@ -77,7 +77,7 @@ def serving(
     health: Callable[[], Mapping[str, str]],
     is_ready: Callable[[], bool],
 ) -> Iterator[None]:
-    """Serve `/metrics`, `/health` and `/ready` on the loopback while the block lasts.
+    """Serve `/metrics`, `/health` and `/ready` on localhost for the duration of the block.
 
     `health` returns the state of each component: ok, or what is wrong with it.
 
@@ -121,21 +121,21 @@ def _answer(start: StartResponse, body: Mapping[str, Any], *, is_ok: bool) -> li
 
 
 def push(gateway: str, experiment: str, rows: Callable[[], Iterable[Row]]) -> None:
-    """Send all metrics of an experiment to a push gateway, if that takes them."""
+    """Send all metrics of an experiment to a push gateway. Warn on failure."""
     from prometheus_client import push_to_gateway
 
     key = {"experiment": experiment}
     try:
         push_to_gateway(gateway, "quorumlab", registry_of(rows), key, timeout=PUSH_SECONDS)
     except OSError as error:
-        LOG.warning("the push gateway takes no metrics: %s", error)
+        LOG.warning("cannot send metrics to the push gateway: %s", error)
 
 
 class Traces:
-    """Sends spans to the receiver that the environment names, if any."""
+    """Sends spans to the OTLP endpoint set in the environment, if any."""
 
     def __init__(self, *, enabled: bool) -> None:
-        """Start the exporter, where traces are enabled and there is a receiver.
+        """Start the exporter if traces are enabled and an endpoint is set.
 
         Raises:
             ConfigurationError: there is a receiver, but the exporter is not installed.
@@ -164,7 +164,7 @@ class Traces:
 
     @contextmanager
     def stage(self, name: str, **values: str | int) -> Iterator[None]:
-        """Trace the block, and what happens meanwhile in any thread as a part of it."""
+        """Trace the block as the parent of all spans that any thread starts during it."""
         with self.span(name, **values) as context:
             before, self._context = self._context, context
             try:
@@ -174,7 +174,7 @@ class Traces:
 
     @contextmanager
     def span(self, name: str, **values: str | int) -> Iterator[Context | None]:
-        """Trace the block; return the context of its own parts."""
+        """Trace the block and yield the context for its child spans."""
         if self._provider is None:
             yield None
             return
@@ -186,13 +186,13 @@ class Traces:
         try:
             yield set_span_in_context(span, context)
         except BaseException as error:
-            span.set_status(StatusCode.ERROR, type(error).__name__)  # its text may hold a password
+            span.set_status(StatusCode.ERROR, type(error).__name__)  # text may have a password
             raise
         finally:
             span.end()
 
     def run(self, parent: Context | None, run_key: str, seconds: float) -> None:
-        """Trace a run that has ended now and took so long."""
+        """Record a span for a run that has just ended."""
         if self._provider is not None:
             ended = time.time_ns()
             began = ended - round(seconds * 1e9)
@@ -200,6 +200,6 @@ class Traces:
             self._tracer.start_span("run", parent, attributes=values, start_time=began).end(ended)
 
     def close(self) -> None:
-        """Send what is left."""
+        """Flush the remaining spans."""
         if self._provider is not None:
             self._provider.shutdown()

@@ -1,6 +1,6 @@
-"""Issues of a running experiment: one table of thresholds, each with advice, and alerts to people.
+"""Detect issues in a running experiment and send alerts.
 
-Using all processors is no issue: experiments are there to do so. Only what other programs use counts.
+An experiment is meant to use all processors, so only the CPU use of other programs is an issue.
 """
 
 from __future__ import annotations
@@ -22,19 +22,19 @@ if TYPE_CHECKING:
 Severity = Literal["low", "medium", "high", "critical"]
 SEVERITIES: tuple[Severity, ...] = ("low", "medium", "high", "critical")
 RECEIVERS = "QUORUMLAB_ALERT_URLS"
-"""Apprise URLs of Slack, PagerDuty, mail and others. They are secrets, so no configuration has them."""
+"""Apprise URLs of Slack, PagerDuty, mail and others. They are secrets, so they are not configuration keys."""
 REPEAT_SECONDS = 3600.0
 """Time before the same issue is reported again."""
 MIN_CALLS = 10
-"""Calls from which a share of errors means something."""
+"""Minimum number of calls for an error rate."""
 MIN_RATES, MAX_RATES = 7, 12
-"""Checks from which a drop of throughput can be told, and those that are remembered."""
+"""Throughput checks needed to detect a drop, and checks kept."""
 LOG = logging.getLogger("quorumlab.alerts")
 
 
 @dataclass(frozen=True)
 class Issue:
-    """A threshold that was passed."""
+    """An exceeded threshold."""
 
     kind: str
     severity: Severity
@@ -59,7 +59,7 @@ ISSUES = {
         "errors",
         "high",
         "{:.0f} % of an operation's calls failed",
-        "quorumlab status names what failed, and why",
+        "quorumlab status shows what failed, and why",
     ),
     "cpu_percent": Issue(
         "cpu",
@@ -77,14 +77,14 @@ ISSUES = {
         "throughput",
         "medium",
         "{:.0f} % fewer steps per second than before",
-        "see what else runs on this machine; quorumlab status shows which points are at work",
+        "see what else runs on this machine; quorumlab status shows which points are running",
     ),
 }
-"""Issue of each figure that is above the limit of the same name in `alerts`; its text shows the figure."""
+"""Issue templates, by the name of their limit in `alerts`."""
 
 
 def find_issues(figures: Mapping[str, float], limits: AlertsConfig) -> list[Issue]:
-    """Return the thresholds that figures pass, the most severe first.
+    """Return an issue for each exceeded threshold, most severe first.
 
     >>> [issue.text for issue in find_issues({"cpu_percent": 91.0, "memory_percent": 30.0}, AlertsConfig())]
     ['other programs use 91 % of the processors']
@@ -97,7 +97,7 @@ def find_issues(figures: Mapping[str, float], limits: AlertsConfig) -> list[Issu
 
 
 class Changes:
-    """Compares counters with those of the check before."""
+    """Compares counters with those of the previous check."""
 
     def __init__(self) -> None:
         self._operations: Mapping[str, OperationFigures] = {}
@@ -106,7 +106,7 @@ class Changes:
     def since_last(
         self, operations: Mapping[str, OperationFigures], steps_per_second: float | None
     ) -> dict[str, float]:
-        """Return response time, share of errors, and drop of throughput since the call before.
+        """Return response time, share of errors, and drop of throughput since the previous call.
 
         Throughput is None while no run is executed. It has to be low for two checks in a row, and lower
         than in each check before them, since points of a sweep differ in speed.

@@ -28,14 +28,13 @@ LOG = logging.getLogger("quorumlab.worker")
 FILE = "quorumlab.log"
 BACKUPS = 5
 MAX_BYTES = 10 << 20
-"""Size at which the file is rotated: an editor opens that at once."""
 SAMPLE = 100
 """A message below WARNING is written 100 times, then once in 100 times."""
 FIELDS = ("experiment", "run", "point", "replicate", "step")
 TEXT = "%(asctime)s.%(msecs)03dZ %(levelname)-7s %(process)d %(name)s: %(message)s%(about)s"
 RENAMED = {"levelname": "level", "name": "logger", "process": "pid", "exc_info": "traceback"}
 PASSWORD = re.compile(r"(://[^:/@\s\"]*):[^@/\s]+@")
-"""In an address: `//name:password@host`."""
+"""Matches the password in `//name:password@host`."""
 _CONTEXT: ContextVar[Mapping[str, Any]] = ContextVar("log_context", default=MappingProxyType({}))
 
 
@@ -51,11 +50,11 @@ def about_run(spec: RunSpec, step: int | None = None) -> Iterator[None]:
 
 
 def logged(jobs: Sequence[Job], items: Iterator[Item]) -> Iterator[Item]:
-    """Yield the items of jobs, and log them; records in between name the first run at work."""
+    """Log and yield the items of jobs. Other records are attributed to the first unfinished run."""
     specs = {spec.run_key: spec for spec, _ in jobs}
-    at_work = list(specs)
+    unfinished = list(specs)
     while True:
-        with about_run(specs[at_work[0]]):
+        with about_run(specs[unfinished[0]]):
             item = next(items, None)
         if item is None:
             return
@@ -66,14 +65,14 @@ def logged(jobs: Sequence[Job], items: Iterator[Item]) -> Iterator[Item]:
         elif isinstance(item, Segment):
             with about_run(spec, item.next_step):
                 LOG.debug("simulated in %.3f s", item.resources.wall_seconds)
-        if len(at_work) > 1 and (isinstance(item, RunError) or getattr(item, "is_last", False)):
-            at_work.remove(item.run_key)
+        if len(unfinished) > 1 and (isinstance(item, RunError) or getattr(item, "is_last", False)):
+            unfinished.remove(item.run_key)
         yield item
         del item  # its checkpoint may be large
 
 
 class LogTarget(Frozen):
-    """Where the records of an experiment go."""
+    """The log destination of an experiment."""
 
     settings: LoggingConfig
     folder: Path
@@ -82,12 +81,12 @@ class LogTarget(Frozen):
 
 
 class LogFile(RotatingFileHandler, WatchedFileHandler):
-    """A file that several processes append to: when one of them has rotated it, the others open the new one."""
+    """A log file shared by several processes. Each reopens it after a rotation."""
 
     dev = ino = -1
 
     def emit(self, record: logging.LogRecord) -> None:
-        """Append a record; work goes on where that fails."""
+        """Append a record. A failure does not stop the experiment."""
         try:
             self.reopenIfNeeded()
         except OSError:
@@ -137,10 +136,10 @@ def make_formatter(kind: str) -> logging.Formatter:
 
 @contextmanager
 def open_log(target: LogTarget | None, *, is_worker: bool = False) -> Iterator[None]:
-    """Write the records of all loggers `quorumlab.*` while the block lasts.
+    """Write all `quorumlab.*` records to the log file for the duration of the block.
 
-    Work goes on without a log where the file cannot be written. Workers leave the terminal and the
-    rotation to the driver; those on another machine, without the folder, log to their stderr.
+    An unwritable file does not stop the experiment. Only the driver rotates the file. Workers on
+    a machine without the folder log to stderr.
     """
     if target is None or (is_worker and not target.folder.is_dir()):
         yield
@@ -152,7 +151,7 @@ def open_log(target: LogTarget | None, *, is_worker: bool = False) -> Iterator[N
         folder.mkdir(parents=True, exist_ok=True)
         file = LogFile(folder / FILE, maxBytes=max_bytes, backupCount=BACKUPS, encoding="utf-8")
     except OSError as error:
-        ROOT.warning("no log in %s: %s", folder, error)
+        ROOT.warning("cannot write the log in %s: %s", folder, error)
     file.setFormatter(make_formatter(settings.format))
     file.addFilter(RecordFilter(target.experiment))
     level = ROOT.level

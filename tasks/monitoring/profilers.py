@@ -31,16 +31,16 @@ LIBRARIES: dict[ProfileKind, str] = {"time": "pyinstrument", "memory": "memray"}
 INTERVAL_SECONDS = 0.0005
 SLOWDOWN = 10
 SHOWN = 25
-"""Source lines and types of objects in the report of growth."""
+"""Number of source lines and object types in the growth report."""
 OWN = [
     tracemalloc.Filter(False, file)
     for file in (__file__, str(collections.__file__), str(tracemalloc.__file__))
 ]
-"""Memory of the report of growth itself."""
+"""Filters that exclude the profiler's own allocations."""
 
 
 def with_profiler(spec: RunSpec, kind: ProfileKind) -> RunSpec:
-    """Return a run that is executed under a profiler, and may take ten times as long.
+    """Return the run with a profiler enabled and ten times the time limit.
 
     Raises:
         ConfigurationError: the profiler is not installed.
@@ -96,7 +96,7 @@ def profile_memory(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
 
 
 def profile_growth(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
-    """Yield the items of a run, and what grew in its second half: source lines, and numbers of objects."""
+    """Yield the items of a run, and a report of memory growth during its second half."""
     steps = spec.config.simulation.steps
     tracemalloc.start()
     try:
@@ -123,7 +123,7 @@ def profile_growth(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
 
 
 def _held() -> tuple[tracemalloc.Snapshot, Counter[str]]:
-    """Return the memory that Python holds, and the number of objects of each type."""
+    """Return a heap snapshot and the number of objects of each type."""
     gc.collect()
     objects = Counter(f"{type(o).__module__}.{type(o).__qualname__}" for o in gc.get_objects())
     return tracemalloc.take_snapshot().filter_traces(OWN), objects

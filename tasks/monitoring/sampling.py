@@ -1,7 +1,7 @@
-"""Samples of what an experiment uses, its processes and the machine around them, and their history.
+"""Sample the resource use of an experiment and its machine.
 
-The history is a file of JSON lines in the experiment's folder, with issues too. Every command appends to it
-while it works, so that others can follow, and a kill loses nothing.
+Samples and issues are appended to a JSON Lines file in the experiment's folder, so the
+dashboard can follow them and they survive a crash.
 """
 
 from __future__ import annotations
@@ -27,20 +27,20 @@ LOG = logging.getLogger("quorumlab.telemetry")
 FILE = "resources.jsonl"
 TIME, ISSUE = "time", "issue"
 MEGABYTE = 1e6
-"""As MLflow counts its own system metrics."""
+"""The unit of MLflow's system metrics."""
 OTHERS = "other_programs_cpu_percentage"
 MEMORY = "system_memory_usage_percentage"
 STEPS, RUNS = "committed_steps", "finished_runs"
 MAX_WAIT_SECONDS = 5.0
-"""Time that a sample may take, for instance where Ray does not answer."""
+"""Timeout for a sample, for example if Ray does not respond."""
 MIN_RATE_SECONDS = 0.05
 """Shorter intervals are too coarse for a rate of processor time."""
 Sample = Mapping[str, float]
-"""Figures of one moment: `time` in milliseconds since 1970, `seconds` since the first sample, resources."""
+"""One measurement: `time` in milliseconds since 1970, `seconds` since the first sample, resources."""
 
 
 class ResourceUsage:
-    """Usage of this process, its descendants and the machine; rates are since the call before."""
+    """Usage of this process, its descendants and the machine; rates are since the previous call."""
 
     def __init__(self) -> None:
         self._root = psutil.Process()
@@ -49,7 +49,7 @@ class ResourceUsage:
         self._spent = {process: cpu for process, (_, cpu) in self._processes().items()}
 
     def read(self) -> dict[str, float]:
-        """Return the figures of now. Memory that processes share counts in each of them."""
+        """Return the current usage. Shared memory is counted once per process."""
         processes = self._processes()
         driver, *workers = (rss for rss, _ in processes.values())
         memory, disk = psutil.virtual_memory(), psutil.disk_usage(os.sep)
@@ -67,7 +67,7 @@ class ResourceUsage:
         }
 
     def _rates(self, spent: dict[psutil.Process, float]) -> dict[str, float]:
-        """Return shares of processor time; those of all programs and of others are of all processors."""
+        """Return CPU percentages: of one processor for this process tree, otherwise of all processors."""
         now, (busy, total) = time.monotonic(), _machine_seconds()
         seconds, all_seconds = now - self._clock, total - self._machine[1]
         if min(seconds, all_seconds) < MIN_RATE_SECONDS:
@@ -93,9 +93,9 @@ class ResourceUsage:
 
 
 def _machine_seconds() -> tuple[float, float]:
-    """Return the seconds that all processors were busy, and all their seconds."""
+    """Return the busy and total seconds of all processors."""
     times = psutil.cpu_times()
-    total = sum(times[:8])  # without guests, whose time is the user's too
+    total = sum(times[:8])  # guest time is already included in user time
     return total - times.idle - getattr(times, "iowait", 0.0), total
 
 
@@ -117,10 +117,10 @@ def resource_samples(
     keep: Callable[[Sample], None],
     more: Callable[[], Mapping[str, float]] = dict,
 ) -> Iterator[Callable[[], None]]:
-    """Take samples in a thread while a block lasts, and a last one at its end.
+    """Take samples in a thread during the block, and once more at its end.
 
-    `keep` gets each sample, `more` returns figures besides those of processes and machine. The block gets a
-    function that takes a sample at once.
+    `keep` receives each sample, and `more` supplies extra values. Yields a function that takes
+    a sample immediately.
     """
     usage, began = ResourceUsage(), 0
     stop, lock = threading.Event(), threading.Lock()
@@ -155,7 +155,7 @@ def resource_samples(
 
 
 def append_entry(folder: Path, entry: Mapping[str, Any]) -> None:
-    """Append a sample or an issue to the history of an experiment, which goes on where that fails."""
+    """Append a sample or an issue to the history. A failure is only logged."""
     try:
         with (folder / FILE).open("a", encoding="utf-8") as file:
             file.write(json.dumps(entry, separators=(",", ":")) + "\n")
@@ -177,7 +177,7 @@ def read_resources(folder: Path) -> pd.DataFrame:
 
 
 def read_issues(folder: Path) -> list[tuple[float, Issue]]:
-    """Return issues that are not in summary.json yet, newest first, after their time in s since 1970."""
+    """Return (Unix time, issue) for issues that are not yet in summary.json, newest first."""
     summary = folder / "summary.json"
     written_ms = summary.stat().st_mtime * 1e3 if summary.exists() else 0.0
     found = [
@@ -189,7 +189,7 @@ def read_issues(folder: Path) -> list[tuple[float, Issue]]:
 
 
 def _entries(folder: Path) -> Iterator[dict[str, Any]]:
-    """Yield the entries of the file, without a line that a full disk has cut."""
+    """Yield the entries of the history, skipping truncated lines."""
     path = folder / FILE
     for line in path.read_text("utf-8").splitlines() if path.exists() else ():
         with suppress(ValueError):

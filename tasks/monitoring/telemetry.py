@@ -36,11 +36,11 @@ from quorumlab.tasks.monitoring.sampling import (
 LOG = logging.getLogger("quorumlab.telemetry")
 BATCH, STAGE = "batch", "stage."
 CHECK_SAMPLES = 30
-"""Samples from one check for issues to the next: what lasts for less is over before anybody could act."""
+"""Samples between checks for issues. Shorter problems are not worth an alert."""
 
 
 class Telemetry:
-    """All measurements of one experiment. Not a dataclass: Prefect would copy what it finds inside."""
+    """All measurements of one experiment. Not a dataclass: Prefect would copy its fields."""
 
     def __init__(
         self,
@@ -53,7 +53,7 @@ class Telemetry:
         folder: Path,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Measure nothing yet; `show` shows an issue to the user, `folder` gets the history.
+        """`show` displays an issue to the user. The history is written to `folder`.
 
         Raises:
             ConfigurationError: the environment names a receiver of alerts or traces that cannot be used.
@@ -62,19 +62,17 @@ class Telemetry:
         self.steps = self.node_steps = 0
         self.runs: Counter[str] = Counter(planned=0, finished=0, failed=0)
         self.queue_counts: Callable[[], QueueCounts] = QueueCounts
-        """Returns what has gone through the queue of the ledger."""
         self.samples: deque[Sample] = deque(maxlen=CHECK_SAMPLES)
-        """The newest samples of resources."""
         self.issues: list[dict[str, Any]] = []
-        """Issues that were reported, and after how many seconds."""
+        """Reported issues with their times."""
         self._monitoring, self._limits, self._clock = monitoring, alerts, clock
         self._alerts, self._changes = Alerts(experiment, show), Changes()
         self._folder = folder
         self._traces = Traces(enabled=monitoring.enabled)
         self.sample_now: Callable[[], None] = lambda: None
-        """Takes a sample besides the regular ones, for instance at the end."""
+        """Takes an extra sample."""
         self.more: Callable[[], Mapping[str, float]] = dict
-        """Returns figures that samples have besides those of processes and machine."""
+        """Returns extra values for each sample."""
         self._checked = self._progressed = clock()
         self._checked_steps = 0
         self._seconds: defaultdict[str, float] = defaultdict(float)
@@ -82,7 +80,7 @@ class Telemetry:
 
     @contextmanager
     def at_work(self, values: Mapping[str, str | int]) -> Iterator[None]:
-        """Serve metrics and trace the experiment while the block lasts; `values` describe it in the trace.
+        """Serve metrics and trace the experiment during the block. `values` are span attributes.
 
         Raises:
             ConfigurationError: the port of the metrics is taken.
@@ -101,7 +99,7 @@ class Telemetry:
 
     @contextmanager
     def sampling(self) -> Iterator[None]:
-        """Sample resources, and check for issues, while the block lasts."""
+        """Sample resources and check for issues during the block."""
         if not self._monitoring.enabled:
             yield
             return
@@ -195,7 +193,7 @@ class Telemetry:
         }
 
     def metrics(self) -> Iterator[Row]:
-        """Yield the values of all metrics, see `prometheus.METRICS`."""
+        """Yield the values of all metrics, see `exporters.METRICS`."""
         about = {"experiment": self.experiment, "version": version("quorumlab")}
         yield "quorumlab_experiment_info", about, 1.0
         yield "quorumlab_steps_total", {}, self.steps

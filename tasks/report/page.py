@@ -1,4 +1,4 @@
-"""A comparison as one page that needs nothing else: verdicts, pictures, tables, how it was computed."""
+"""Write a comparison as a self-contained HTML page."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Verdict, s
 from quorumlab.sim_core.analysis.results import RunRecord, in_words, shown_metrics
 from quorumlab.sim_core.workspace import write_whole
 
-if TYPE_CHECKING:  # charts take half a second to import: a page without them does without
+if TYPE_CHECKING:  # charts are slow to import
     from quorumlab.tasks.charts.gallery import Gallery, StepsOf
 
 MAX_ROWS = 100
@@ -37,7 +37,7 @@ MARKS = {
     Verdict.HIGHER: ("▶", "other"),
     Verdict.LOWER: ("◀", "other"),
 }
-"""What a difference is marked with, as in the pictures, and its mood."""
+"""Symbol and CSS class of each verdict. The symbols match the charts."""
 MAX_SENTENCES = 12
 MAX_GAPS = 50
 FOLDER = Path(__file__).parent
@@ -52,7 +52,7 @@ class Row(NamedTuple):
 
 
 class TableOfPage(NamedTuple):
-    """A table, as far as it is shown."""
+    """A table in the report."""
 
     title: str
     heads: Sequence[str]
@@ -61,7 +61,7 @@ class TableOfPage(NamedTuple):
 
 
 class Origin(NamedTuple):
-    """Where results come from."""
+    """The provenance of an experiment's results."""
 
     experiment: str
     seed: int
@@ -73,14 +73,14 @@ class Origin(NamedTuple):
 
 @dataclass(frozen=True)
 class Subject:
-    """What a report is about."""
+    """The data for a report."""
 
     title: str
     origins: Sequence[Origin]
     labels: Sequence[str]
     records: Sequence[RunRecord]
     report: Report | None
-    """None where nothing was compared."""
+    """None if nothing was compared."""
     steps_of: StepsOf
     notes: Sequence[str] = ()
 
@@ -91,7 +91,7 @@ class Subject:
 
 
 def write_report(subject: Subject, pictures: Gallery, file: Path) -> None:
-    """Write a page that needs no other file; `pictures` are its charts by section, if any."""
+    """Write a self-contained page. `pictures` are its charts by section."""
     from jinja2 import Environment
 
     report = subject.report if subject.report and subject.report.comparisons else None
@@ -125,20 +125,20 @@ def write_report(subject: Subject, pictures: Gallery, file: Path) -> None:
 
 
 def _gaps(subject: Subject) -> list[str]:
-    """Return which runs do not count."""
+    """Describe the runs that are left out."""
     if subject.report is None:
         missing = sum(origin.planned - origin.finished for origin in subject.origins)
-        return [f"{missing} runs are not finished, or do not count"] if missing else []
+        return [f"{missing} runs are unfinished or invalid"] if missing else []
     gaps = [str(gap) for gap in subject.report.left_out]
     undefined = sum(c.n_undefined for c in subject.report.comparisons)
     if undefined:
-        gaps.append(f"{undefined:,} times a replicate has no value of a metric that is compared")
+        gaps.append(f"{undefined:,} values of the compared metrics are undefined")
     rest = len(gaps) - MAX_GAPS
     return [*gaps[:MAX_GAPS], f"{rest} more"] if rest > 0 else gaps
 
 
 def comparisons_of(report: Report) -> list[TableOfPage]:
-    """Return what is compared in figures, as the terminal shows it."""
+    """Return the comparison tables."""
     tables = []
     for part in parts_of(report):
         rows = [
@@ -149,7 +149,7 @@ def comparisons_of(report: Report) -> list[TableOfPage]:
             )
             for c in surest(part.rows, MAX_ROWS)
         ]
-        few = f"the {len(rows)} surest of {len(part.rows)}; all of them: --csv or --json"
+        few = f"the {len(rows)} most significant of {len(part.rows)}; use --csv or --json for all"
         tables.append(
             TableOfPage(
                 f"{part.subject} against {report.baseline}",
@@ -162,21 +162,21 @@ def comparisons_of(report: Report) -> list[TableOfPage]:
 
 
 def means_of(points: Sequence[PointResult]) -> TableOfPage:
-    """Return means with intervals of the first points, where nothing was compared."""
+    """Return a table of means, for a report without comparisons."""
     metrics = shown_metrics([point.intervals for point in points])
     rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
-    title = "Mean ± half of the 95 % interval over replicates"
+    title = "Means with 95 % confidence intervals"
     return _table_of_points(title, metrics, rows, points, "runs.parquet")
 
 
 def settings_of(points: Sequence[PointResult]) -> list[TableOfPage]:
-    """Return what distinguishes the points from each other by configuration."""
+    """Return a table of the settings that differ between points."""
     factors = factors_of(points)
     if not factors:
         return []
     rows = [[f.text(f.values[index]) for f in factors] for index in range(len(points[:MAX_ROWS]))]
     names = [factor.name for factor in factors]
-    return [_table_of_points("What the points are", names, rows, points, "config.yaml")]
+    return [_table_of_points("Settings of each point", names, rows, points, "config.yaml")]
 
 
 def _table_of_points(
@@ -188,5 +188,5 @@ def _table_of_points(
 ) -> TableOfPage:
     """Return a table with a row for each of the first points; `file` has all of them."""
     rows = [Row(point.label, row) for point, row in zip(points, cells, strict=False)]
-    few = f"the first {len(rows)} of {len(points):,} points; all of them: {file}"
+    few = f"the first {len(rows)} of {len(points):,} points; see {file} for all"
     return TableOfPage(title, ("point", *heads), rows, few if len(rows) < len(points) else "")

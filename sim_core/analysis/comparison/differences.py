@@ -1,4 +1,4 @@
-"""How far a point is from its baseline in one metric, and how many replicates a question needs."""
+"""Statistical tests and power analysis for one metric."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from numpy.typing import NDArray
 
 Values = NDArray[np.float64]
 ROUNDING = 1e-12
-"""Share of the values' size: differences that vary less count as equal."""
+"""Relative tolerance below which differences count as equal."""
 
 
 class Method(StrEnum):
-    """What a p-value comes from."""
+    """The test behind a p-value."""
 
     PAIRED_T = "paired t"
     WELCH = "Welch"
@@ -32,25 +32,25 @@ class Method(StrEnum):
 
 @dataclass(frozen=True)
 class Difference:
-    """Point minus baseline: estimates, interval and p-value; what is undefined is None."""
+    """Point minus baseline: estimates, interval and p-value. Undefined values are None."""
 
     test: Method
     is_paired: bool
     n: int
-    """Pairs; without pairs, values of the point."""
+    """Number of pairs, or of the point's values if unpaired."""
     n_baseline: int
     mean: float | None
     baseline_mean: float | None
     difference: float | None
     sd: float | None = None
-    """Of the paired differences; without pairs, pooled over both samples."""
+    """Standard deviation of the paired differences, or pooled if unpaired."""
     ci_low: float | None = None
     ci_high: float | None = None
     effect_size: float | None = None
     """Cohen's d of the paired differences (d_z), or of two samples (d), corrected for small n."""
     p: float | None = None
     variance_saved: float | None = None
-    """Share of the variance that two samples without common random numbers would have had."""
+    """Share of the variance that common random numbers removed."""
 
 
 def difference_of(
@@ -58,7 +58,7 @@ def difference_of(
 ) -> Difference:
     """Return the difference of two samples, with an interval of the level `alpha`.
 
-    Values belong together one by one (paired t test), or are independent (Welch's t test).
+    Uses a paired t test, or Welch's t test for independent samples.
 
     >>> found = difference_of(np.array([3.0, 4.0, 6.0]), np.array([1.0, 3.0, 3.0]), is_paired=True)
     >>> found.difference, round(found.ci_low, 3), round(found.p, 4)
@@ -81,9 +81,7 @@ def difference_of(
 
 
 def holm(p_values: Sequence[float | None]) -> list[float | None]:
-    """Return p-values adjusted after Holm (1979); what is None was not tested and stays None.
-
-    statsmodels gives the same, but takes 0.1 s each time because it collects garbage.
+    """Adjust p-values with Holm's (1979) method. None means untested and stays None.
 
     >>> [round(p, 3) for p in holm([0.01, 0.04, 0.03])]
     [0.03, 0.06, 0.06]
@@ -97,7 +95,7 @@ def holm(p_values: Sequence[float | None]) -> list[float | None]:
 
 
 def variance_saved(values: Values, baseline: Values) -> float | None:
-    """Return the share of variance that pairing saves; below 0 where it costs some.
+    """Return the share of variance that pairing removes. It is negative if pairing adds variance.
 
     >>> variance_saved(np.array([1.0, 2.0, 3.0]), np.array([2.0, 3.0, 4.0]))
     1.0
@@ -118,13 +116,13 @@ def _means(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
 
 
 def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
-    """Return a difference with what a t test says, and its effect size.
+    """Add the result of a t test and the effect size to a difference.
 
     A factor makes Cohen's d unbiased (Hedges 1981). It is undefined for one degree of freedom.
     """
     from scipy import stats
 
-    with warnings.catch_warnings():  # values that hardly vary are told apart before
+    with warnings.catch_warnings():  # the caller handles constant values
         warnings.filterwarnings("ignore", "Precision loss", RuntimeWarning)
         if found.is_paired:
             method, test = Method.PAIRED_T, stats.ttest_rel(values, baseline)
@@ -141,11 +139,11 @@ def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -
 
 
 def _constant(found: Difference, size: float) -> Difference:
-    """Return the difference of values that do not vary: exactly 0, or exactly something."""
+    """Test a difference between values that have no variance."""
     if abs(found.difference or 0.0) <= ROUNDING * size:
         equal = replace(found, test=Method.EQUAL, difference=0.0, sd=0.0, p=1.0)
         return replace(equal, ci_low=0.0, ci_high=0.0)
-    # The probability that signs are all alike, or that two samples part so clearly (permutations).
+    # Exact sign test for pairs, exact permutation test otherwise.
     ways = 2**found.n if found.is_paired else math.comb(found.n + found.n_baseline, found.n)
     return replace(found, test=Method.SIGN, sd=0.0, p=min(1.0, 2 / ways))
 
@@ -157,10 +155,10 @@ CERTAIN = 37.0
 
 
 def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool) -> int | None:
-    """Return how many replicates show an effect of this size with a power of 80 %, by a t test.
+    """Return the number of replicates that a t test needs to detect `effect` with 80 % power.
 
-    The effect is one that would matter, never the one that was seen: power for the effect that was
-    seen says no more than its p-value does (Hoenig and Heisey 2001).
+    Pass the smallest relevant effect, not the observed one: observed power adds nothing to the
+    p-value (Hoenig and Heisey 2001).
 
     `sd` is the standard deviation of paired differences, or within each of two samples. It returns
     pairs, or replicates of each of the two points; None if they are more than a million.

@@ -1,4 +1,4 @@
-"""A report of comparisons in words and cells, for a terminal or a page: what is said, not how."""
+"""Text and table cells of a comparison, shared by the terminal and the HTML report."""
 
 from __future__ import annotations
 
@@ -12,25 +12,25 @@ from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Comparison, Verdict, about
 
 MAX_NEEDED = 10_000
-"""Replicates whose number is told."""
+"""Larger replicate estimates are shown as `>10k`."""
 MAX_OTHERS = 3
 POINTS_BY_POINT = 4
-"""Up to so many points have a table each; beyond that each metric has one."""
+"""Up to this many points get a table each. With more, each metric gets one."""
 
 
 @dataclass(frozen=True)
 class Part:
-    """Comparisons that belong into one table."""
+    """The comparisons in one table."""
 
     subject: str
-    """Name of the point or metric that all of them are about."""
+    """The point or metric that all rows share."""
     first: str
-    """What tells them apart, `metric` or `point`."""
+    """Heading of the first column: `metric` or `point`."""
     rows: tuple[Comparison, ...]
 
 
 def parts_of(report: Report) -> list[Part]:
-    """Return the tables of a report: one per point or, of many points, one per metric."""
+    """Split a report into one table per point, or per metric if there are many points."""
     n_points = len({c.point for c in report.comparisons})
     n_metrics = len({c.metric for c in report.comparisons})
     is_by_point = n_points <= max(POINTS_BY_POINT, n_metrics // 2)
@@ -42,7 +42,7 @@ def parts_of(report: Report) -> list[Part]:
 
 
 def size_of(comparison: Comparison) -> str:
-    """Return how many values a comparison is of."""
+    """Return the sample size of a comparison as text."""
     found = comparison.found
     if not found.is_paired:
         return f"{found.n} and {found.n_baseline}"
@@ -50,7 +50,7 @@ def size_of(comparison: Comparison) -> str:
 
 
 def _probability(p: float | None) -> str:
-    """Return a p-value for a column that says what it is."""
+    """Format a p-value without the `p =` prefix."""
     shown = probability(p).removeprefix("p = ").removeprefix("p ")
     return "-" if p is None else shown.replace(" ", "")
 
@@ -63,69 +63,69 @@ FIGURES: dict[str, Callable[[Comparison], str]] = {
     "p": lambda c: _probability(c.p_adjusted),
     "saved": lambda c: c.saved,
 }
-"""Columns of a table, from left to right, and what is in their cells."""
+"""Cell formatters by column heading, from left to right."""
 
 
 def in_short(comparison: Comparison) -> str:
-    """Return a verdict for a cell: how many replicates are needed, how small a difference is."""
+    """Return a verdict that is short enough for a table cell."""
     verdict = comparison.verdict
     if verdict == Verdict.TOO_FEW and comparison.replicates_needed is not None:
         return needs(comparison.replicates_needed)
     if verdict == Verdict.TOO_FEW:
-        return "too few"
+        return "inconclusive"
     if verdict == Verdict.NO_DIFFERENCE:
         return f"within ±{plain(comparison.smallest_effect)}"
     return f"{verdict}, small" if comparison.is_finding and comparison.is_small else str(verdict)
 
 
 def needs(n: int) -> str:
-    """Return how many replicates it takes, as far as it matters.
+    """Return an inconclusive verdict with the number of replicates needed.
 
     >>> needs(24), needs(3_651), needs(641_000)
-    ('needs ~24', 'needs ~3.7k', 'needs >10k')
+    ('inconclusive (n≈24)', 'inconclusive (n≈3.7k)', 'inconclusive (n>10k)')
     """
     if n > MAX_NEEDED:
-        return f"needs >{MAX_NEEDED // 1_000}k"
+        return f"inconclusive (n>{MAX_NEEDED // 1_000}k)"
     n = about(n)
-    return f"needs ~{n}" if n < 1_000 else f"needs ~{n / 1_000:g}k"
+    return f"inconclusive (n≈{n})" if n < 1_000 else f"inconclusive (n≈{n / 1_000:g}k)"
 
 
 def others(comparisons: Sequence[Comparison]) -> list[str]:
-    """Return what comparisons say that show no difference: in sentences, or counted if many."""
+    """Describe the comparisons that are not significant, or count them if there are many."""
     rest = [c for c in comparisons if not c.is_finding]
     if len(rest) <= MAX_OTHERS:
         return [comparison.sentence for comparison in rest]
     counts = Counter(c.verdict for c in rest)
     phrases = {
-        Verdict.NO_DIFFERENCE: "without a difference that matters",
-        Verdict.TOO_FEW: "with too few replicates to tell",
+        Verdict.NO_DIFFERENCE: "with no relevant difference",
+        Verdict.TOO_FEW: "inconclusive (too few replicates)",
         Verdict.EQUAL: "equal in every replicate",
         Verdict.UNDEFINED: "undefined",
     }
-    told = ", ".join(f"{counts[v]} {text}" for v, text in phrases.items() if counts[v])
-    return [f"other comparisons: {told}"]
+    summary = ", ".join(f"{counts[v]} {text}" for v, text in phrases.items() if counts[v])
+    return [f"other comparisons: {summary}"]
 
 
 def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
-    """Return how the figures are to be read; tables that are not wide have no effect size."""
+    """Return the legend of the tables. Narrow tables have no `d` and `saved` columns."""
     least = plain(report.smallest.relative * MIN_MEAN)
     lines = [
-        (
-            f"difference ± half of its {percent(1 - report.alpha)} interval; {'d: effect size; ' if is_wide else ''}p: "
-            f"adjusted after Holm over {report.n_tests} tests, better or worse below "
-            f"{report.alpha:g}; saved: share of the variance that the same random numbers took away."
-        ),
-        (
-            f"What matters is {percent(report.smallest.relative)} of the baseline's mean ({least} at "
-            "least for metrics between 0 and 1), or --smallest-effect. small, within: the "
-            "difference, if any, is smaller. needs: too few replicates to tell; about so many "
-            "show the smallest difference that matters, and fewer a larger one."
-        ),
+        f"±: {percent(1 - report.alpha)} confidence interval.",
+        f"p: Holm-adjusted for {report.n_tests} test{'s' * (report.n_tests != 1)}; significant below {report.alpha:g}.",
     ]
-    if report.saved:
-        low, middle, high = (f"{100 * f(report.saved):.0f} %" for f in (min, median, max))
+    if is_wide:
+        lines.append("d: effect size. saved: share of the variance that pairing removed.")
+    is_open = any(c.replicates_needed for c in report.comparisons)
+    is_small = any(c.is_small and c.verdict != Verdict.EQUAL for c in report.comparisons)
+    if is_open:
+        lines.append("n≈: replicates needed to detect the smallest relevant difference.")
+    if is_small:
+        lines.append("small, within: any difference is below the smallest relevant one.")
+    if is_open or is_small:
         lines.append(
-            f"Pairing saved {middle} of the variance of the differences (median of "
-            f"{len(report.saved)} comparisons, {low} to {high})."
+            f"Smallest relevant difference: {percent(report.smallest.relative)} of the baseline's "
+            f"mean (at least {least} for metrics from 0 to 1), unless set with --smallest-effect."
         )
+    if report.saved:
+        lines.append(f"Pairing saved {100 * median(report.saved):.0f} % of the variance (median).")
     return lines

@@ -19,7 +19,7 @@ class PointResult:
 
     label: str
     values: Mapping[str, Any]
-    """What differs between points, by configuration key."""
+    """Settings that differ between points, by configuration key."""
     intervals: Mapping[str, Interval]
 
     def mean(self, metric: str) -> float | None:
@@ -30,7 +30,7 @@ class PointResult:
 
 
 def point_results(labels: Sequence[str], records: Sequence[RunRecord]) -> list[PointResult]:
-    """Return the points of some runs, with what differs between them and the means of each."""
+    """Return each point with its distinguishing settings and its means."""
     configs = {record.label: record.config for record in records}
     values = differing_settings([configs.get(label, {}) for label in labels])
     return list(map(PointResult, labels, values, point_intervals(records, labels)))
@@ -45,14 +45,14 @@ class Factor:
 
     @cached_property
     def is_number(self) -> bool:
-        """Whether values are numbers, so that distances between them mean something."""
+        """Whether all values are numbers."""
         return all(
             isinstance(value, int | float) and not isinstance(value, bool) for value in self.values
         )
 
     @cached_property
     def levels(self) -> tuple[Any, ...]:
-        """Values that occur: numbers by size, others in order of the points."""
+        """Distinct values: sorted if numeric, otherwise in the order of the points."""
         found = tuple(dict.fromkeys(self.values))
         return tuple(sorted(found)) if self.is_number else found
 
@@ -66,9 +66,9 @@ class Factor:
 
 
 def factors_of(points: Sequence[PointResult]) -> list[Factor]:
-    """Return the factors of some points, without those that follow from another.
+    """Return the factors that vary, except those that another factor determines.
 
-    How many liars there are follows from which liars there are, where each kind has its share.
+    For example, `adversary.share` is dropped if each kind of adversary has its own share.
 
     >>> values = [{"a": "none", "b": 1}, {"a": "liar", "a.share": 0.2, "b": 1}, {"a": "none", "b": 2}]
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
@@ -84,6 +84,6 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
 
 
 def _follows(factor: Factor, other: Factor) -> bool:
-    """Return whether a factor's value is known where another's is, which says less than the point."""
+    """Return whether `other` determines `factor` without being unique to each point."""
     pairs = set(zip(other.values, factor.values, strict=True))
     return len(pairs) == len(other.levels) < len(factor.values)

@@ -1,4 +1,4 @@
-"""Figures of comparisons as people read them."""
+"""Number formatting for comparisons."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ MAX_DIGITS = 8
 
 
 def signed(value: float, half: float | None) -> str:
-    """Return a difference with half of its interval, to two digits of the latter.
+    """Format a difference ± its margin of error, rounded to two digits of the margin.
 
     >>> signed(0.0312, 0.0123), signed(-4328.2, 590.3), signed(1.0, None), signed(-0.0, 0.5)
     ('+0.031 ± 0.012', '-4,328 ± 590', '+1', '+0.00 ± 0.50')
@@ -21,7 +21,7 @@ def signed(value: float, half: float | None) -> str:
 
 
 def digits_of(half: float) -> int:
-    """Return how many decimals show two digits of half an interval.
+    """Return the number of decimals that show two significant digits of a margin.
 
     >>> digits_of(0.0123), digits_of(3.4), digits_of(590), digits_of(0.0)
     (3, 1, 0, 0)
@@ -32,7 +32,7 @@ def digits_of(half: float) -> int:
 
 
 def plain(value: float | None) -> str:
-    """Return a figure with three digits that matter.
+    """Format a number with three significant digits.
 
     >>> plain(0.015432), plain(14287.2), plain(0.0), plain(None)
     ('0.0154', '14,287', '0', '-')
@@ -43,7 +43,7 @@ def plain(value: float | None) -> str:
 
 
 def probability(p: float | None) -> str:
-    """Return a p-value.
+    """Format a p-value.
 
     >>> probability(0.00042), probability(0.0312), probability(1e-9), probability(1.0)
     ('p = .0004', 'p = .031', 'p < .0001', 'p = 1')
@@ -59,7 +59,7 @@ def probability(p: float | None) -> str:
 
 
 def percent(share: float) -> str:
-    """Return a share in percent; close to 1, what is missing keeps a digit.
+    """Format a share as a percentage, without rounding up to 100 %.
 
     >>> percent(0.05), percent(0.9321), percent(0.999)
     ('5 %', '93 %', '99.9 %')

@@ -1,4 +1,4 @@
-"""Which runs are compared with which, and which are left out."""
+"""Pair runs with those of the baseline, and list the runs that are left out."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from quorumlab.sim_core.analysis.tables import TableRun
 from quorumlab.sim_core.simulation import Metrics
 
 LARGEST = 1e100
-"""No metric is as large; squares of what is larger overflow."""
+"""Larger values count as undefined, because their squares may overflow."""
 
 Result = RunRecord | TableRun
 """A run that may be compared."""
 Key = tuple[int, int]
-"""Root seed and replicate: what says which random numbers a run has."""
+"""Root seed and replicate, which determine the random numbers of a run."""
 
 
 @dataclass(frozen=True)
 class Sample:
-    """Values of a point and of its baseline, pair by pair or apart."""
+    """Paired or independent values of a point and its baseline."""
 
     values: Values
     baseline: Values
@@ -33,7 +33,7 @@ class Sample:
 
 @dataclass(frozen=True)
 class LeftOut:
-    """Runs that no comparison counts."""
+    """Runs that are excluded from the comparison."""
 
     point: str
     n: int
@@ -54,7 +54,7 @@ def finished_runs(records: Iterable[Result]) -> dict[str, dict[Key, Metrics]]:
 
 
 def sample(runs: Mapping[Key, Metrics], baseline: Mapping[Key, Metrics], metric: str) -> Sample:
-    """Return the values to compare: in pairs if any replicate has its like in the baseline.
+    """Return the values to compare, paired if point and baseline share any replicate.
 
     Runs of one seed and replicate share their random numbers, and runs of another seed or
     replicate are independent; so points without common replicates are two samples.
@@ -98,7 +98,7 @@ def _reason(state: str, runs: Sequence[Result]) -> str:
 
 
 def _without_partner(finished: Mapping[str, Mapping[Key, Metrics]], baseline: str) -> list[LeftOut]:
-    """Return the finished runs whose like in the baseline has no result, and the other way round."""
+    """Return the finished runs whose partner has no result."""
     base = finished.get(baseline, {})
     found = []
     for label, runs in finished.items():

@@ -32,26 +32,26 @@ from quorumlab.sim_core.model_registry import directed, main_metrics, meaning_of
 from quorumlab.sim_core.simulation import Metric
 
 ALPHA = 0.05
-"""Probability with which any difference may be shown where there is none: the custom of most fields."""
+"""Default family-wise error rate."""
 
 
 @dataclass(frozen=True)
 class Question:
-    """What is compared, and what counts as an answer."""
+    """Options of a comparison."""
 
     baseline: str | None = None
-    """Label of a point; without it the first."""
+    """Label of a point. Defaults to the first."""
     metrics: tuple[str, ...] = ()
-    """Without any, those of tables for people; NAME:higher or NAME:lower says what is better."""
+    """Defaults to the main metrics. NAME:higher or NAME:lower sets the better direction."""
     alpha: float = ALPHA
-    """Probability with which any difference may be shown where there is none."""
+    """Family-wise error rate."""
     smallest: SmallestEffect = field(default_factory=SmallestEffect)
     meaning_of: Callable[[str], Metric] = meaning_of
 
 
 @dataclass(frozen=True)
 class Report:
-    """What a family of comparisons says."""
+    """The results of a family of comparisons."""
 
     baseline: str
     alpha: float
@@ -62,23 +62,23 @@ class Report:
 
     @property
     def n_tests(self) -> int:
-        """How many p-values were corrected for each other."""
+        """Number of tests in the Holm correction."""
         return sum(c.p_adjusted is not None for c in self.comparisons)
 
     @property
     def findings(self) -> list[Comparison]:
-        """Comparisons that show a difference, the surest first, else in the order of metrics."""
+        """Significant comparisons, smallest p-value first."""
         shown = [c for c in self.comparisons if c.is_finding]
         return sorted(shown, key=lambda c: round(c.p_adjusted or 0.0, 4))
 
     @property
     def saved(self) -> list[float]:
-        """Shares of variance that pairing saved, of all comparisons that have one."""
+        """Share of variance that pairing removed, for each paired comparison."""
         shares = (c.found.variance_saved for c in self.comparisons)
         return [share for share in shares if share is not None]
 
     def to_json(self) -> dict[str, Any]:
-        """Return all of it as JSON has it."""
+        """Return the report as JSON-compatible values."""
         return {
             "baseline": self.baseline,
             "alpha": self.alpha,
@@ -118,7 +118,7 @@ def compare(records: Sequence[Result], labels: Sequence[str], question: Question
     """Return the comparisons of all points, given by their labels, with the baseline.
 
     Raises:
-        UserError: a point or a metric is not there.
+        UserError: a point or a metric is unknown.
     """
     baseline = question.baseline or labels[0]
     expect_known("point", [baseline], labels)

@@ -1,4 +1,4 @@
-"""What a comparison says: better, worse, no difference that matters, or too few replicates."""
+"""Verdicts: better, worse, no relevant difference, or too few replicates."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from quorumlab.sim_core.simulation import Direction, Metric
 
 
 class Verdict(StrEnum):
-    """The answer to: does it make a difference?"""
+    """The conclusion of a comparison."""
 
     BETTER = "better"
     WORSE = "worse"
@@ -27,33 +27,33 @@ class Verdict(StrEnum):
     EQUAL = "equal"
     """There is no difference in any replicate."""
     NO_DIFFERENCE = "no difference shown"
-    """Whatever difference there is, it is smaller than what would matter."""
+    """Any difference is smaller than the smallest relevant effect."""
     TOO_FEW = "too few replicates"
-    """A difference that would matter is neither shown nor excluded."""
+    """A relevant difference is neither detected nor ruled out."""
     UNDEFINED = "undefined"
     """The metric has no values to compare."""
 
 
 MIN_MEAN = 0.2
-"""Of metrics within 0 and 1: a share is taken of this where the baseline's mean is smaller."""
+"""Floor on the baseline's mean when computing a relative effect for a metric from 0 to 1."""
 FINDINGS = frozenset([Verdict.BETTER, Verdict.WORSE, Verdict.HIGHER, Verdict.LOWER])
 
 
 @dataclass(frozen=True)
 class SmallestEffect:
-    """The smallest difference that would matter: a share of the baseline's mean, or a size."""
+    """The smallest relevant difference, either relative to the baseline's mean or absolute."""
 
     relative: float = 0.05
-    """Of a metric within 0 and 1 this share is taken of 0.2 at least: 5 % are never below 0.01."""
+    """Default for all metrics, subject to `MIN_MEAN`."""
     absolute: Mapping[str, float] = field(default_factory=dict)
-    """Sizes of metrics, in place of the share."""
+    """Absolute sizes by metric. They override `relative`."""
     shares: Mapping[str, float] = field(default_factory=dict)
-    """Shares of metrics, in place of that of all; exactly of the baseline's mean."""
+    """Relative sizes by metric. They override `relative` and ignore `MIN_MEAN`."""
 
     def of(
         self, metric: str, baseline_mean: float | None, *, is_share: bool = False
     ) -> float | None:
-        """Return the size for a metric; None where there is none because the baseline is 0.
+        """Return the absolute size for a metric, or None if it is relative to a baseline of 0.
 
         >>> SmallestEffect(absolute={"f1": 0.01}).of("f1", 0.8), SmallestEffect().of("mcc", -0.5)
         (0.01, 0.025)
@@ -70,7 +70,7 @@ class SmallestEffect:
 
 @dataclass(frozen=True)
 class Comparison:
-    """A point against its baseline in one metric, with what that says."""
+    """The comparison of a point with its baseline in one metric."""
 
     point: str
     baseline: str
@@ -79,21 +79,21 @@ class Comparison:
     n_undefined: int
     """Replicates left out because the metric is undefined in them or in their baseline."""
     p_adjusted: float | None
-    """Holm's, over all comparisons of the report."""
+    """Holm-adjusted over all comparisons in the report."""
     smallest_effect: float | None
     replicates_needed: int | None
-    """To show the smallest effect, where it is neither shown nor excluded."""
+    """Replicates needed to detect the smallest effect, if the comparison is inconclusive."""
     verdict: Verdict
     meaning: Metric = field(default=Metric(), repr=False)
 
     @property
     def is_finding(self) -> bool:
-        """Whether a difference is shown."""
+        """Whether the difference is significant."""
         return self.verdict in FINDINGS
 
     @property
     def amount(self) -> str:
-        """The difference with half of its interval."""
+        """The difference ± its margin of error."""
         found = self.found
         if found.difference is None:
             return "-"
@@ -102,7 +102,7 @@ class Comparison:
 
     @property
     def sentence(self) -> str:
-        """All of it in a sentence."""
+        """The comparison as a sentence."""
         if self.is_finding:
             return f"{self.point} is {self.verdict}: {self._means()} ({self._difference()})"
         return f"{self.point} against {self.baseline}: {self.metric} {self._predicate()}"
@@ -115,7 +115,7 @@ class Comparison:
             percent(value) if is_share and value is not None else plain(value)
             for value in (self.found.mean, self.found.baseline_mean)
         )
-        return f"{phrase.format(mean)}, {other} with {self.baseline}"
+        return f"{phrase.format(mean)}, against {other} with {self.baseline}"
 
     def _difference(self) -> str:
         found = self.found
@@ -135,24 +135,26 @@ class Comparison:
                 f"shows no difference (smaller than {plain(self.smallest_effect)}): "
                 f"{self.amount}, {p}"
             )
-        return f"cannot be told: {self.amount}, {p}; {self.advice}"
+        return f"is inconclusive: {self.amount}, {p}; {self.advice}"
 
     @property
     def advice(self) -> str:
-        """What would decide it, where there are too few replicates."""
+        """Advice on how to resolve an inconclusive comparison."""
         found = self.found
         if found.p is None:
-            return "two replicates of each at least are needed to see how much they vary"
+            return "each point needs at least two replicates"
         if self.smallest_effect is None:
-            return f"the baseline is 0: say what matters with --smallest-effect {self.metric}=SIZE"
+            return f"the baseline is 0, so pass --smallest-effect {self.metric}=SIZE"
         if self.replicates_needed is None:
-            return f"more than {MOST:,} replicates are needed to see {plain(self.smallest_effect)}"
+            return (
+                f"more than {MOST:,} replicates are needed to detect {plain(self.smallest_effect)}"
+            )
         needed = about(self.replicates_needed)
-        return f"about {needed:,} replicates are needed to see {plain(self.smallest_effect)}"
+        return f"about {needed:,} replicates are needed to detect {plain(self.smallest_effect)}"
 
     @property
     def is_small(self) -> bool:
-        """Whether the interval excludes every difference that would matter."""
+        """Whether the interval rules out every relevant difference."""
         return excludes(self.found, self.smallest_effect)
 
     @property
@@ -182,11 +184,10 @@ def verdict_of(
     better: Direction,
     alpha: float,
 ) -> Verdict:
-    """Return what a difference says.
+    """Return the verdict on a difference.
 
-    A difference is shown by its adjusted p-value; that there is none, by an interval that lies
-    within the differences that do not matter (an equivalence test, Schuirmann 1987), never by a
-    p-value that is large.
+    A large p-value does not show that there is no difference. That verdict needs an interval
+    within ± the smallest effect (an equivalence test, Schuirmann 1987).
     """
     if found.difference is None:
         return Verdict.UNDEFINED
@@ -212,10 +213,9 @@ def excludes(found: Difference, smallest: float | None) -> bool:
 
 
 def needed(found: Difference, smallest: float | None, alpha: float, n_tests: int) -> int | None:
-    """Return how many replicates show the smallest effect, among so many comparisons.
+    """Return the replicates needed to detect the smallest effect in a family of `n_tests` tests.
 
-    The level is that of the strictest comparison, alpha over their number, so that
-    Holm's correction does not undo it.
+    Uses alpha / n_tests, the strictest level of Holm's correction.
     """
     if smallest is None or found.sd is None or found.p is None:
         return None
@@ -226,7 +226,7 @@ def needed(found: Difference, smallest: float | None, alpha: float, n_tests: int
 
 
 def about(n: int) -> int:
-    """Return a number of replicates to two digits, rounded up: a plan knows no more.
+    """Round a number of replicates up to two significant digits.
 
     >>> about(7), about(34), about(1234)
     (7, 34, 1300)
