@@ -51,7 +51,7 @@ class Results:
     """A row per run and step."""
     points: pd.DataFrame = field(repr=False)
     """A row per point and metric: n, mean, 95 % t interval, standard deviation."""
-    _findings: ExperimentResults = field(repr=False)
+    _results: ExperimentResults = field(repr=False)
 
     def compare(
         self,
@@ -82,7 +82,7 @@ class Results:
             alpha=alpha or ALPHA,
             smallest=SmallestEffect(effect),
         )
-        return pd.DataFrame(compare(self._findings.records, self._findings.labels, question).rows())
+        return pd.DataFrame(compare(self._results.records, self._results.labels, question).rows())
 
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None

@@ -138,7 +138,9 @@ def sweep(
     }
     overrides = [f"{key}={value}" for key, value in single.items() if value is not None]
     overrides += [f"{key}={','.join(map(str, values))}" for key, values in lists.items() if values]
-    overrides += [f"parameters.{k}={','.join(map(_written, v))}" for k, v in parameters.items()]
+    overrides += [
+        f"parameters.{k}={','.join(map(_override_value, v))}" for k, v in parameters.items()
+    ]
     run_from_form(overrides)
 
 
@@ -167,6 +169,6 @@ def compare(
     run_command("comparison", work)
 
 
-def _written(value: object) -> str:
+def _override_value(value: object) -> str:
     """Format a value for a Hydra override."""
     return quoted(value) if isinstance(value, str) else json.dumps(value)

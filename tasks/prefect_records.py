@@ -66,11 +66,11 @@ def open_records(workspace: Path) -> list[Record]:
 
 def _open_runs(client: SyncPrefectClient) -> Iterator[FlowRun]:
     flows = FlowFilter.model_validate({"name": {"any_": [FLOW]}})
-    runs_that_are_open = FlowRunFilter.model_validate({"state": {"type": {"any_": OPEN}}})
+    open_states = FlowRunFilter.model_validate({"state": {"type": {"any_": OPEN}}})
     offset = 0
     while runs := client.read_flow_runs(
         flow_filter=flows,
-        flow_run_filter=runs_that_are_open,
+        flow_run_filter=open_states,
         sort=FlowRunSort.START_TIME_DESC,
         limit=PAGE,
         offset=offset,

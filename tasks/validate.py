@@ -102,7 +102,7 @@ class EarlyValidation:
 
     def __init__(self, run: ExperimentRun) -> None:
         self._run = run
-        self._gathering: list[str] = []
+        self._pending: list[str] = []
         self._lock = threading.Lock()
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="validation")
 
@@ -113,13 +113,13 @@ class EarlyValidation:
     def ended(self, run_key: str) -> None:
         """Add a finished run."""
         counts = self._run.telemetry.runs
-        n_to_come = self._run.n_executed - counts["finished"] - counts["failed"]
+        n_remaining = self._run.n_executed - counts["finished"] - counts["failed"]
         with self._lock:
-            self._gathering.append(run_key)
-            enough = max(LAST_RUNS_AT_ONCE, n_to_come)
-            if len(self._gathering) < min(RUNS_AT_ONCE, enough):
+            self._pending.append(run_key)
+            enough = max(LAST_RUNS_AT_ONCE, n_remaining)
+            if len(self._pending) < min(RUNS_AT_ONCE, enough):
                 return
-            batch, self._gathering = self._gathering, []
+            batch, self._pending = self._pending, []
         self._thread.submit(self._validate, batch)
 
     def _validate(self, keys: Sequence[str]) -> None:

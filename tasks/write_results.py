@@ -74,13 +74,13 @@ def make_files(run: ExperimentRun, outcome: Outcome) -> list[Path]:
             files.append(run.folder / name)
     if run.page is None and not run.config.output.plots:
         return files
-    from quorumlab.tasks.report.page import Subject, write_report
+    from quorumlab.tasks.report.page import ReportData, write_report
 
     seed, versions = run.config.experiment.seed, (environment["model_version"],)
     origin = Origin(
         outcome.name, seed, versions, counts["finished"], counts["planned"], environment
     )
-    subject = Subject(
+    subject = ReportData(
         outcome.name,
         [origin],
         findings.labels,

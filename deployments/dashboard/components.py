@@ -39,17 +39,19 @@ def workspace() -> Workspace:
     return Workspace(workspace_folder())
 
 
-def ask(question: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments) -> Answer | None:
+def query(
+    function: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments
+) -> Answer | None:
     """Run a cached query on the ledger.
 
     If the ledger is unavailable, show a warning and return this visitor's last result, if any.
     """
-    name, place = f"{question.__module__}.{question.__name__}", workspace()
+    name, place = f"{function.__module__}.{function.__name__}", workspace()
     answers = st.session_state.setdefault("answers", {})
     try:
-        answer: Answer = _ask(place.folder, _version(place), name, arguments, question)
+        answer: Answer = _cached_query(place.folder, _version(place), name, arguments, function)
     except (QuorumlabError, DBAPIError, OSError) as error:
-        reason = plain(" ".join(str(error).split())[:MAX_REASON])
+        reason = escape_markdown(" ".join(str(error).split())[:MAX_REASON])
     else:
         answers[name] = arguments, answer, time.time()
         return answer
@@ -63,11 +65,13 @@ def ask(question: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments
 
 
 @st.cache_data(ttl=60, max_entries=256, show_spinner=False)
-def _ask(folder: Path, version: Hashable, name: str, arguments: Any, _question: Any) -> Any:
+def _cached_query(
+    folder: Path, version: Hashable, name: str, arguments: Any, _function: Any
+) -> Any:
     """Run a query. `version` and `name` only serve as cache keys."""
     del version, name
     with open_ledger(folder) as ledger:
-        return _question(ledger, *arguments)
+        return _function(ledger, *arguments)
 
 
 def _version(place: Workspace) -> tuple[int, ...]:
@@ -97,7 +101,7 @@ def links(folder: Path) -> tuple[str | None, str | None]:
         prefect, mlflow = address_of(folder, PREFECT), address_of(folder, MLFLOW)
         login = (password_of(folder) or "").partition(":")[::2]
     except QuorumlabError as error:
-        st.warning(plain(str(error)))
+        st.warning(escape_markdown(str(error)))
         return None, None
     form = "deployments"
     if prefect:
@@ -122,7 +126,7 @@ def live(part: Callable[..., None], *arguments: Any) -> None:
 def choose_experiment() -> str | None:
     """Show the experiment selector and return the choice, or None if there are no experiments."""
     if workspace().has_ledger:
-        found = ask(experiments)
+        found = query(experiments)
         if found is None:
             return None
         if found:
@@ -136,7 +140,7 @@ def choose_experiment() -> str | None:
 
 def choose_run(name: str) -> Any:
     """Show the run selector and return its `run_table` row, or None if no run has started."""
-    table = ask(run_table, name)
+    table = query(run_table, name)
     if table is None:
         return None
     begun = table[table["steps"] > 0].set_index("run", drop=False)
@@ -166,7 +170,7 @@ def tile(title: str, value: float | str, note: str = "", *, form: str = "{:,.0f}
         value = form.format(value)
     with st.container(border=True, width=150, height="stretch", gap=None):
         st.metric(title, value, change if re.search("[1-9]", change or "") else None, "off")
-        st.caption(plain(note))
+        st.caption(escape_markdown(note))
 
 
 def show_chart(
@@ -174,7 +178,7 @@ def show_chart(
 ) -> None:
     """Show a chart, with its description below it and for screen readers."""
     st.altair_chart(figure, key=key, alt=caption)
-    st.caption(plain(caption))
+    st.caption(escape_markdown(caption))
 
 
 def show_lines(
@@ -189,8 +193,8 @@ def show_lines(
     )
     if series:
         legend = alt.Legend(title=None, orient="bottom", direction="vertical", labelLimit=300)
-        looks = [kind(series, sort=None, legend=legend) for kind in (alt.Color, alt.StrokeDash)]
-        show_chart(chart.mark_line(strokeWidth=2).encode(*looks), caption, key=key)
+        styles = [kind(series, sort=None, legend=legend) for kind in (alt.Color, alt.StrokeDash)]
+        show_chart(chart.mark_line(strokeWidth=2).encode(*styles), caption, key=key)
     else:
         show_chart(chart.mark_line(point=True), caption, key=key)
 
@@ -203,10 +207,10 @@ def show_table(table: pd.DataFrame, caption: str, *, key: str, **columns: Any) -
 def show_issue(severity: str, what: str, advice: str) -> None:
     """Show a problem and what to do about it."""
     show = {"critical": st.error, "high": st.error, "medium": st.warning}.get(severity, st.info)
-    show(f"**{severity}**: {plain(what)}  \n{plain(advice)}")
+    show(f"**{severity}**: {escape_markdown(what)}  \n{escape_markdown(advice)}")
 
 
-def plain(text: str) -> str:
+def escape_markdown(text: str) -> str:
     """Escape Markdown in a text."""
     return "".join(f"\\{letter}" if letter in MARKUP else letter for letter in text)
 

@@ -39,7 +39,7 @@ def show() -> None:
 
 
 def _advice() -> None:
-    states = ui.ask(experiments) if ui.workspace().has_ledger else {}
+    states = ui.query(experiments) if ui.workspace().has_ledger else {}
     found = [*service_advice(ui.workspace())]
     for name, state in list((states or {}).items())[:MAX_EXPERIMENTS]:
         found += experiment_advice(ui.workspace(), name, state)

@@ -16,7 +16,7 @@ def show() -> None:
     try:
         reports = history(ui.workspace().folder)
     except QuorumlabError as error:
-        st.error(ui.plain(str(error)), icon=":material/error:")
+        st.error(ui.escape_markdown(str(error)), icon=":material/error:")
         return
     if not reports:
         st.info(
@@ -32,8 +32,8 @@ def show() -> None:
     table["time"] = pd.to_datetime(table["time"]).dt.tz_localize(None)
     name = st.selectbox("Case", table["name"].unique(), key="case")
     case = table[table["name"] == name]
-    unit, tendency = case["unit"].iloc[-1], trend(case["median"].tolist())
-    caption = f"{name}: median in {unit}, {tendency or 'too few reports for a trend'}"
+    unit, direction = case["unit"].iloc[-1], trend(case["median"].tolist())
+    caption = f"{name}: median in {unit}, {direction or 'too few reports for a trend'}"
     medians = case[["time", "median"]].rename(columns={"median": unit})
     ui.show_lines(medians, "time", unit, caption, key="trend")
     columns = ["time", "commit", "median", "p95", "p99", "peak_rss_mb", "n"]

@@ -8,7 +8,7 @@ from tempfile import TemporaryDirectory
 import streamlit as st
 from rich.console import Console
 
-from quorumlab.dashboard.components import ask, choose_experiment, workspace
+from quorumlab.dashboard.components import choose_experiment, query, workspace
 from quorumlab.dashboard.queries import experiments, point_labels
 from quorumlab.flows.commands.compare import compare_experiments
 from quorumlab.sim_core.errors import UserError
@@ -22,7 +22,7 @@ HEIGHT = 1_000
 def show() -> None:
     """Show the page."""
     st.title("Compare")
-    known = ask(experiments) if workspace().has_ledger else None
+    known = query(experiments) if workspace().has_ledger else None
     if not known:
         choose_experiment()  # shows the hint for an empty workspace
         return
@@ -30,10 +30,10 @@ def show() -> None:
     if not names:
         st.info("Choose an experiment.", icon=":material/info:")
         return
-    labels = ask(labels_of, tuple(names))
+    labels = query(labels_of, tuple(names))
     baseline = st.selectbox("Baseline", labels or (), key="baseline")
     with st.spinner("Comparing points"):
-        page = ask(compare, tuple(names), baseline)
+        page = query(compare, tuple(names), baseline)
     if page is not None:
         file = f"{'_'.join(names)}.html"
         st.download_button("Download this page", page, file, on_click="ignore")

@@ -31,16 +31,16 @@ def show() -> None:
         ui.tile("Ledger head", run["head"][:8], "hash of the last block")
         ui.tile("Detail", run["detail"], "rows kept: ledger.detail")
     if st.button("Verify the hash chain", help="Recompute all hashes from the rows of the ledger"):
-        broken = ui.ask(broken_block, run["id"])
+        broken = ui.query(broken_block, run["id"])
         if broken:
-            st.error(ui.plain(broken))
+            st.error(ui.escape_markdown(broken))
         elif broken is not None:
             st.success(f"All {run['steps']:,} blocks verified.")
     if run["model"] != "network":
         return
     st.subheader("Proposals")
     first = st.number_input("From step", 0, run["steps"] - 1, key="first_step", width=200)
-    table = ui.ask(proposals, run["id"], int(first), ui.max_points())
+    table = ui.query(proposals, run["id"], int(first), ui.max_points())
     if table is None or table.empty:
         st.info("No proposal since this step.", icon=":material/info:")
         return
@@ -50,13 +50,13 @@ def show() -> None:
     chosen = int(st.selectbox("History of proposal", table["proposal"], key="proposal"))
     row = table[table["proposal"] == chosen].iloc[0]
     last = run["steps"] if row.outcome == "pending" else int(row.decided)
-    answers = ui.ask(votes, run["id"], chosen, int(row.step), last)
+    answers = ui.query(votes, run["id"], chosen, int(row.step), last)
     if answers is None:
         return
     events = history(row, answers)
     truth = "an attack" if row.is_true else "benign traffic"
     caption = f"Proposal {chosen} by node {row.proposer} describes {truth}. It is {row.outcome}."
-    st.caption(ui.plain(caption))
+    st.caption(ui.escape_markdown(caption))
     if run["detail"] not in ("votes", "all"):
         st.caption("Votes are kept with ledger.detail=votes.")
     ui.show_table(events, caption, key="event_table")

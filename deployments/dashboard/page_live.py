@@ -50,7 +50,7 @@ def show() -> None:
     if name is None:
         return
     ui.live(_progress, name)
-    if metrics := ui.ask(step_metric_names, name):
+    if metrics := ui.query(step_metric_names, name):
         shown = dict.fromkeys((*main_metrics(metrics), *metrics))
         metric = st.selectbox("Metric", shown, key="metric")
         ui.live(_curves, name, metric)
@@ -67,7 +67,11 @@ def show() -> None:
 
 
 def _progress(name: str) -> None:
-    runs, newest, states = ui.ask(run_table, name), ui.ask(newest_step, name), ui.ask(experiments)
+    runs, newest, states = (
+        ui.query(run_table, name),
+        ui.query(newest_step, name),
+        ui.query(experiments),
+    )
     if runs is None or newest is None or states is None:
         return
     done, planned = int(runs["steps"].sum()), max(1, int(runs["of"].sum()))
@@ -92,7 +96,7 @@ def _progress(name: str) -> None:
 
 
 def _curves(name: str, metric: str) -> None:
-    table = ui.ask(metric_curves, name, metric, ui.max_points())
+    table = ui.query(metric_curves, name, metric, ui.max_points())
     if table is None:
         return
     if table.empty:
@@ -135,7 +139,7 @@ def _resources(name: str) -> None:
 
 
 def _runs(name: str) -> None:
-    runs = ui.ask(run_table, name)
+    runs = ui.query(run_table, name)
     if runs is None:
         return
     state = st.segmented_control("State", list(runs["state"].unique()), key="state")

@@ -107,7 +107,7 @@ def show() -> None:
     try:
         replay = _replay(run["run"], name)
     except UserError as error:
-        st.info(ui.plain(str(error)))
+        st.info(ui.escape_markdown(str(error)))
         return
     last = int(run["steps"]) - 1
     with st.container(horizontal=True, vertical_alignment="bottom"):
@@ -141,7 +141,7 @@ def _steps(replay: Replay, key: str, last: int) -> None:
         f"Step {step}: {', '.join(f'{n} {behaviour}' for behaviour, n in behaviours)}. {LEGEND}"
     )
     ui.show_chart(draw_network(found.nodes, found.links), caption, key="network")
-    if ui.ask(recorded_digests, key, step) != found.digests:
+    if ui.query(recorded_digests, key, step) != found.digests:
         st.error("This step does not match its hash in the ledger. Run `quorumlab verify`.")
     nodes, blocked = st.columns(2)
     with nodes:
@@ -166,8 +166,8 @@ def draw_network(nodes: pd.DataFrame, links: pd.DataFrame) -> alt.LayerChart | a
     lines = alt.Chart(links).mark_rule(color=GREY, strokeWidth=thin, opacity=0.6)
     legend = alt.Legend(title=None, orient="bottom")
     colours, shapes = (
-        alt.Scale(domain=list(BEHAVIOURS), range=looks)
-        for looks in zip(*BEHAVIOURS.values(), strict=True)
+        alt.Scale(domain=list(BEHAVIOURS), range=styles)
+        for styles in zip(*BEHAVIOURS.values(), strict=True)
     )
     points = alt.Chart(nodes).mark_point(filled=True).encode(
         color=alt.Color("behaviour:N", scale=colours, legend=legend),

@@ -20,7 +20,7 @@ def list_datasets(folder: FolderOption = None) -> None:
     """List the known data sets and show which are downloaded."""
     from quorumlab.flows.commands import data
 
-    data.list_datasets(folder, Console())
+    data.list_datasets(folder, Console(highlight=False))
 
 
 @data_app.command()
@@ -32,7 +32,7 @@ def fetch(
     """Download a data set and verify its checksums."""
     from quorumlab.flows.commands import data
 
-    data.fetch(name, to, source, Console())
+    data.fetch(name, to, source, Console(highlight=False))
 
 
 @data_app.command()
@@ -43,5 +43,5 @@ def check(name: NameArgument, folder: FolderOption = None) -> None:
     """
     from quorumlab.flows.commands import data
 
-    if not data.check(name, folder, Console()):
+    if not data.check(name, folder, Console(highlight=False)):
         raise typer.Exit(1)

@@ -3,18 +3,21 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 from rich.console import Console
+from rich.panel import Panel
+from rich.table import Table
 from typer import Argument, Option
+from typer.core import TyperCommand
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 
-PASSED_TO_HYDRA = ("--help", "-h", "--hydra-help", "--cfg", "-c", "--info", "-i", "--resolve", "-r")
-COMPLETION = ("--shell-completion", "-sc")
+PASSED_TO_HYDRA = ("--hydra-help", "--cfg", "-c", "--info", "-i", "--resolve", "-r")
 
 PANEL = "Experiments"
+OVERRIDES = "[OPTIONS] [KEY=VALUE]..."
 ModelOption = Annotated[
     str | None,
     Option(metavar="FILE.py:NAME", help="Your model: a function, a class, or a command."),
@@ -25,30 +28,62 @@ PythonOption = Annotated[
 ]
 
 
+class RunCommand(TyperCommand):
+    """A command whose help also lists the configuration groups."""
+
+    def format_help(self, ctx: Any, formatter: Any) -> None:
+        """Print the usual help, then the choices of each group."""
+        super().format_help(ctx, formatter)
+        from quorumlab.flows.config.overrides import CONF, choices_of
+
+        grid = Table.grid(padding=(0, 2, 0, 0))
+        grid.add_column(style="bold cyan")
+        for group in sorted({path.parent.name for path in CONF.glob("*/*.yaml")}):
+            grid.add_row(f"{'+' * (group == 'study')}{group}=", ", ".join(choices_of(group)))
+        Console(highlight=False).print(
+            Panel(grid, title="Choices", title_align="left", border_style="dim")
+        )
+
+
 @app.command(
     rich_help_panel=PANEL,
     context_settings={
         "allow_extra_args": True,
         "ignore_unknown_options": True,
-        "help_option_names": [],
+        "help_option_names": ["--help", "-h"],
     },
-    options_metavar="[-m] [--dry-run] [--model FILE.py:NAME] [--python PATH] [--config-name NAME] [--cfg job] [--help]",
+    options_metavar=OVERRIDES,
+    cls=RunCommand,
 )
 def run(
     context: typer.Context,
-    multirun: Annotated[bool, Option("--multirun", "-m")] = False,
-    dry_run: Annotated[bool, Option("--dry-run")] = False,
+    multirun: Annotated[
+        bool, Option("--multirun", "-m", help="Run every combination of KEY=A,B lists.")
+    ] = False,
+    dry_run: Annotated[
+        bool, Option("--dry-run", help="Only estimate time, memory and disk.")
+    ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
-    config_name: Annotated[str, Option("--config-name", "-cn")] = "config",
+    config_name: Annotated[
+        str, Option("--config-name", "-cn", help="Hydra config to use.")
+    ] = "config",
 ) -> None:
-    """Run an experiment, or a sweep with -m [bold]KEY=A,B[/]."""
+    """Run an experiment, or a sweep with -m [bold]KEY=A,B[/].
+
+    Finished runs are reused, so repeat a command to resume or extend it.
+
+    quorumlab run +study=quickstart
+    quorumlab run -m adversary=colluder adversary.share=0,0.2,0.4
+    quorumlab run -m --model model.py:simulate parameters.rate=1,2
+
+    Common keys: experiment.name, experiment.replicates, simulation.steps.
+    Add [bold]--cfg job[/] to print all keys with their values.
+    """
     overrides = [*choose_model(model, python), *context.args]
-    if any(word.split("=")[0] in (*PASSED_TO_HYDRA, *COMPLETION) for word in overrides):
+    if any(word.split("=")[0] in PASSED_TO_HYDRA for word in overrides):
         from quorumlab.flows.config.hydra_config import hand_to_hydra
 
-        if not {"--help", "-h"}.isdisjoint(overrides):
-            print(context.get_usage())
         hand_to_hydra(overrides, config_name)
         return
     from quorumlab.flows.config.compose import compose_experiment
@@ -57,7 +92,7 @@ def run(
     if dry_run:
         from quorumlab.flows.commands.run import show_dry_run
 
-        show_dry_run(config, points, Console())
+        show_dry_run(config, points, Console(highlight=False))
     else:
         from quorumlab.flows.commands.run import launch_experiment
 
@@ -67,7 +102,7 @@ def run(
 @app.command(
     rich_help_panel=PANEL,
     context_settings={"allow_extra_args": True, "ignore_unknown_options": True},
-    options_metavar="[--json] [--model FILE.py:NAME] [--config-name NAME] [--debug]",
+    options_metavar=OVERRIDES,
 )
 def optimise(
     context: typer.Context,
@@ -112,6 +147,6 @@ def status(
     from quorumlab.flows.commands.inspect import show_experiments, show_runs
 
     if experiment is None:
-        show_experiments(workspace, Console())
+        show_experiments(workspace, Console(highlight=False))
     else:
-        show_runs(workspace, experiment, Console())
+        show_runs(workspace, experiment, Console(highlight=False))

@@ -79,7 +79,7 @@ def compare(
             raise UserError("a table cannot be combined with other tables, experiments or --html")
         columns = point.split(",") if point else []
         report, about = compare_table(
-            experiments[0], workspace, Console(), points=columns, seed=seed, **asked
+            experiments[0], workspace, Console(highlight=False), points=columns, seed=seed, **asked
         )
     elif point or seed:
         raise UserError("--point and --seed are for tables: FILE.csv, FILE.parquet or mlflow:NAME")
@@ -88,7 +88,9 @@ def compare(
 
         asked |= {"across_versions": across_versions, "html_file": html_file}
         with opened(workspace) as (_, ledger):
-            report, about = compare_experiments(ledger, experiments, Console(), **asked)
+            report, about = compare_experiments(
+                ledger, experiments, Console(highlight=False), **asked
+            )
     if json_file is not None:
         document = json.dumps({**about, **report.to_json()}, indent=2, allow_nan=False)
         write_whole(json_file, document)
@@ -113,7 +115,9 @@ def sensitivity(
     """
     from quorumlab.flows.commands.sensitivity import report_sensitivity
 
-    report_sensitivity(workspace, experiment, metric or [], Console(), as_json=as_json)
+    report_sensitivity(
+        workspace, experiment, metric or [], Console(highlight=False), as_json=as_json
+    )
 
 
 @app.command(rich_help_panel=PANEL)
@@ -125,7 +129,7 @@ def export(
     """Export an experiment as Parquet and JSON, with checksums."""
     from quorumlab.flows.commands.export import export_experiment
 
-    export_experiment(workspace, experiment, folder, Console())
+    export_experiment(workspace, experiment, folder, Console(highlight=False))
 
 
 @app.command(rich_help_panel=PANEL)
@@ -143,7 +147,7 @@ def publish(
     """
     from quorumlab.flows.commands.reconcile import publish_experiments
 
-    publish_experiments(workspace, experiment, to, Console())
+    publish_experiments(workspace, experiment, to, Console(highlight=False))
 
 
 @app.command(rich_help_panel=PANEL)
@@ -157,7 +161,7 @@ def verify(
     """Check the hashes of stored results and validate them again."""
     from quorumlab.flows.commands.inspect import verify_workspace
 
-    if not verify_workspace(workspace, target, Console()):
+    if not verify_workspace(workspace, target, Console(highlight=False)):
         raise typer.Exit(1)
 
 
@@ -169,5 +173,5 @@ def replay(
     """Repeat one run to check or restore its stored results."""
     from quorumlab.flows.commands.inspect import replay_run
 
-    if not replay_run(workspace, run, Console()):
+    if not replay_run(workspace, run, Console(highlight=False)):
         raise typer.Exit(1)

@@ -48,7 +48,7 @@ def benchmark(
 @app.command(
     rich_help_panel=MEASURING,
     context_settings={"allow_extra_args": True, "ignore_unknown_options": True},
-    options_metavar="[--config-name NAME] [--workspace FOLDER] [--debug]",
+    options_metavar="[OPTIONS] [KEY=VALUE]...",
 )
 def profile(
     context: typer.Context,

@@ -185,7 +185,7 @@ CASES = (
     Case("tiny", "s", partial(run_program, *_size(2, 10, 10))),
     Case("tiny_alone", "s", partial(run_program, *_size(2, 10, 10), *ALONE)),
 )
-USUAL = CASES[:6]
+DEFAULT_CASES = CASES[:6]
 """The other cases run only when requested by name."""
 
 
@@ -201,7 +201,7 @@ def choose_cases(names: Sequence[str], agents: int | None, steps: int | None) ->
         return [_simulation(f"run_{name}", "ms/run", f"draw_{name}", *size)]
     known = {case.name: case for case in CASES}
     expect_known("benchmark", names, list(known))
-    return [known[name] for name in names] or list(USUAL)
+    return [known[name] for name in names] or list(DEFAULT_CASES)
 
 
 def measure(cases: Sequence[Case], *, repeat: int, console: Console) -> dict[str, Any]:
@@ -360,8 +360,8 @@ def benchmark(
         change, regressed = found.get(name, (None, False))
         note = " regression" if regressed else " (not significant)"
         shown = "" if change is None else f"{change:+.0%}{note * (change > REGRESSION)}"
-        tendency = trend([*medians[name], row["median"]])
-        table.add_row(name, *figures, f"{ratio:.2f}" if ratio else "", shown, tendency)
+        direction = trend([*medians[name], row["median"]])
+        table.add_row(name, *figures, f"{ratio:.2f}" if ratio else "", shown, direction)
     console.print(table)
     _publish(report, file, workspace.absolute(), console)
     failed = [row["name"] for row in report["results"] if row["success_rate"] < 1]

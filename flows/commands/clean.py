@@ -147,26 +147,26 @@ def find_removals(
 ) -> list[Removal]:
     """Return everything that can be removed: files, rows, checkpoints, free space of the database."""
     folder = CheckpointFolder(workspace.checkpoints)
-    spares = prunable_checkpoints(ledger)
+    prunable = prunable_checkpoints(ledger)
 
     def drop() -> None:
-        for name in drop_checkpoints(ledger, spares):
+        for name in drop_checkpoints(ledger, prunable):
             folder.remove(name)
 
     garbage = [folder.folder / name for name in find_garbage(ledger, folder)]
     finished = "older checkpoints of finished runs"
     found = [
-        _of_files("checkpoints without a row in the ledger", garbage),
-        Removal(finished, len(spares), sum(spare.n_bytes for spare in spares), drop),
-        _of_files("unfinished files", unfinished_files(workspace)),
+        _file_removal("checkpoints without a row in the ledger", garbage),
+        Removal(finished, len(prunable), sum(checkpoint.n_bytes for checkpoint in prunable), drop),
+        _file_removal("unfinished files", unfinished_files(workspace)),
     ]
     derived = _old_derived_files(workspace, ledger, retention, sum(r.n_bytes for r in found))
     what = f"plots and tables older than {retention.keep_days:g} days (resume regenerates them)"
-    found += [_of_files(what, derived), *of_database(ledger)]
+    found += [_file_removal(what, derived), *database_removals(ledger)]
     return [removal for removal in found if removal.n]
 
 
-def _of_files(what: str, files: Sequence[Path]) -> Removal:
+def _file_removal(what: str, files: Sequence[Path]) -> Removal:
     def remove() -> None:
         for path in files:
             path.unlink(missing_ok=True)
@@ -174,7 +174,7 @@ def _of_files(what: str, files: Sequence[Path]) -> Removal:
     return Removal(what, len(files), sum(map(_bytes_of, files)), remove)
 
 
-def of_database(ledger: Ledger) -> list[Removal]:
+def database_removals(ledger: Ledger) -> list[Removal]:
     """Return the free space and the write-ahead log of a database, if they are large.
 
     Free space needs a rewrite, which would make running experiments wait.

@@ -93,10 +93,10 @@ def compare_experiments(
     show_report(report, console, title=title, notes=notes)
     if html_file is not None:
         from quorumlab.tasks.charts.gallery import gallery
-        from quorumlab.tasks.report.page import Subject, write_report
+        from quorumlab.tasks.report.page import ReportData, write_report
 
         steps_of = partial(steps_frame, ledger)
-        subject = Subject(title, origins, labels, records, report, steps_of, notes=notes)
+        subject = ReportData(title, origins, labels, records, report, steps_of, notes=notes)
         pictures = gallery(subject.points, records, report, subject.steps_of)
         write_report(subject, pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)

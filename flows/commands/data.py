@@ -27,14 +27,14 @@ COLOURS = {"fine": "green", "missing": "yellow", "damaged": "red"}
 
 def list_datasets(folder: Path | None, console: Console) -> None:
     """List the known data sets and show which are downloaded."""
-    above = data_folder(folder)
+    root = data_folder(folder)
     table = Table("name", "present", "description", show_lines=True)
     for dataset in DATASETS.values():
-        states = list(examine(dataset, above).values())
+        states = list(file_states(dataset, root).values())
         present = "damaged" if "damaged" in states else f"{states.count('fine')} of {len(states)}"
         about = (
             f"{dataset.title}\nlicence: {dataset.licence}\ncite: {dataset.citation}\n"
-            f"from: github.com/{dataset.repository}\nwhere: {above / dataset.folder}"
+            f"from: github.com/{dataset.repository}\nwhere: {root / dataset.folder}"
         )
         table.add_row(dataset.name, "yes" if set(states) == {"fine"} else present, escape(about))
     console.print(table)
@@ -43,21 +43,21 @@ def list_datasets(folder: Path | None, console: Console) -> None:
 def fetch(name: str, to: Path | None, source: str | None, console: Console) -> None:
     """Download the missing files of a data set from its pinned commit, and check them."""
     expect_known("data set", [name], list(DATASETS))
-    dataset, above = DATASETS[name], data_folder(to)
-    fetch_dataset(dataset, above, source or GITHUB, console)
-    console.print(f"[green]{name} is complete[/] in {escape(str(above / dataset.folder))}")
+    dataset, root = DATASETS[name], data_folder(to)
+    fetch_dataset(dataset, root, source or GITHUB, console)
+    console.print(f"[green]{name} is complete[/] in {escape(str(root / dataset.folder))}")
     console.print(f"Cite: {escape(dataset.citation)}")
-    if data_folder(None).absolute() != above.absolute() or "QUORUMLAB_DATA" not in os.environ:
-        console.print(f"export QUORUMLAB_DATA={escape(str(above.absolute()))}", soft_wrap=True)
+    if data_folder(None).absolute() != root.absolute() or "QUORUMLAB_DATA" not in os.environ:
+        console.print(f"export QUORUMLAB_DATA={escape(str(root.absolute()))}", soft_wrap=True)
 
 
 def check(name: str, folder: Path | None, console: Console) -> bool:
     """Verify the checksums of a data set and return whether all files are intact."""
     expect_known("data set", [name], list(DATASETS))
-    dataset, above = DATASETS[name], data_folder(folder)
-    states = examine(dataset, above)
+    dataset, root = DATASETS[name], data_folder(folder)
+    states = file_states(dataset, root)
     for path, state in states.items():
-        where = escape(str(above / dataset.folder / path))
+        where = escape(str(root / dataset.folder / path))
         console.print(f"[{COLOURS[state]}]{state:<8}[/] {where}", soft_wrap=True)
         if state == "damaged":
             console.print(f"         expected SHA-256 {dataset.files[path]}", soft_wrap=True)
@@ -72,12 +72,12 @@ def data_folder(given: Path | None) -> Path:
     return (given or Path(os.environ.get("QUORUMLAB_DATA") or "data")).expanduser()
 
 
-def examine(dataset: Dataset, above: Path) -> dict[str, str]:
+def file_states(dataset: Dataset, root: Path) -> dict[str, str]:
     """Return whether each file of a data set is `fine`, `missing` or `damaged`."""
     states = {}
     for path, sha256 in dataset.files.items():
         try:
-            found = sha256_of(above / dataset.folder / path)
+            found = sha256_of(root / dataset.folder / path)
             states[path] = "fine" if found == sha256 else "damaged"
         except FileNotFoundError:
             states[path] = "missing"
@@ -86,7 +86,7 @@ def examine(dataset: Dataset, above: Path) -> dict[str, str]:
     return states
 
 
-def fetch_dataset(dataset: Dataset, above: Path, source: str, console: Console) -> None:
+def fetch_dataset(dataset: Dataset, root: Path, source: str, console: Console) -> None:
     """Download missing or damaged files. Only files with the right checksum are kept.
 
     Raises:
@@ -99,9 +99,9 @@ def fetch_dataset(dataset: Dataset, above: Path, source: str, console: Console) 
 
     if not source.startswith(("http://", "https://")):
         raise UserError(f"--source {source}: expected an address such as https://HOST/FOLDER")
-    above = above.absolute()
+    root = root.absolute()
     base = f"{source.rstrip('/')}/{dataset.repository}/{dataset.commit}/{dataset.upstream}"
-    folder = above / dataset.folder
+    folder = root / dataset.folder
     files = pooch.create(folder, base, registry=dataset.files, retry_if_failed=2)
     pooch.get_logger().setLevel("WARNING")
     for path in dataset.files:
@@ -119,7 +119,7 @@ def fetch_dataset(dataset: Dataset, above: Path, source: str, console: Console) 
                 f"{files.get_url(path)} is not the published file: {expected}. Nothing was kept"
             ) from error
         except OSError as error:
-            place = error.filename or above
+            place = error.filename or root
             raise DataError(f"{place} cannot be read or written: {error.strerror}") from error
         console.print(f"{escape(path)}: SHA-256 verified")
 

@@ -11,7 +11,7 @@ from pydantic import ValidationError
 from rich.console import Console
 from rich.markup import escape
 
-from quorumlab.flows.commands.clean import Removal, of_database, removals_table
+from quorumlab.flows.commands.clean import Removal, database_removals, removals_table
 from quorumlab.flows.commands.inspect import find_experiment, opened, state_of
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.sim_core.config import TrackingConfig
@@ -91,7 +91,7 @@ def _delete(
     checkpoints = CheckpointFolder(workspace.checkpoints)
     for file in delete_experiment(ledger, name):
         checkpoints.remove(file)
-    for removal in of_database(ledger):
+    for removal in database_removals(ledger):
         removal.remove()
     if not is_at_work(ledger.engine, name):
         (workspace.folder / FOLDER / name).unlink(missing_ok=True)

@@ -40,13 +40,13 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     with opened(folder) as (place, ledger):
         experiment = find_experiment(ledger, name)
         config, _ = stored_points(experiment)
-        findings = collect_results(ledger, name)
+        results = collect_results(ledger, name)
         (target / "ledger").mkdir(parents=True)
         described = experiment.model_dump(mode="json")
         described["config"] = config.model_dump(mode="json", exclude={"workspace"})
         write_whole(target / "experiment.json", json.dumps(described, indent=2, allow_nan=False))
-        write_whole(target / "runs.parquet", runs_frame(findings.records).to_parquet(index=False))
-        write_whole(target / "steps.parquet", findings.steps.to_parquet(index=False))
+        write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
+        write_whole(target / "steps.parquet", results.steps.to_parquet(index=False))
         for file in COPIED:
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)

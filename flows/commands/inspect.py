@@ -73,8 +73,10 @@ def show_experiments(folder: Path, console: Console) -> None:
     """Print a table of all experiments of a workspace."""
     with opened(folder) as (workspace, ledger):
         headings = ("experiment", "state", "points", "runs", "finished", "steps done")
-        title = f"experiments in {workspace.folder}"
-        table = Table(*headings, title=title, title_justify="left")
+        console.print(f"experiments in {workspace.folder}", markup=False, soft_wrap=True)
+        table = Table(box=SIMPLE_HEAD, pad_edge=False)
+        for heading in headings:
+            table.add_column(heading, no_wrap=heading != "experiment", overflow="fold")
         for experiment in ledger.experiments():
             rows = ledger.runs_of(experiment.name)
             done = sum(min(row["steps"], row["horizon"]) for row in rows)
@@ -98,8 +100,10 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         experiment = find_experiment(ledger, name)
         rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
-    table = Table(title=f"{name}: {state}", title_justify="left", box=SIMPLE_HEAD, pad_edge=False)
-    for heading in ("run", "point", "replicate", "state", "steps", "ledger head"):
+    table = Table(
+        title=f"{name}: {state}", title_justify="left", box=SIMPLE_HEAD, padding=(0, 1, 0, 0)
+    )
+    for heading in ("run", "point", "rep.", "state", "steps", "ledger head"):
         table.add_column(heading, no_wrap=heading != "point", overflow="fold")
     for row in rows:
         table.add_row(
@@ -107,7 +111,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             label_of(experiment, row),
             str(row["replicate"]),
             row["state"],
-            f"{min(row['steps'], row['horizon'])} of {row['horizon']}",
+            f"{min(row['steps'], row['horizon'])}/{row['horizon']}",
             (row["summary_head"] or row["head"] or "-")[:12],
         )
     console.print(table)

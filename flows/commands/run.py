@@ -68,7 +68,7 @@ def launch_experiment(
         plan, is_complete = check_before_start(config, points, execute=execute)
         workspace = open_workspace(config.workspace).folder
         config = config.model_copy(update={"workspace": workspace})
-        console = console or Console()
+        console = console or Console(highlight=False)
         is_flow = config.orchestrator.kind == "prefect"
         prepare_environment(workspace)  # before Prefect, Ray and MLflow are imported
         if is_flow:

@@ -63,7 +63,7 @@ def report_sensitivity(
         results = complete_replicates(ledger, name, len(design.rows))
     n_replicates = results.index.get_level_values("replicate").nunique()
     chosen = metrics or main_metrics(results.columns.tolist())
-    left_out = {m: reason for m in chosen if (reason := objection(results, m)) is not None}
+    left_out = {m: reason for m in chosen if (reason := exclusion_reason(results, m)) is not None}
     if metrics and left_out:
         raise UserError("; ".join(f"{metric}: {reason}" for metric, reason in left_out.items()))
     found: dict[str, tuple[VarianceParts, Factors]] = {}
@@ -148,7 +148,7 @@ def complete_replicates(ledger: Ledger, name: str, n_points: int) -> pd.DataFram
     return complete.set_index(["point", "replicate"])
 
 
-def objection(results: pd.DataFrame, metric: str) -> str | None:
+def exclusion_reason(results: pd.DataFrame, metric: str) -> str | None:
     """Return why a metric cannot be analysed, or None if it can."""
     if metric not in results:
         return f"no such metric. Available: {', '.join(sorted(results.columns))}"

@@ -8,21 +8,22 @@ from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
+from rich.text import Text
 
 from quorumlab.sim_core.analysis.comparison.explanations import (
     FIGURES,
-    Part,
+    ComparisonTable,
+    comparison_tables,
     explanations,
-    in_short,
     others,
-    parts_of,
+    short_verdict,
     size_of,
 )
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 
 MAX_SENTENCES = 20
-WIDE = 96
+WIDE = 110
 """Terminal width needed to show all columns."""
 MAX_GAPS = 10
 STYLES = {
@@ -30,7 +31,6 @@ STYLES = {
     Verdict.WORSE: "red",
     Verdict.HIGHER: "cyan",
     Verdict.LOWER: "cyan",
-    Verdict.TOO_FEW: "yellow",
 }
 
 
@@ -39,38 +39,56 @@ def show_report(report: Report, console: Console, *, title: str, notes: Sequence
     console.print(f"[bold]{escape(title)}[/]: compared with [bold]{escape(report.baseline)}[/]")
     if not report.comparisons:
         console.print("there is only one point: nothing to compare")
-    for line in verdict_lines(report, MAX_SENTENCES):
-        console.print(line, highlight=False)
+    show_verdicts(report, console, MAX_SENTENCES)
+    console.print()
     is_wide = console.width >= WIDE
-    for part in parts_of(report):
-        console.print(_table(part, is_wide=is_wide))
+    for part in comparison_tables(report):
+        table = _table(part, [name for name in FIGURES if is_wide or name not in ("d", "saved")])
+        console.print(
+            table if is_wide or fits(table, console) else _table(part, ["difference", "p"])
+        )
     if report.comparisons:
         notes = [*explanations(report, is_wide=is_wide), *notes]
-        if not is_wide:
-            notes.append(f"A terminal of {WIDE} columns also shows the means and the effect size.")
     for line in notes:
         console.print(f"[dim]{escape(line)}[/]", highlight=False)
     for gap in report.left_out[:MAX_GAPS]:
         console.print(f"[yellow]left out:[/] {escape(str(gap))}", highlight=False)
     if len(report.left_out) > MAX_GAPS:
-        console.print(
-            f"[yellow]left out:[/] {len(report.left_out) - MAX_GAPS} more reasons: --json"
-        )
+        console.print(f"[yellow]left out:[/] {len(report.left_out) - MAX_GAPS} more, see --json")
 
 
-def verdict_lines(report: Report, most: int) -> list[str]:
-    """Return a sentence per significant difference, then a summary of the other comparisons."""
+def show_verdicts(report: Report, console: Console, limit: int) -> None:
+    """Print a sentence per significant difference, then a summary of the other comparisons."""
     findings = report.findings
-    lines = [f"[{STYLES[c.verdict]}]•[/] {escape(c.sentence)}" for c in findings[:most]]
-    if len(findings) > most:
-        lines.append(f"• and {len(findings) - most} more differences")
+    grid = Table.grid(padding=(0, 1, 0, 0))
+    grid.add_column()
+    grid.add_column(overflow="fold")
+    for comparison in findings[:limit]:
+        text = Text(comparison.sentence)
+        text.stylize(
+            f"bold {STYLES[comparison.verdict]}", 0, text.plain.index(":", len(comparison.point))
+        )
+        if text.cell_len + 2 > console.width:  # keep the figures in brackets on one line
+            text.plain = "\n(".join(text.plain.rsplit(" (", 1))
+        grid.add_row("•", text)
+    if len(findings) > limit:
+        grid.add_row("•", f"and {len(findings) - limit} more")
     if not findings and report.comparisons:
-        lines.append("• no significant difference")
-    return lines + [f"• {escape(line)}" for line in others(report.comparisons)]
+        grid.add_row("•", "no significant difference")
+    for line in others(report.comparisons):
+        grid.add_row("•", Text(line))
+    console.print(grid)
+    if report.hint:
+        console.print(Text(report.hint))
 
 
-def _table(part: Part, *, is_wide: bool) -> Table:
-    """Return a table; a narrow one has no means, which `quorumlab run` shows, and no effect size."""
+def fits(table: Table, console: Console) -> bool:
+    """Return whether a table fits the terminal without wrapping a cell."""
+    unbounded = console.options.update_width(10_000)
+    return console.measure(table, options=unbounded).maximum <= console.width
+
+
+def _table(part: ComparisonTable, headings: Sequence[str]) -> Table:
     sizes = {size_of(comparison) for comparison in part.rows}
     n = f" ({next(iter(sizes))})" if len(sizes) == 1 else ""
     table = Table(
@@ -80,15 +98,9 @@ def _table(part: Part, *, is_wide: bool) -> Table:
         pad_edge=False,
         padding=(0, 1, 0, 0),
     )
-    if part.first == "metric":
-        table.add_column(part.first, no_wrap=True)
-    else:
-        table.add_column(part.first, overflow="fold", min_width=12)
+    table.add_column(part.first, overflow="fold", min_width=12)
     if not n:
         table.add_column("n", justify="right")
-    headings = [
-        heading for heading in FIGURES if is_wide or heading not in ("baseline", "mean", "d")
-    ]
     for heading in headings:
         table.add_column(heading, justify="right", no_wrap=True)
     table.add_column("verdict", no_wrap=True)
@@ -96,7 +108,7 @@ def _table(part: Part, *, is_wide: bool) -> Table:
         n_cell = [] if n else [size_of(comparison)]
         figures = [FIGURES[heading](comparison) for heading in headings]
         name = escape(getattr(comparison, part.first))
-        style = STYLES.get(comparison.verdict, "dim")
-        verdict = f"[{style}]{escape(in_short(comparison))}[/]"
+        style = STYLES.get(comparison.verdict, "none")
+        verdict = f"[{style}]{escape(short_verdict(comparison))}[/]"
         table.add_row(name, *n_cell, *figures, verdict)
     return table

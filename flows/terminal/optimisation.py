@@ -18,7 +18,7 @@ from quorumlab.tasks.write_results import OPTIMISATION
 
 MAX_ROWS = 10
 MAX_FAILED = 5
-WIDEST_NAME = 13
+MAX_HEADING_WIDTH = 13
 
 
 def show_optimisation(found: Optimisation, console: Console) -> None:
@@ -66,7 +66,7 @@ def trials_table(found: Optimisation) -> Table:
     shown = shown_trials(found)
     few = f" ({len(shown)} of {len(found.trials)})" if len(shown) < len(found.trials) else ""
     table = Table(
-        title=f"trials{few}: mean ± half of the 95 % interval",
+        title=f"trials{few}: mean ± 95 % confidence interval",
         title_justify="left",
         box=SIMPLE_HEAD,
         pad_edge=False,
@@ -76,7 +76,7 @@ def trials_table(found: Optimisation) -> Table:
     for key in short_keys(found.keys):
         table.add_column(escape(key), justify="right", overflow="fold")
     for metric in found.aim.metrics:
-        table.add_column(in_lines(metric), justify="right", overflow="fold")
+        table.add_column(wrap_name(metric), justify="right", overflow="fold")
         if found.fresh:
             table.add_column("fresh", justify="right")
     for trial in shown:
@@ -89,13 +89,13 @@ def trials_table(found: Optimisation) -> Table:
     return table
 
 
-def in_lines(name: str) -> str:
+def wrap_name(name: str) -> str:
     """Wrap a long name at its underscores.
 
-    >>> in_lines("recall").splitlines(), in_lines("benign_blocked_share").splitlines()
+    >>> wrap_name("recall").splitlines(), wrap_name("benign_blocked_share").splitlines()
     (['recall'], ['benign_', 'blocked_share'])
     """
-    return "\n".join(textwrap.wrap(name.replace("_", "-"), WIDEST_NAME)).replace("-", "_")
+    return "\n".join(textwrap.wrap(name.replace("_", "-"), MAX_HEADING_WIDTH)).replace("-", "_")
 
 
 def short_keys(keys: Sequence[str]) -> list[str]:

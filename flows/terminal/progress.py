@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shlex
+import shutil
 import sys
 import threading
 from collections import defaultdict
@@ -15,9 +16,9 @@ from rich.console import Console
 from rich.markup import escape
 from rich.progress import (
     BarColumn,
-    MofNCompleteColumn,
     Progress,
     TaskID,
+    TaskProgressColumn,
     TextColumn,
     TimeElapsedColumn,
     TimeRemainingColumn,
@@ -28,7 +29,7 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
-from quorumlab.flows.terminal.comparison import verdict_lines
+from quorumlab.flows.terminal.comparison import fits, show_verdicts
 from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.analysis.results import in_words, shown_metrics
@@ -58,9 +59,8 @@ class Terminal(ProgressListener):
         self._known_errors = set[str]()
         self.display = Progress(
             TextColumn("{task.description}", justify="left"),
-            BarColumn(bar_width=32),
-            MofNCompleteColumn(),
-            TextColumn("{task.fields[unit]}"),
+            BarColumn(bar_width=20),
+            TaskProgressColumn(),
             TimeElapsedColumn(),
             TimeRemainingColumn(),
             console=console,
@@ -75,7 +75,7 @@ class Terminal(ProgressListener):
                 self.console.print(f"[dim]{escape(text)}[/]")
                 return
             if self._stage is None:
-                self._stage = self.display.add_task("", total=None, unit="")
+                self._stage = self.display.add_task("", total=None)
             self.display.update(self._stage, description=f"[bold]{escape(text)}[/]")
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
@@ -89,9 +89,11 @@ class Terminal(ProgressListener):
             self._n_runs, self._n_ended = len(steps), sum(done[key] >= steps[key] for key in steps)
             self._total, self._done = sum(steps.values()), sum(done.values())
             self._tenth = 10 * self._done // self._total
+            size = {"point": len(plan.labels), "run": self._n_runs, "step": self._total}
             self.console.print(
-                f"[bold]{escape(plan.name)}[/]: {len(plan.labels)} points, {self._n_runs} runs, "
-                f"{self._total:,} steps, {self._done:,} of them in the ledger"
+                f"[bold]{escape(plan.name)}[/]: "
+                + ", ".join(f"{n:,} {unit}{'s' * (n != 1)}" for unit, n in size.items())
+                + (f" ({self._done:,} already done)" if self._done else "")
             )
             if self._done == self._total:
                 return
@@ -101,9 +103,7 @@ class Terminal(ProgressListener):
                 runs_of[title].append(run.spec.run_key)
             for title, keys in runs_of.items():
                 total, completed = (sum(n[key] for key in keys) for n in (steps, done))
-                bar = self.display.add_task(
-                    escape(title), total=total, completed=completed, unit="steps"
-                )
+                bar = self.display.add_task(escape(title), total=total, completed=completed)
                 self._bar_of |= dict.fromkeys(keys, bar)
 
     def committed(self, run_key: str, steps: int) -> None:
@@ -151,9 +151,8 @@ class Terminal(ProgressListener):
             if (report := outcome.comparison) is not None:
                 pairs = ", in pairs with the same random numbers" if report.saved else ""
                 self.console.print(f"\n[bold]Compared with {escape(report.baseline)}[/]{pairs}:")
-                for line in verdict_lines(report, MAX_VERDICTS):
-                    self.console.print(line, highlight=False)
-            command = f"{_program()} compare {escape(outcome.name)}"
+                show_verdicts(report, self.console, MAX_VERDICTS)
+            command = escape(_command(run, "compare", outcome.name))
             self.console.print(f"next: [bold]{command}[/]", highlight=False, soft_wrap=True)
 
 
@@ -162,11 +161,6 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
 
     Metrics that do not fit next to each other are in further tables.
     """
-
-    def fits(table: Table) -> bool:  # without wrapping a cell
-        unbounded = console.options.update_width(10_000)
-        return console.measure(table, options=unbounded).maximum <= console.width
-
     findings = outcome.findings
     metrics = shown_metrics(findings.points)
     if not metrics:
@@ -175,19 +169,19 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
         f"{label} (n={max((found.n for found in point.values()), default=0)})": point
         for label, point in zip(findings.labels[:MAX_ROWS], findings.points, strict=False)
     }
-    title = f"{outcome.name}: mean ± half of its 95 % interval"
+    title = "Mean ± 95 % confidence interval"
     if len(findings.labels) > MAX_ROWS:
         title += f" (the first {MAX_ROWS} of {len(findings.labels)} points)"
     rows = [[metric, *(in_words(p.get(metric)) for p in points.values())] for metric in metrics]
     table = _table(title, ["metric", *points], rows)
-    if fits(table):
+    if fits(table, console):
         return [table]
     tables: list[Table] = []
     while metrics:
         for n in range(len(metrics), 0, -1):
             rows = [[x, *(in_words(p.get(m)) for m in metrics[:n])] for x, p in points.items()]
             table = _table("" if tables else title, ["point", *metrics[:n]], rows)
-            if fits(table):
+            if fits(table, console):
                 break
         tables.append(table)
         metrics = metrics[n:]
@@ -225,7 +219,7 @@ def _notes(outcome: Outcome, run: ExperimentRun) -> list[str]:
         found = f"{len(stops) - len(wide)} of {len(stops)} points reached the precision in experiment.until"
         lines.append(f"{found}; not {escape(', '.join(wide[:5]))}" if wide else found)
     if run.config.design.kind in ("saltelli", "morris"):
-        lines.append(f"which factors matter: {_program()} sensitivity {outcome.name}")
+        lines.append(f"which factors matter: {escape(_command(run, 'sensitivity', outcome.name))}")
     if (utilisation := run.occupancy.utilisation()) is not None:
         lines.append(f"[dim]{utilisation}[/]")
     if run.adjustments:
@@ -258,15 +252,18 @@ def _places(run: ExperimentRun) -> str:
         pages["Prefect"] = None if is_temporary() or not url else url.removesuffix("/api")
     lines += [f"{name:<12} {address}" for name, address in pages.items() if address]
     if None in pages.values():
-        here = workspace == workspace_folder()
-        folder = "" if here else f" --workspace {shlex.quote(str(workspace))}"
-        lines.append(f"in a browser {_program()} up{folder}")
+        lines.append(f"web UIs      {_command(run, 'up')}")
     return "\n".join(lines)
 
 
-def _program() -> str:
-    """Return how to call this program from the current folder."""
-    return _short(Path(sys.executable).parent / "quorumlab")
+def _command(run: ExperimentRun, *arguments: str) -> str:
+    """Return a command on this workspace that works in the user's shell."""
+    program = Path(sys.executable).parent / "quorumlab"
+    on_path = shutil.which("quorumlab")
+    is_on_path = on_path is not None and Path(on_path).resolve() == program.resolve()
+    if run.workspace.folder != workspace_folder():
+        arguments += ("--workspace", _short(run.workspace.folder))
+    return shlex.join(["quorumlab" if is_on_path else _short(program), *arguments])
 
 
 def _short(path: Path) -> str:

@@ -14,7 +14,7 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.factors import PointResult
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import doubt
+from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
 from quorumlab.sim_core.analysis.results import RunRecord, metric_names, runs_frame
@@ -43,7 +43,7 @@ KINDS = {
 }
 """Colour and shape of each kind of trial."""
 TRIAL, BROKEN, BEST, FRESH = KINDS
-MAX_PLACES = 300
+MAX_X_VALUES = 300
 WIDTH, HEIGHT = 400, 220
 MAX_METRICS = 4
 MAX_CURVES = 8
@@ -77,7 +77,7 @@ def gallery(
     ranked = [metric for metric in metrics or shown if metric in runs]
     found = filter(None, (over_factors(runs, metric, points) for metric in ranked))
     sections["Factors"] = dict(ChainMap(*islice(found, MAX_METRICS)))
-    clearest = _clearest(points, report)
+    clearest = _labels_to_plot(points, report)
     steps = steps_of([record for record in finished if record.label in clearest])
     over_steps = [
         shown[0],
@@ -93,12 +93,12 @@ def gallery(
     }
 
 
-def _clearest(points: Sequence[PointResult], report: Report | None) -> list[str]:
+def _labels_to_plot(points: Sequence[PointResult], report: Report | None) -> list[str]:
     """Return the labels to plot: the baseline and the points with the smallest p-values."""
     labels = [point.label for point in points if any(i.n for i in point.intervals.values())]
     if report is None or len(labels) <= MAX_CURVES:
         return labels[:MAX_CURVES]
-    ranked = [report.baseline, *(c.point for c in sorted(report.comparisons, key=doubt))]
+    ranked = [report.baseline, *(c.point for c in sorted(report.comparisons, key=by_p_value))]
     chosen = list(dict.fromkeys(ranked))[:MAX_CURVES]
     return [label for label in labels if label in chosen]
 
@@ -114,7 +114,7 @@ def step_curves(steps: pd.DataFrame, metric: str, n_points: int) -> alt.TopLevel
     if label.is_count:
         values = values.assign(**{metric: values.groupby("run_id")[metric].cumsum()})
     means = mean_table(values, metric, ["label", "step"])
-    means = means[means["step"] % -(-int(means["step"].max() + 1) // MAX_PLACES) == 0]
+    means = means[means["step"] % -(-int(means["step"].max() + 1) // MAX_X_VALUES) == 0]
     if means.dropna(subset="mean")["step"].nunique() < 2:
         return None
     labels = list(dict.fromkeys(means["label"]))
@@ -132,7 +132,7 @@ def step_curves(steps: pd.DataFrame, metric: str, n_points: int) -> alt.TopLevel
 def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:
     """Plot the CPU and memory use of the last command. See `read_resources`."""
     history = history.iloc[np.flatnonzero(history["seconds"] == 0)[-1] :]
-    thinned = history.iloc[:: -(-len(history) // MAX_PLACES)]
+    thinned = history.iloc[:: -(-len(history) // MAX_X_VALUES)]
     panels = {
         "processors in use (% of all)": {
             "this experiment": thinned["process_tree_cpu_percentage"] / (os.cpu_count() or 1),

@@ -10,10 +10,10 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.comparison.explanations import in_short
+from quorumlab.sim_core.analysis.comparison.explanations import short_verdict
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.analysis.comparison.formatting import digits_of
-from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, surest
+from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
 from quorumlab.sim_core.model_registry import meaning_of
 from quorumlab.sim_core.simulation import Direction
 from quorumlab.tasks.charts.theme import (
@@ -101,8 +101,8 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
     """
     columns = ["point", "difference", "low", "high", "band", "text", "colour", "shape", "fill"]
     rows = [
-        (c.point, found.difference, found.ci_low, found.ci_high, c.smallest_effect or 0.0, in_short(c), *VERDICTS[c.verdict])
-        for c in surest(comparisons, MAX_POINTS)
+        (c.point, found.difference, found.ci_low, found.ci_high, c.smallest_effect or 0.0, short_verdict(c), *VERDICTS[c.verdict])
+        for c in most_significant(comparisons, MAX_POINTS)
         if (found := c.found).difference is not None
     ]  # fmt: skip
     table = pd.DataFrame(rows, columns=columns).astype(dict.fromkeys(columns[1:5], float))
@@ -175,12 +175,13 @@ def curves(table: pd.DataFrame, metric: str, factors: Sequence[Factor]) -> alt.T
     table["at"] = np.exp(places) if is_log else places
     scale = alt.Scale(type="log" if is_log else "linear", zero=False, nice=False, padding=12)
     ticks = list(across.levels) if len(across.levels) <= MAX_CURVES else alt.Undefined
-    looks = series("curve:N", names, title)
+    styles = series("curve:N", names, title)
     base = alt.Chart(table).encode(
-        alt.X("at:Q", title=across.name, scale=scale).axis(grid=False, values=ticks), looks["color"]
+        alt.X("at:Q", title=across.name, scale=scale).axis(grid=False, values=ticks),
+        styles["color"],
     )
     up = alt.Y("mean:Q", title=metric_label(metric).axis).scale(zero=False)
-    line = base.mark_line(point=alt.OverlayMarkDef(size=45)).encode(up, looks["strokeDash"])
+    line = base.mark_line(point=alt.OverlayMarkDef(size=45)).encode(up, styles["strokeDash"])
     bars = base.mark_rule(strokeWidth=1.5, opacity=0.7).encode(alt.Y("low:Q"), alt.Y2("high"))
     name = heading(metric, table, "mean with 95 % interval")
     return alt.layer(bars, line).properties(width=400, height=220, title=name)

@@ -52,8 +52,8 @@ ISSUES = {
     "stalled_seconds": Issue(
         "stalled",
         "critical",
-        "no step for {:,.0f} s, although runs are being executed",
-        "a worker hangs, or steps take longer than alerts.stalled_seconds; limits.max_seconds ends a run",
+        "no progress for {:,.0f} s",
+        "a worker may be stuck. If your steps are slow, raise alerts.stalled_seconds",
     ),
     "error_percent": Issue(
         "errors",
@@ -168,7 +168,7 @@ class Alerts:
         ]
         for issue in new:
             self._reported[issue.kind] = now
-            text = f"{issue.severity}: {issue.text}; {issue.advice}"
+            text = f"{issue.text} (severity: {issue.severity}); {issue.advice}"
             self._show(text)
             if self._receivers and not self._receivers.notify(text, self._title):
                 LOG.warning("an alert could not be delivered to every receiver in %s", RECEIVERS)

@@ -100,13 +100,13 @@ def profile_growth(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
     steps = spec.config.simulation.steps
     tracemalloc.start()
     try:
-        first_step, first = 0, _held()
+        first_step, first = 0, _heap_snapshot()
         last = first
         for item in items:
             if isinstance(item, Segment) and item.next_step == steps:
-                last = _held()
+                last = _heap_snapshot()
             elif isinstance(item, Segment) and item.first_step < steps // 2 <= item.next_step:
-                first_step, first = item.next_step, _held()
+                first_step, first = item.next_step, _heap_snapshot()
             yield item
     finally:
         tracemalloc.stop()
@@ -122,7 +122,7 @@ def profile_growth(spec: RunSpec, items: Iterator[Item]) -> Iterator[Item]:
     yield Attachment(spec.run_key, "growth.txt", "\n".join(report).encode())
 
 
-def _held() -> tuple[tracemalloc.Snapshot, Counter[str]]:
+def _heap_snapshot() -> tuple[tracemalloc.Snapshot, Counter[str]]:
     """Return a heap snapshot and the number of objects of each type."""
     gc.collect()
     objects = Counter(f"{type(o).__module__}.{type(o).__qualname__}" for o in gc.get_objects())

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from quorumlab.sim_core.analysis.comparison.differences import POWER
 from quorumlab.sim_core.analysis.comparison.explanations import (
     FIGURES,
+    comparison_tables,
     explanations,
-    in_short,
     others,
-    parts_of,
+    short_verdict,
     size_of,
 )
 from quorumlab.sim_core.analysis.comparison.factors import PointResult, factors_of, point_results
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Verdict, surest
+from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Verdict, most_significant
 from quorumlab.sim_core.analysis.results import RunRecord, in_words, shown_metrics
 from quorumlab.sim_core.workspace import write_whole
 
@@ -48,10 +48,10 @@ class Row(NamedTuple):
 
     name: str
     cells: Sequence[str]
-    mood: str = ""
+    css_class: str = ""
 
 
-class TableOfPage(NamedTuple):
+class ReportTable(NamedTuple):
     """A table in the report."""
 
     title: str
@@ -72,7 +72,7 @@ class Origin(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Subject:
+class ReportData:
     """The data for a report."""
 
     title: str
@@ -90,7 +90,7 @@ class Subject:
         return point_results(self.labels, self.records)
 
 
-def write_report(subject: Subject, pictures: Gallery, file: Path) -> None:
+def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
     """Write a self-contained page. `pictures` are its charts by section."""
     from jinja2 import Environment
 
@@ -124,7 +124,7 @@ def write_report(subject: Subject, pictures: Gallery, file: Path) -> None:
     write_whole(file, text)
 
 
-def _gaps(subject: Subject) -> list[str]:
+def _gaps(subject: ReportData) -> list[str]:
     """Describe the runs that are left out."""
     if subject.report is None:
         missing = sum(origin.planned - origin.finished for origin in subject.origins)
@@ -137,21 +137,21 @@ def _gaps(subject: Subject) -> list[str]:
     return [*gaps[:MAX_GAPS], f"{rest} more"] if rest > 0 else gaps
 
 
-def comparisons_of(report: Report) -> list[TableOfPage]:
+def comparisons_of(report: Report) -> list[ReportTable]:
     """Return the comparison tables."""
     tables = []
-    for part in parts_of(report):
+    for part in comparison_tables(report):
         rows = [
             Row(
                 getattr(c, part.first),
-                [size_of(c), *(figure(c) for figure in FIGURES.values()), in_short(c)],
+                [size_of(c), *(figure(c) for figure in FIGURES.values()), short_verdict(c)],
                 MARKS[c.verdict][1] if c.is_finding else "",
             )
-            for c in surest(part.rows, MAX_ROWS)
+            for c in most_significant(part.rows, MAX_ROWS)
         ]
         few = f"the {len(rows)} most significant of {len(part.rows)}; use --csv or --json for all"
         tables.append(
-            TableOfPage(
+            ReportTable(
                 f"{part.subject} against {report.baseline}",
                 (part.first, "n", *FIGURES, "verdict"),
                 rows,
@@ -161,7 +161,7 @@ def comparisons_of(report: Report) -> list[TableOfPage]:
     return tables
 
 
-def means_of(points: Sequence[PointResult]) -> TableOfPage:
+def means_of(points: Sequence[PointResult]) -> ReportTable:
     """Return a table of means, for a report without comparisons."""
     metrics = shown_metrics([point.intervals for point in points])
     rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
@@ -169,7 +169,7 @@ def means_of(points: Sequence[PointResult]) -> TableOfPage:
     return _table_of_points(title, metrics, rows, points, "runs.parquet")
 
 
-def settings_of(points: Sequence[PointResult]) -> list[TableOfPage]:
+def settings_of(points: Sequence[PointResult]) -> list[ReportTable]:
     """Return a table of the settings that differ between points."""
     factors = factors_of(points)
     if not factors:
@@ -185,8 +185,8 @@ def _table_of_points(
     cells: Sequence[Sequence[str]],
     points: Sequence[PointResult],
     file: str,
-) -> TableOfPage:
+) -> ReportTable:
     """Return a table with a row for each of the first points; `file` has all of them."""
     rows = [Row(point.label, row) for point, row in zip(points, cells, strict=False)]
     few = f"the first {len(rows)} of {len(points):,} points; see {file} for all"
-    return TableOfPage(title, ("point", *heads), rows, few if len(rows) < len(points) else "")
+    return ReportTable(title, ("point", *heads), rows, few if len(rows) < len(points) else "")

@@ -149,8 +149,8 @@ def _constant(found: Difference, size: float) -> Difference:
 
 
 POWER = 0.8
-MOST = 1_000_000
-CERTAIN = 37.0
+MAX_REPLICATES = 1_000_000
+MAX_NONCENTRALITY = 37.0
 """Effect over its standard error beyond which the noncentral t distribution underflows."""
 
 
@@ -171,13 +171,12 @@ def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool
     from scipy import stats
 
     def is_enough(n: int) -> bool:
-        shift = effect / sd * math.sqrt(n if is_paired else n / 2)
-        if shift > CERTAIN and n > 3:
+        if effect / sd * math.sqrt(n if is_paired else n / 2) > MAX_NONCENTRALITY and n > 3:
             return True
         freedom = n - 1 if is_paired else 2 * n - 2
         # one tail: the other adds nothing at such powers, and is NaN for some n (scipy 1.17)
         return bool(stats.nct.sf(stats.t.isf(alpha / 2, freedom), freedom, shift) >= POWER)
 
-    numbers = range(2, MOST + 1)
+    numbers = range(2, MAX_REPLICATES + 1)
     found = bisect_left(numbers, True, key=is_enough)
     return numbers[found] if found < len(numbers) else None

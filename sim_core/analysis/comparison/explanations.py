@@ -9,7 +9,7 @@ from statistics import median
 
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, probability
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Comparison, Verdict, about
+from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Comparison, Verdict, round_up
 
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""
@@ -19,7 +19,7 @@ POINTS_BY_POINT = 4
 
 
 @dataclass(frozen=True)
-class Part:
+class ComparisonTable:
     """The comparisons in one table."""
 
     subject: str
@@ -29,7 +29,7 @@ class Part:
     rows: tuple[Comparison, ...]
 
 
-def parts_of(report: Report) -> list[Part]:
+def comparison_tables(report: Report) -> list[ComparisonTable]:
     """Split a report into one table per point, or per metric if there are many points."""
     n_points = len({c.point for c in report.comparisons})
     n_metrics = len({c.metric for c in report.comparisons})
@@ -38,7 +38,7 @@ def parts_of(report: Report) -> list[Part]:
     parts: dict[str, list[Comparison]] = {}
     for comparison in report.comparisons:
         parts.setdefault(getattr(comparison, subject), []).append(comparison)
-    return [Part(name, first, tuple(rows)) for name, rows in parts.items()]
+    return [ComparisonTable(name, first, tuple(rows)) for name, rows in parts.items()]
 
 
 def size_of(comparison: Comparison) -> str:
@@ -66,11 +66,11 @@ FIGURES: dict[str, Callable[[Comparison], str]] = {
 """Cell formatters by column heading, from left to right."""
 
 
-def in_short(comparison: Comparison) -> str:
+def short_verdict(comparison: Comparison) -> str:
     """Return a verdict that is short enough for a table cell."""
     verdict = comparison.verdict
     if verdict == Verdict.TOO_FEW and comparison.replicates_needed is not None:
-        return needs(comparison.replicates_needed)
+        return inconclusive(comparison.replicates_needed)
     if verdict == Verdict.TOO_FEW:
         return "inconclusive"
     if verdict == Verdict.NO_DIFFERENCE:
@@ -78,15 +78,15 @@ def in_short(comparison: Comparison) -> str:
     return f"{verdict}, small" if comparison.is_finding and comparison.is_small else str(verdict)
 
 
-def needs(n: int) -> str:
+def inconclusive(n: int) -> str:
     """Return an inconclusive verdict with the number of replicates needed.
 
-    >>> needs(24), needs(3_651), needs(641_000)
+    >>> inconclusive(24), inconclusive(3_651), inconclusive(641_000)
     ('inconclusive (n≈24)', 'inconclusive (n≈3.7k)', 'inconclusive (n>10k)')
     """
     if n > MAX_NEEDED:
         return f"inconclusive (n>{MAX_NEEDED // 1_000}k)"
-    n = about(n)
+    n = round_up(n)
     return f"inconclusive (n≈{n})" if n < 1_000 else f"inconclusive (n≈{n / 1_000:g}k)"
 
 
@@ -126,6 +126,10 @@ def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
             f"Smallest relevant difference: {percent(report.smallest.relative)} of the baseline's "
             f"mean (at least {least} for metrics from 0 to 1), unless set with --smallest-effect."
         )
+    undirected = [c for c in report.findings if c.verdict in (Verdict.HIGHER, Verdict.LOWER)]
+    if undirected:
+        name = undirected[0].metric
+        lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
     if report.saved:
         lines.append(f"Pairing saved {100 * median(report.saved):.0f} % of the variance (median).")
     return lines

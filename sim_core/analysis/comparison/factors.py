@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from operator import ne
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.comparison.pairing import LARGEST
+from quorumlab.sim_core.analysis.comparison.pairing import MAX_VALUE, Result
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, point_intervals
 from quorumlab.sim_core.runs.point_values import differing_settings
 
@@ -26,7 +28,7 @@ class PointResult:
         """Return the mean of a metric over the replicates, or None where it is undefined."""
         found = self.intervals.get(metric)
         mean = None if found is None else found.mean
-        return mean if mean is not None and abs(mean) < LARGEST else None
+        return mean if mean is not None and abs(mean) < MAX_VALUE else None
 
 
 def point_results(labels: Sequence[str], records: Sequence[RunRecord]) -> list[PointResult]:
@@ -81,6 +83,31 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
         if any(other is not factor and _follows(factor, other) for other in kept):
             kept = [other for other in kept if other is not factor]
     return kept
+
+
+def baseline_hint(records: Sequence[Result], baseline: str) -> str:
+    """Suggest another baseline for a point that differs from this one in several factors."""
+    configs = {
+        record.label: record.config
+        if isinstance(record, RunRecord)
+        else {str(column): value for column, value in enumerate(record.label.split(","))}
+        for record in records
+    }
+    settings = differing_settings(list(configs.values()))
+    factors = factors_of([PointResult("", values, {}) for values in settings])
+    levels = {label: [f.values[index] for f in factors] for index, label in enumerate(configs)}
+
+    def at_distance(label: str, n_factors: int) -> str | None:
+        own = levels.get(label, [])
+        return next((x for x in levels if sum(map(ne, own, levels[x])) == n_factors), None)
+
+    point = at_distance(baseline, 2)
+    if point is None or (neighbour := at_distance(point, 1)) is None:
+        return ""
+    return (
+        f"{point} differs from the baseline in two factors. To isolate one of them, "
+        f"compare with --baseline={shlex.quote(neighbour)}"
+    )
 
 
 def _follows(factor: Factor, other: Factor) -> bool:

@@ -12,7 +12,7 @@ from quorumlab.sim_core.analysis.results import RunRecord
 from quorumlab.sim_core.analysis.tables import TableRun
 from quorumlab.sim_core.simulation import Metrics
 
-LARGEST = 1e100
+MAX_VALUE = 1e100
 """Larger values count as undefined, because their squares may overflow."""
 
 Result = RunRecord | TableRun
@@ -72,7 +72,7 @@ def sample(runs: Mapping[Key, Metrics], baseline: Mapping[Key, Metrics], metric:
 def _known(runs: Mapping[Key, Metrics], metric: str) -> dict[Key, float]:
     """Return the values of a metric that are defined, by seed and replicate."""
     values = ((key, runs[key].get(metric)) for key in sorted(runs))
-    return {key: value for key, value in values if value is not None and abs(value) < LARGEST}
+    return {key: value for key, value in values if value is not None and abs(value) < MAX_VALUE}
 
 
 def _array(values: Iterable[float]) -> Values:

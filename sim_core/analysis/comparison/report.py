@@ -11,6 +11,7 @@ from quorumlab.sim_core.analysis.comparison.differences import (
     difference_of,
     holm,
 )
+from quorumlab.sim_core.analysis.comparison.factors import baseline_hint
 from quorumlab.sim_core.analysis.comparison.pairing import (
     LeftOut,
     Result,
@@ -59,6 +60,8 @@ class Report:
     comparisons: tuple[Comparison, ...]
     """By point, then by metric."""
     left_out: tuple[LeftOut, ...]
+    hint: str = ""
+    """Advice on choosing another baseline, if several factors vary."""
 
     @property
     def n_tests(self) -> int:
@@ -152,4 +155,7 @@ def compare(records: Sequence[Result], labels: Sequence[str], question: Question
             )
         )
     gaps = left_out(records, baseline)
-    return Report(baseline, question.alpha, question.smallest, tuple(comparisons), tuple(gaps))
+    hint = baseline_hint(records, baseline)
+    return Report(
+        baseline, question.alpha, question.smallest, tuple(comparisons), tuple(gaps), hint
+    )

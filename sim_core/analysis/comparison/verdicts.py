@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from quorumlab.sim_core.analysis.comparison.differences import (
-    MOST,
+    MAX_REPLICATES,
     Difference,
     Method,
     replicates_needed,
@@ -146,10 +146,8 @@ class Comparison:
         if self.smallest_effect is None:
             return f"the baseline is 0, so pass --smallest-effect {self.metric}=SIZE"
         if self.replicates_needed is None:
-            return (
-                f"more than {MOST:,} replicates are needed to detect {plain(self.smallest_effect)}"
-            )
-        needed = about(self.replicates_needed)
+            return f"more than {MAX_REPLICATES:,} replicates are needed to detect {plain(self.smallest_effect)}"
+        needed = round_up(self.replicates_needed)
         return f"about {needed:,} replicates are needed to detect {plain(self.smallest_effect)}"
 
     @property
@@ -165,15 +163,15 @@ class Comparison:
         )
 
 
-def doubt(comparison: Comparison) -> tuple[float, float]:
+def by_p_value(comparison: Comparison) -> tuple[float, float]:
     """Return a key that sorts comparisons by their p-values; those without one come last."""
     p, adjusted = comparison.found.p, comparison.p_adjusted
     return 2.0 if adjusted is None else adjusted, 2.0 if p is None else p
 
 
-def surest(comparisons: Sequence[Comparison], limit: int) -> list[Comparison]:
+def most_significant(comparisons: Sequence[Comparison], limit: int) -> list[Comparison]:
     """Return at most `limit` comparisons, those with the smallest p-values, in their given order."""
-    ranked = sorted(range(len(comparisons)), key=lambda index: doubt(comparisons[index]))
+    ranked = sorted(range(len(comparisons)), key=lambda index: by_p_value(comparisons[index]))
     return [comparisons[index] for index in sorted(ranked[:limit])]
 
 
@@ -225,10 +223,10 @@ def needed(found: Difference, smallest: float | None, alpha: float, n_tests: int
     return replicates_needed(smallest, found.sd, alpha=level, is_paired=found.is_paired)
 
 
-def about(n: int) -> int:
+def round_up(n: int) -> int:
     """Round a number of replicates up to two significant digits.
 
-    >>> about(7), about(34), about(1234)
+    >>> round_up(7), round_up(34), round_up(1234)
     (7, 34, 1300)
     """
     step = int(10 ** max(0, len(str(n)) - 2))

@@ -27,7 +27,7 @@ def test_case_that_is_slower_than_its_baseline_fails(tmp_path: Path) -> None:
     assert len(pd.read_csv(tmp_path / "again.csv")) == 2
     other = program.run("benchmark", "insert", "--baseline", "faster.json")
     assert other.returncode == 2
-    assert "no figures of insert, only of draw_4x5, run_4x5" in other.stderr
+    assert "no results for insert, only for draw_4x5, run_4x5" in other.stderr
     with closing(sqlite3.connect(program.workspace / "mlflow.db")) as tracking:
         assert tracking.execute("SELECT count(*) FROM runs").fetchall() == [(2,)]
     assert not (tmp_path / "mlruns").exists()

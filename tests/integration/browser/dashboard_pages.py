@@ -79,7 +79,7 @@ class Dashboard:
 
     def refresh_every_second(self) -> None:
         """Let the page read the ledger each second."""
-        slider = self.slider("Refresh every")
+        slider = self.slider("Refresh interval")
         slider.press("Home")
         slider.press("ArrowRight")
         expect(slider).to_have_value("1")

@@ -102,6 +102,12 @@ def test_dry_run_shows_the_points_and_writes_nothing(
     assert list(tmp_path.iterdir()) == []
 
 
+def test_help_of_run_lists_options_and_choices() -> None:
+    done = call("run", "--help", columns=80)
+    assert done.code == 0
+    assert all(word in done.out for word in ("--dry-run", "--model", "+study=", "mahalanobis"))
+
+
 def test_help_lists_the_commands() -> None:
     done = call("--help")
     assert done.code == 0

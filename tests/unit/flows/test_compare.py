@@ -61,6 +61,12 @@ def test_baseline_turns_the_verdict_around(finished: Path) -> None:
     assert verdicts == ["worse", "better"]
 
 
+def test_two_factors_suggest_another_baseline_and_fit_80_columns(finished: Path) -> None:
+    shown = call("compare", "sweep", "--workspace", str(finished), columns=80).out
+    assert "--baseline=many" in shown.split()
+    assert "…" not in shown
+
+
 def test_experiments_of_different_seeds_are_independent_samples(finished: Path) -> None:
     document = compared(finished, "other", "sweep", "--metric", "f1")
     assert document["baseline"] == "other/base"

@@ -61,6 +61,13 @@ def test_figures_are_those_of_scipy_and_statsmodels(table: pd.DataFrame, is_pair
     assert found["forest,5", "f1"]["verdict"] == ("better" if is_paired else "too few replicates")
 
 
+@pytest.mark.usefixtures("table")
+def test_another_baseline_is_suggested_only_if_two_columns_differ() -> None:
+    argv = ("compare", "results.csv", "--point", "detector,window")
+    assert "--baseline" not in call(*argv).out
+    assert "--baseline=zscore,5" in call(*argv, "--baseline=zscore,9").out
+
+
 def test_runs_in_mlflow_are_compared(
     table: pd.DataFrame, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -89,7 +96,7 @@ def test_runs_in_mlflow_are_compared(
         (["gap.csv", "--point", "p", "--seed", "s"], "column 's' has no value in row 2"),
         (["mlflow:none", "--point", "p"], "no such experiment"),
         (["none.csv", "--point", "a"], "none.csv: No such file"),
-        (["results.csv", "other.csv", "--point", "a"], "a table is compared alone"),
+        (["results.csv", "other.csv", "--point", "a"], "a table cannot be combined"),
         (["quick", "--seed", "seed"], "are for tables"),
     ],
 )

@@ -18,7 +18,7 @@ from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.results import RunRecord
 from quorumlab.tasks.charts.gallery import Gallery, gallery, resource_curves
 from quorumlab.tasks.charts.theme import render_chart
-from quorumlab.tasks.report.page import Origin, Subject, write_report
+from quorumlab.tasks.report.page import Origin, ReportData, write_report
 
 HOSTILE = "<script>alert(1)</script>&\"'\n$\\frac{\x00"
 GRID = {f"{a}{b}": {"a": a, "b": b} for a in range(3) for b in "xy"}
@@ -71,15 +71,15 @@ def make_steps(records: Sequence[RunRecord]) -> pd.DataFrame:
     return pd.concat(frames, ignore_index=True)
 
 
-def make_subject(points: Mapping[str, Mapping[str, Any]], title: str = "mine") -> Subject:
+def make_subject(points: Mapping[str, Mapping[str, Any]], title: str = "mine") -> ReportData:
     records = make_records(points)
     environment = {"python": "3.11.0", "git_commit": "0123", "packages": {}}
     origin = Origin(title, 1, ("f" * 64,), len(records), len(records), environment)
     report = compare(records, list(points), Question())
-    return Subject(title, [origin], list(points), records, report, lambda _: make_steps(records))
+    return ReportData(title, [origin], list(points), records, report, lambda _: make_steps(records))
 
 
-def pictures_of(subject: Subject) -> Gallery:
+def pictures_of(subject: ReportData) -> Gallery:
     return gallery(subject.points, subject.records, subject.report, subject.steps_of)
 
 
