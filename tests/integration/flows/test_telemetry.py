@@ -120,7 +120,7 @@ def test_a_worker_that_stands_still_is_found_and_told_to_people(
         "run", *executor, *SMALL, "monitoring.every_seconds=0.1", "alerts.stalled_seconds=2"
     )
     program.wait_for(begun, stopped.exists)
-    program.wait_for(begun, lambda: any(b"no step for" in body for body in receiver.bodies))
+    program.wait_for(begun, lambda: any(b"no progress for" in body for body in receiver.bodies))
     for child in psutil.Process(begun.pid).children(recursive=True):
         if child.status() == psutil.STATUS_STOPPED:
             os.kill(child.pid, signal.SIGCONT)
