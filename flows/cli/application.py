@@ -9,11 +9,14 @@ from typing import Annotated
 import typer
 from typer import Option
 
+from quorumlab.flows.cli.completion import complete
+
 app = typer.Typer(
     name="quorumlab",
     help="Run simulations in batches and find out which design is better.",
     epilog="Start with [bold]quorumlab run +study=quickstart[/].\n\n"
-    "Add --debug to any command to see the traceback of an error.",
+    "Add --debug to any command to see the traceback of an error.\n\n"
+    'Tab completion in bash: eval "$(quorumlab -sc install=bash)"',
     no_args_is_help=True,
     add_completion=False,
     pretty_exceptions_enable=False,
@@ -37,5 +40,8 @@ def _common_options(
     _: Annotated[
         bool, Option("--version", callback=_show_version, help="Show the version and exit.")
     ] = False,
+    _completion: Annotated[
+        str | None, Option("--shell-completion", "-sc", callback=complete, hidden=True)
+    ] = None,
 ) -> None:
     """Declare the options that come before a command."""

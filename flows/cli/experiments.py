@@ -14,7 +14,17 @@ from typer.core import TyperCommand
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 
-PASSED_TO_HYDRA = ("--hydra-help", "--cfg", "-c", "--info", "-i", "--resolve", "-r")
+PASSED_TO_HYDRA = (
+    "--hydra-help",
+    "--cfg",
+    "-c",
+    "--info",
+    "-i",
+    "--resolve",
+    "-r",
+    "--shell-completion",
+    "-sc",
+)
 
 PANEL = "Experiments"
 OVERRIDES = "[OPTIONS] [KEY=VALUE]..."
@@ -80,6 +90,8 @@ def run(
     Common keys: experiment.name, experiment.replicates, simulation.steps.
     Add [bold]--cfg job[/] to print all keys with their values.
     """
+    from quorumlab.flows.config.overrides import choose_model
+
     overrides = [*choose_model(model, python), *context.args]
     if any(word.split("=")[0] in PASSED_TO_HYDRA for word in overrides):
         from quorumlab.flows.config.hydra_config import hand_to_hydra

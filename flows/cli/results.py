@@ -32,7 +32,8 @@ def compare(
     metric: Annotated[
         list[str] | None,
         Option(
-            help="Metric to compare; append :higher or :lower to say which is better. Repeatable."
+            metavar="NAME",
+            help="Metric to compare; append :higher or :lower to say which is better. Repeatable.",
         ),
     ] = None,
     point: Annotated[
@@ -46,7 +47,9 @@ def compare(
     ] = 0.05,
     smallest_effect: Annotated[
         list[str] | None,
-        Option(help="Smallest relevant difference: 5%, f1=2% or f1=0.01. Repeatable."),
+        Option(
+            metavar="SIZE", help="Smallest relevant difference: 5%, f1=2% or f1=0.01. Repeatable."
+        ),
     ] = None,
     across_versions: Annotated[
         bool, Option("--across-versions", help="Allow different model versions.")
@@ -104,7 +107,8 @@ def compare(
 def sensitivity(
     experiment: Annotated[str, Argument(help="Name of the experiment.")],
     metric: Annotated[
-        list[str] | None, Option("--metric", "-m", help="Metric to analyse. Repeatable.")
+        list[str] | None,
+        Option("--metric", "-m", metavar="NAME", help="Metric to analyse. Repeatable."),
     ] = None,
     as_json: Annotated[bool, Option("--json", help="Print JSON.")] = False,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,

@@ -231,7 +231,7 @@ def _store(group: str, name: str, node: Values, package: str | None = None) -> N
 
 
 def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
-    """Let Hydra's own command line answer --help, --cfg, --info and completion."""
+    """Let Hydra's own command line answer --cfg, --info and completion."""
     others, workspace = check_overrides(overrides, config_name)
     overrides = [*others, *(f"{key}={quoted(str(path))}" for key, path in workspace.items())]
     for group in ENTRY_POINTS:
@@ -241,7 +241,7 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
     for name in set(model_names()) - set(MODELS):
         _store("model", name, {"model": name}, package="_global_")
     provide_plugins(overrides)
-    sys.argv = ["quorumlab run", *adding_parameters(overrides)]
+    sys.argv = ["quorumlab", *adding_parameters(overrides)]
 
     @hydra.main(version_base=None, config_path=str(CONF), config_name=config_name)
     def show(config: object) -> None:

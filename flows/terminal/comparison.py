@@ -65,11 +65,11 @@ def show_verdicts(report: Report, console: Console, limit: int) -> None:
     grid.add_column(overflow="fold")
     for comparison in findings[:limit]:
         text = Text(comparison.sentence)
-        text.stylize(
-            f"bold {STYLES[comparison.verdict]}", 0, text.plain.index(":", len(comparison.point))
-        )
-        if text.cell_len + 2 > console.width:  # keep the figures in brackets on one line
-            text.plain = "\n(".join(text.plain.rsplit(" (", 1))
+        lead = f"{comparison.point} is {comparison.verdict}"
+        text.stylize(f"bold {STYLES[comparison.verdict]}", 0, len(lead))
+        words, _, figures = text.plain.rpartition(" (")
+        if len(words) <= console.width - 2 < len(text):  # do not wrap inside the brackets
+            text.plain = f"{words}\n({figures}"
         grid.add_row("•", text)
     if len(findings) > limit:
         grid.add_row("•", f"and {len(findings) - limit} more")

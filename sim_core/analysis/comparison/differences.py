@@ -171,7 +171,8 @@ def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool
     from scipy import stats
 
     def is_enough(n: int) -> bool:
-        if effect / sd * math.sqrt(n if is_paired else n / 2) > MAX_NONCENTRALITY and n > 3:
+        shift = effect / sd * math.sqrt(n if is_paired else n / 2)
+        if shift > MAX_NONCENTRALITY and n > 3:
             return True
         freedom = n - 1 if is_paired else 2 * n - 2
         # one tail: the other adds nothing at such powers, and is NaN for some n (scipy 1.17)

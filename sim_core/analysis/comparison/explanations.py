@@ -131,5 +131,7 @@ def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
         name = undirected[0].metric
         lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
     if report.saved:
-        lines.append(f"Pairing saved {100 * median(report.saved):.0f} % of the variance (median).")
+        saved = median(report.saved)
+        verb = "reduced" if saved >= 0 else "increased"
+        lines.append(f"Pairing {verb} the variance by {100 * abs(saved):.0f} % (median).")
     return lines

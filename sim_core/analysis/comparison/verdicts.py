@@ -115,7 +115,7 @@ class Comparison:
             percent(value) if is_share and value is not None else plain(value)
             for value in (self.found.mean, self.found.baseline_mean)
         )
-        return f"{phrase.format(mean)}, against {other} with {self.baseline}"
+        return f"{phrase.format(mean)}, {other} with {self.baseline}"
 
     def _difference(self) -> str:
         found = self.found

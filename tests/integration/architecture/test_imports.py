@@ -42,4 +42,4 @@ main()
     command = [sys.executable, "-c", program]
     process = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)
     assert process.returncode == 0, process.stderr
-    assert "b is higher: f1 is 8.33, against 1.33 with a" in process.stdout
+    assert "b is higher: f1 is 8.33, 1.33 with a" in process.stdout
