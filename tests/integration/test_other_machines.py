@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import os
 import signal
 import subprocess
@@ -27,6 +26,7 @@ INHERITED = {
     "ALL_PROXY": "socks://127.0.0.1:9/",
     "SSL_CERT_FILE": "/no/such/file.pem",
     "PYTHONIOENCODING": "ascii",
+    "MPLBACKEND": "module://backend_of_a_notebook",
 }
 HIDING = ("flows", "tasks", "timeit", "unittest")
 """Modules of this program and of libraries that files in the current folder have the names of."""
@@ -55,15 +55,17 @@ def program(tmp_path: Path) -> Iterator[Program]:
 def test_inherited_settings_have_no_influence(program: Program, prefect_api: str) -> None:
     program.folder /= FOLDER
     program.folder.mkdir()
-    program.environment |= INHERITED | {"PREFECT_API_URL": prefect_api}
+    program.environment |= INHERITED | {"PREFECT_API_URL": prefect_api.removesuffix("api")}
     done = program.run("run", *TINY)
     assert done.returncode == 0, done.stderr
     assert done.stdout.isascii()
     assert program.summary()["state"] == "finished"
     assert (program.workspace / "experiments" / "tiny" / "plots" / "intervals.png").is_file()
     assert (program.workspace / "mlflow.db").is_file()
-    found = json.loads(program.run("doctor", "--json").stdout)["findings"]
-    assert {f["what"]: f["state"] for f in found}["Prefect's server"] == "ok"
+    program.environment["TMPDIR"] = str(program.folder)  # too long for Ray's sockets
+    examined = program.run("doctor")
+    assert examined.returncode == 0, examined.stdout
+    assert prefect_api in examined.stdout
 
 
 @pytest.mark.parametrize("output", [">&-", ">/dev/full", "| head -n 1"])
@@ -94,6 +96,7 @@ def test_the_ray_of_a_notebook_is_used_and_left_alone(program: Program) -> None:
     ("executor", "number"),
     [
         ("inline", signal.SIGUSR1),
+        ("inline", signal.SIGUSR2),
         ("processes", signal.SIGHUP),
         ("ray_local", signal.SIGTERM),
     ],
@@ -112,6 +115,8 @@ def test_one_signal_ends_long_runs_at_once(
 
     program.wait_for(process, is_at_work)
     family = psutil.Process(process.pid).children(recursive=True)
+    if executor == "ray_local":  # any other address may change, as with a VPN
+        assert "--node_ip_address=127.0.0.1" in ray_workers(process)[0].parent().cmdline()
     process.send_signal(number)
     _, errors = process.communicate(timeout=ENDS_SECONDS)
     assert process.returncode == 130, errors

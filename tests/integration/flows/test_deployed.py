@@ -73,6 +73,7 @@ def test_deployment_has_valid_parameters_and_schedules(deployment: dict[str, Any
     flow.validate_parameters(required | deployment.get("parameters", {}))
     for schedule in deployment.get("schedules", []):
         Cron(schedule["cron"], schedule["timezone"])
+        assert schedule["timezone"] == "UTC", "daylight saving time skips and repeats hours"
         flow.validate_parameters(required | schedule.get("parameters", {}))
 
 

@@ -11,6 +11,9 @@ from tests.program import Program
 
 def test_a_killed_command_takes_its_server_with_it(tmp_path: Path) -> None:
     program = Program(tmp_path, {"QUORUMLAB_FAULT": "commit.begin:1:stop"})
+    profiles = tmp_path / "prefect_home" / "profiles.toml"  # names a server that is not running
+    profiles.parent.mkdir()
+    profiles.write_text('active = "a"\n[profiles.a]\nPREFECT_API_URL = "http://127.0.0.1:9/api"\n')
     small = ("simulation={nodes: 6, steps: 4}", "executor=inline", "tracking=off")
     process = program.start("run", *small, "output={tables: false, plots: false}")
     command = psutil.Process(process.pid)

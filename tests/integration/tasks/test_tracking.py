@@ -137,6 +137,18 @@ def test_publishing_again_completes_what_is_missing_and_doubles_nothing(folder: 
         assert content(folder) == before
 
 
+@pytest.mark.parametrize("storage", ["/proc/of-the-server", "hdfs://nowhere.invalid/files"])
+def test_metrics_are_published_to_a_server_that_stores_no_files(
+    folder: Path, storage: str, caplog: pytest.LogCaptureFixture
+) -> None:
+    with mlflow_client(TrackingConfig(), folder) as client:
+        client.create_experiment("experiment", artifact_location=storage)
+    server = ("tracking=mlflow_server", f"tracking.uri={client.tracking_uri}")
+    run(folder, *server, "logging.level=WARNING")
+    assert [each.info.status for each in published(folder)] == ["FINISHED"] * 3
+    assert caplog.text.count("--serve-artifacts") == 1
+
+
 def test_wrong_address_is_not_remembered(folder: Path) -> None:
     run(folder)
     before = content(folder)
