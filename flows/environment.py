@@ -17,6 +17,9 @@ from pathlib import Path
 from threading import Event
 from typing import TYPE_CHECKING, NoReturn
 
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.user_folders import is_writable, private_folder
+
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
@@ -43,7 +46,7 @@ DATABASE = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
 SQLITE = "sqlite+aiosqlite:///"
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
 UNDELIVERABLE = Event()
-"""Set when Prefect's server is away: waiting for it would delay the end of this process by minutes."""
+"""Set when Prefect's server is down: waiting for it would delay the end of this process by minutes."""
 
 
 class Output(io.FileIO):
@@ -82,13 +85,17 @@ def prepare_process() -> None:
     sys.stdin = sys.stdin or os.fdopen(0)
     if sys.stdout is sys.__stdout__:  # otherwise a caller from Python has replaced it
         sys.stdout, sys.stderr = (_open_output(descriptor) for descriptor in (1, 2))
-    os.environ.pop("PYTHONIOENCODING", None)  # of the terminal, not of logs
+    try:
+        Path.cwd()
+    except FileNotFoundError:
+        raise UserError("the current folder was deleted. Change to another one with cd") from None
+    os.environ.pop("PYTHONIOENCODING", None)  # child processes write to logs, not to the terminal
     correct_inherited_settings()
     gc.set_threshold(100_000, 20, 20)  # collecting garbage takes an eighth of the time of imports
 
 
 def correct_inherited_settings() -> None:
-    """Correct settings of proxies and certificates with which libraries fail."""
+    """Correct the proxies, certificates, addresses and folders that make libraries fail."""
     direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or ""
     hosts = [host.strip() for host in direct.split(",") if host.strip()]
     if "*" not in hosts:
@@ -100,16 +107,33 @@ def correct_inherited_settings() -> None:
         if place and scheme.startswith("socks") and not is_usable:
             os.environ[name] = f"http://{place}"  # most such proxies speak HTTP as well
     for name in ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE"):
-        if not Path(os.environ.get(name, "/")).exists():
+        if not os.access(os.environ.get(name, "/"), os.R_OK):
             del os.environ[name]
+    if url := os.environ.get("PREFECT_API_URL"):
+        os.environ["PREFECT_API_URL"] = api_url(url)
+    try:
+        Path.home()
+    except RuntimeError:  # no HOME, and no entry in /etc/passwd
+        os.environ["HOME"] = str(private_folder())
+    if "PREFECT_HOME" not in os.environ and not is_writable("~/.prefect"):
+        os.environ["PREFECT_HOME"] = str(private_folder())
+
+
+def api_url(address: str) -> str:
+    """Return the URL of Prefect's API, given that URL or the address of its UI."""
+    address = address.rstrip("/")
+    return address if "/" in address.rpartition("://")[2] else f"{address}/api"
 
 
 def prepare_environment(workspace: Path) -> None:
-    """Set what is needed. Without a server, Prefect keeps its records in the workspace."""
+    """Configure the libraries. Without a server, Prefect keeps its records in the workspace."""
     correct_inherited_settings()
     database = workspace.expanduser().absolute() / "prefect.db"
     for name, value in (SETTINGS | {DATABASE: f"{SQLITE}{database}"}).items():
         os.environ.setdefault(name, value)
+    if not is_writable(sys.prefix):  # by default, Prefect builds its UI inside the installation
+        pages = database.with_name("prefect-ui")
+        os.environ.setdefault("PREFECT_SERVER_UI_STATIC_DIRECTORY", str(pages))
 
 
 def workspace_folder() -> Path:
@@ -125,7 +149,7 @@ def prefect_database() -> Path | None:
 
 def quiet_prefect_console() -> None:
     """Remove Prefect's logs from the terminal; its UI shows them."""
-    logging.raiseExceptions = False  # a log may not be delivered to a server that is away
+    logging.raiseExceptions = False  # a log may not be delivered to a server that is down
     from prefect.logging.handlers import PrefectConsoleHandler
 
     logging.getLogger("prefect.events.clients").setLevel(logging.CRITICAL)

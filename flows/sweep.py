@@ -52,6 +52,8 @@ MAX_VALUES = 20
 MANY = Field(max_length=MAX_VALUES)
 
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
+NameOrEmpty = Annotated[str, Field(pattern=r"^([A-Za-z0-9][A-Za-z0-9_-]{0,63})?$")]
+"""A form sends an empty string for a field that was filled in and cleared."""
 Word = Annotated[str, Field(pattern=r"^[A-Za-z0-9 _.-]{0,100}$")]
 Parameters = dict[
     Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")],
@@ -78,7 +80,7 @@ def quickstart(replicates: Replicates = 20, profile: Profile | None = None) -> N
 
 @flow(name="sweep", persist_result=False)
 def sweep(
-    name: Name | None = None,
+    name: NameOrEmpty | None = None,
     study: Study | None = None,
     profile: Profile | None = None,
     model: Model | None = None,
@@ -131,7 +133,7 @@ def sweep(
         "model": model,
         "profile": profile,
         "executor": executor,
-        "experiment.name": name,
+        "experiment.name": name or None,
         "experiment.replicates": replicates,
         "experiment.seed": seed,
         "simulation.steps": steps,
@@ -161,7 +163,7 @@ def compare(
         with opened(workspace_folder()) as (workspace, ledger):
             page = workspace.experiment(experiments[0]) / "comparison.html"
             report, _ = compare_experiments(
-                ledger, experiments, console, baseline=baseline, html_file=page
+                ledger, experiments, console, baseline=baseline or None, html_file=page
             )
         description = f"{', '.join(experiments)}: points compared with {report.baseline}"
         create_table_artifact(verdict_rows(report), key="verdicts", description=description)

@@ -7,6 +7,8 @@ import hashlib
 import os
 from pathlib import Path
 
+from quorumlab.sim_core.user_folders import is_writable, private_folder
+
 
 def _set_numba_cache_dir() -> None:
     """Point Numba's cache at a directory named after the hash of all compiled sources.
@@ -15,14 +17,18 @@ def _set_numba_cache_dir() -> None:
     to another file. An existing NUMBA_CACHE_DIR takes precedence.
     """
     package = Path(__file__).parent
-    if "NUMBA_CACHE_DIR" in os.environ or not os.access(package, os.W_OK):
+    if "NUMBA_CACHE_DIR" in os.environ:
         return
+    cache = package / "__pycache__"
+    if not is_writable(str(cache)):
+        home = f"{os.environ.get('XDG_CACHE_HOME') or '~/.cache'}/quorumlab"
+        cache = Path(home).expanduser() if is_writable(home) else private_folder()
     digest = hashlib.sha256()
     for path in sorted(package.rglob("*.py")):
         source = path.read_bytes()
         if b"njit" in source or path.name == "state.py":
             digest.update(source)
-    folder = package / "__pycache__" / f"compiled-{digest.hexdigest()[:16]}"
+    folder = cache / f"compiled-{digest.hexdigest()[:16]}"
     os.environ["NUMBA_CACHE_DIR"] = str(folder)
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import difflib
+import re
 from collections.abc import Iterable, Sequence
 from typing import get_args
 
@@ -64,6 +65,15 @@ def shortened(text: str, most: int = MAX_SHOWN) -> str:
     text = " ".join(text.split())
     plain = "".join(c if c.isprintable() else repr(c)[1:-1] for c in text[: most + 1])
     return plain if len(text) <= most else f"{plain[:most]}..."
+
+
+def without_logins(text: str) -> str:
+    """Hide user names and passwords in the URLs of a text.
+
+    >>> without_logins("http://me:secret@localhost/api")
+    'http://***@localhost/api'
+    """
+    return re.sub(r"//[^/\s]+@", "//***@", text)
 
 
 def _choices(base: type[Frozen]) -> frozenset[str]:

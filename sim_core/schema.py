@@ -11,9 +11,13 @@ PositiveShare = Annotated[float, Field(gt=0, le=1)]
 Positive = Annotated[float, Field(gt=0)]
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
 
-Texts = Annotated[
-    tuple[str, ...], BeforeValidator(lambda given: (given,) if isinstance(given, str) else given)
-]
+
+def _as_texts(given: object) -> object:
+    values = given if isinstance(given, list | tuple) else [given]
+    return [str(value) if isinstance(value, int | float) else value for value in values]
+
+
+Texts = Annotated[tuple[str, ...], BeforeValidator(_as_texts)]
 """A tuple of strings. A single string is also accepted."""
 
 

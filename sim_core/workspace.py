@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import os
 import tempfile
 from dataclasses import dataclass
@@ -49,19 +50,21 @@ def open_workspace(folder: Path) -> Workspace:
     """Return a workspace, made if it is not there.
 
     Raises:
-        WorkspaceError: it cannot be made or written.
+        WorkspaceError: it cannot be created, written or locked.
     """
     folder = folder.expanduser().absolute()
     if "?" in str(folder):  # ends the path in an address of SQLite: files would land elsewhere
         raise WorkspaceError(f"workspace {folder}: choose a path without a question mark")
+    problem = "cannot be written"
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        with tempfile.TemporaryFile(dir=folder):
-            pass
+        with tempfile.TemporaryFile(dir=folder) as file:
+            problem = "is on a file system without locks"  # SQLite needs them too
+            fcntl.flock(file, fcntl.LOCK_EX)
     except OSError as error:
         raise WorkspaceError(
-            f"workspace {folder} cannot be written: {error.strerror}. Set workspace=FOLDER or "
-            "QUORUMLAB_WORKSPACE to a folder that can"
+            f"workspace {folder} {problem}: {error.strerror}. Set workspace=FOLDER or "
+            "QUORUMLAB_WORKSPACE to a writable folder on a local disk"
         ) from error
     return Workspace(folder)
 

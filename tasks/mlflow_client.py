@@ -5,7 +5,6 @@ from __future__ import annotations
 import fcntl
 import logging
 import os
-import re
 import shutil
 import sqlite3
 import sys
@@ -19,6 +18,7 @@ from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, MlflowAway, ServiceUnavailable
+from quorumlab.sim_core.messages import shortened, without_logins
 
 if TYPE_CHECKING:  # importing mlflow takes seconds
     from mlflow import MlflowClient
@@ -82,8 +82,27 @@ def mlflow_client(
         reason = str(error).strip().partition("\n")[0][:300]
         if "Max retries exceeded" in reason:
             reason = "the server does not answer"
-        place, reason = (re.sub(r"//[^/@\s]+@", "//***@", text) for text in (address, reason))
-        raise failure(place=place, reason=reason) from error
+        elif "error code 401" in reason or "UNAUTHENTICATED" in reason:
+            reason = "login required. Set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD"
+        raise failure(place=without_logins(address), reason=without_logins(reason)) from error
+
+
+@contextmanager
+def optional_files(
+    client: MlflowClient, tracking: TrackingConfig, run_id: str, problems: list[str]
+) -> Iterator[None]:
+    """Add a failed upload to `problems` if the server leaves file storage to its clients."""
+    try:
+        yield
+    except Exception as error:  # each storage library has its own
+        if tracking.kind == "mlflow_local":
+            raise
+        if client.get_run(run_id).info.artifact_uri.startswith(("mlflow-artifacts:", "http")):
+            raise
+        problems.append(
+            f"published to MLflow without files: {shortened(without_logins(str(error)), 200)}. Get "
+            "access to the server's artifact store, or start the server with --serve-artifacts"
+        )
 
 
 def _provide_database(path: Path) -> None:

@@ -32,7 +32,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_registry import main_metrics, meaning_of
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
-from quorumlab.tasks.mlflow_client import DATABASE, find_experiment, mlflow_client
+from quorumlab.tasks.mlflow_client import DATABASE, find_experiment, mlflow_client, optional_files
 from quorumlab.tasks.monitoring.sampling import read_resources
 
 if TYPE_CHECKING:  # importing them takes seconds
@@ -97,6 +97,7 @@ def publish_experiment(run: ExperimentRun, outcome: Outcome, *, renew: bool) -> 
         made_of=[point.digest for point in points],
         note=describe_experiment(outcome),
     )
+    problems: list[str] = []
     with mlflow_client(config.tracking, config.workspace) as client:
         target = find_experiment(client, config.experiment.title, config.workspace)
         _save_view(client, target, name, points)
@@ -110,15 +111,23 @@ def publish_experiment(run: ExperimentRun, outcome: Outcome, *, renew: bool) -> 
             for point in new:
                 table = replicates[point.name].to_csv(index=False)
                 values = mean_curves(curves.get(point.name, steps[:0]), point.start_ms)
-                with _created(client, target, name, point, values) as created:
+                with (
+                    _created(client, target, name, point, values) as created,
+                    optional_files(client, config.tracking, created, problems),
+                ):
                     client.log_text(created, table, "replicates.csv")
                 ids[point.digest] = created
         if renew or whole.digest not in ids:
-            with _created(client, target, name, whole, system_metrics(run.folder)) as created:
+            with (
+                _created(client, target, name, whole, system_metrics(run.folder)) as created,
+                optional_files(client, config.tracking, created, problems),
+            ):
                 client.log_artifacts(created, str(run.folder))
             ids[whole.digest] = created
         kept = {ids[content.digest] for content in (*points, whole)}
         _delete(client, [old for old in found if old.info.run_id not in kept], config.workspace)
+    if problems:
+        run.warn(problems[0])
     return {point.name: ids[point.digest] for point in points}
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sqlite3
 import sys
+import threading
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, redirect_stderr, redirect_stdout, suppress
 from io import StringIO
@@ -132,6 +133,7 @@ def call(*arguments: str, columns: int = 200) -> Done:
     with pytest.MonkeyPatch.context() as patch, redirect_stdout(out), redirect_stderr(err):
         patch.setattr(sys, "argv", ["quorumlab", *arguments])
         patch.setattr("signal.signal", lambda *_: None)
+        patch.setattr(threading, "excepthook", threading.excepthook)
         patch.setenv("COLUMNS", str(columns))
         with pytest.raises(SystemExit) as ended:
             main.main()

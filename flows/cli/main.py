@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import signal
 import sys
-import tempfile
+import threading
 import traceback
 from typing import Any
 
@@ -15,27 +15,29 @@ from typer.exceptions import TyperException
 from quorumlab.flows.cli import experiments, results, services
 from quorumlab.flows.cli.application import app
 from quorumlab.flows.cli.data import data_app
+from quorumlab.flows.cli.library_errors import describe
 from quorumlab.flows.environment import leave, prepare_process
 from quorumlab.flows.extras import explain_missing_extra
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
-from quorumlab.sim_core.messages import shortened
 
 MODULES = (experiments, results, services)
 """Importing them adds their commands."""
 app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
 SIGNALS = (signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
-"""With which terminals, containers and clusters end a program, or say that its time is nearly over."""
+"""Terminals, containers and clusters send these to end a program or to warn of a time limit."""
 
 
 def main() -> None:
     """Run the command line; every error ends as a paragraph on stderr and an exit code."""
-    prepare_process()
     for number in (signal.SIGINT, *SIGNALS):
         if signal.getsignal(number) != signal.SIG_IGN:  # as after nohup
             signal.signal(number, stop)
     arguments = [word for word in sys.argv[1:] if word != "--debug"]
     is_debug = len(arguments) < len(sys.argv) - 1
+    if not is_debug:
+        threading.excepthook = warn_of_thread
     try:
+        prepare_process()
         with explain_missing_extra("this command"):
             code = app(args=arguments, standalone_mode=False)
         if code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
@@ -54,7 +56,7 @@ def main() -> None:
         text = str(error) or str(Interrupted())
         print(f"quorumlab: {label}: {text}", file=sys.stderr)
         leave(error.exit_code if isinstance(error, QuorumlabError) else Interrupted.exit_code)
-    except Exception as error:  # noqa: BLE001 - of a library, or a fault of this program
+    except Exception as error:  # noqa: BLE001 - from a library, or a bug
         if is_debug:
             traceback.print_exception(error)
         print(f"quorumlab: error: {describe(error)}", file=sys.stderr)
@@ -70,17 +72,10 @@ def stop(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-def describe(error: Exception) -> str:
-    """Return what a user can do about an unexpected error; its traceback goes to a file."""
-    reason = shortened(str(error).strip().partition("\n")[0], 300)
-    with tempfile.NamedTemporaryFile(
-        "w", prefix="quorumlab-", suffix=".txt", delete=False, encoding="utf-8"
-    ) as file:
-        traceback.print_exception(error, file=file)
-    return (
-        f"{type(error).__name__}: {reason}. What is committed stays. quorumlab doctor looks for causes; if "
-        f"it finds none, please report this with {file.name}"
-    )
+def warn_of_thread(failure: threading.ExceptHookArgs) -> None:
+    """Show the exception that ended a background thread, without its traceback."""
+    if isinstance(failure.exc_value, Exception):
+        print(f"quorumlab: warning: {describe(failure.exc_value)}", file=sys.stderr)
 
 
 if __name__ == "__main__":

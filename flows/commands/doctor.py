@@ -1,19 +1,15 @@
-"""The command `doctor`: tries what experiments need, and says what to fix."""
+"""The command `doctor`: try everything that experiments need, and say what to fix."""
 
 from __future__ import annotations
 
 import json
 import os
 import platform
-import re
 import shutil
 import tempfile
-import threading
-import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import asdict, dataclass
-from http.server import BaseHTTPRequestHandler, HTTPServer
 from importlib.metadata import PackageNotFoundError, requires, version
 from pathlib import Path
 from typing import Any, Literal
@@ -26,17 +22,23 @@ from rich.markup import escape
 from rich.table import Table
 
 from quorumlab.flows.commands.clean import MEGABYTE, unfinished_files
+from quorumlab.flows.services.prefect_server import TemporaryServer, provide_database
 from quorumlab.flows.services.processes import is_free, silence_of, use_services
 from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.sim_core.errors import ConfigurationError, QuorumlabError, ServiceUnavailable
+from quorumlab.sim_core.errors import (
+    ConfigurationError,
+    QuorumlabError,
+    ServiceUnavailable,
+    WorkspaceError,
+)
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.retention import damage, find_garbage, size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import missing_parts, refuse_unknown, schema_of
-from quorumlab.sim_core.messages import shortened
+from quorumlab.sim_core.messages import shortened, without_logins
 from quorumlab.sim_core.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.workspace import Workspace, read_ledger_settings
+from quorumlab.sim_core.workspace import Workspace, open_workspace, read_ledger_settings
 from quorumlab.tasks.execution.utilisation import here
 
 GIGABYTE = 1 << 30
@@ -61,35 +63,40 @@ class CheckResult:
 
 def diagnose(folder: Path, console: Console, *, as_json: bool = False) -> bool:
     """Print the results of all checks; return whether experiments can run."""
-    with console.status("trying what experiments need"):
+    with console.status("checking this machine"):
         results = list(check_all(folder))
     sound = all(result.state != "problem" for result in results)
     if as_json:
         document = {"sound": sound, "findings": [asdict(result) for result in results]}
         console.print_json(json.dumps(document))
         return sound
-    table = Table("", "checked", "found", box=SIMPLE_HEAD, pad_edge=False)
+    table = Table("", "check", box=SIMPLE_HEAD, pad_edge=False, show_edge=False)
+    table.add_column("result", overflow="fold")
     for result in results:
         advice = f"\n[bold]{escape(result.advice)}[/]" if result.advice else ""
         state = f"[{COLOURS[result.state]}]{result.state}[/]"
         table.add_row(state, result.what, escape(result.found) + advice)
     console.print(table)
-    console.print("experiments can run" if sound else "fix the problems before you run experiments")
+    console.print(
+        "\nReady to run." if sound else "\nFix the problems above, then run doctor again."
+    )
     return sound
 
 
 def check_all(folder: Path) -> Iterator[CheckResult]:
     """Yield the results of all checks; nothing is changed."""
     workspace = Workspace(folder.expanduser().absolute())
-    yield CheckResult("Python", "ok", f"{platform.python_version()}, {platform.platform()}")
+    yield CheckResult(
+        "Python", "ok", f"{platform.python_version()} on {platform.system()} {platform.machine()}"
+    )
     yield check_libraries()
     yield from check_plugins()
     yield from check_machine(workspace.folder)
     taken = [f"{port} ({name})" for port, name in PORTS.items() if not is_free(port)]
-    yield CheckResult("ports", "ok", f"taken: {', '.join(taken)}" if taken else "all are free")
+    yield CheckResult("ports", "ok", f"in use: {', '.join(taken)}" if taken else "all are free")
     use_services(workspace.folder)
-    yield check_server("Prefect's server", "PREFECT_API_URL", is_needed=True)
-    yield check_server("MLflow's server", "MLFLOW_TRACKING_URI", is_needed=False)
+    yield check_server("PREFECT_API_URL", is_needed=True)
+    yield check_server("MLFLOW_TRACKING_URI", is_needed=False)
     yield from check_ledger(workspace)
     yield from check_work()
 
@@ -103,41 +110,32 @@ def check_libraries() -> CheckResult:
 
 
 def check_work() -> Iterator[CheckResult]:
-    """Let each part that experiments need do its work once."""
+    """Use each component once."""
     trials: dict[str, tuple[Callable[[], object], str]] = {
-        "a server here": (
+        "Prefect server": (
             ask_own_server,
-            "allow connections to 127.0.0.1, or set orchestrator=none",
+            "Check PREFECT_* variables and access to 127.0.0.1, or set orchestrator=none",
         ),
-        "a plot": (draw, "output.plots=false does without"),
-        "a worker of Ray": (ask_ray, "executor=processes does without"),
+        "plots": (draw, "Set output.plots=false to run without plots"),
+        "Ray worker": (ask_ray, "Check RAY_* variables, or set executor=processes"),
     }
     for what, (work, advice) in trials.items():
-        began = time.monotonic()
         try:
             work()
-        except Exception as error:  # noqa: BLE001 - whatever it is, experiments would meet it
-            found = f"{type(error).__name__}: {shortened(str(error), 300)}"
-            yield CheckResult(what, "problem", found, advice)
+        except Exception as error:  # noqa: BLE001 - an experiment would fail in the same way
+            reason = str(error.__cause__ or error) or type(error).__name__
+            yield CheckResult(what, "problem", shortened(reason, 300), advice)
         else:
-            yield CheckResult(what, "ok", f"works, {time.monotonic() - began:.1f} s")
+            yield CheckResult(what, "ok", "works")
 
 
 def ask_own_server() -> None:
-    """Serve one request on this machine, and make it."""
-
-    class Answer(BaseHTTPRequestHandler):
-        def do_GET(self) -> None:
-            self.send_response(204)
-            self.end_headers()
-
-        def log_message(self, *_: object) -> None:
-            pass
-
-    with HTTPServer(("127.0.0.1", 0), Answer) as server:
-        thread = threading.Thread(target=server.handle_request, daemon=True)
-        thread.start()
-        if (reason := silence_of(f"http://127.0.0.1:{server.server_port}")) is not None:
+    """Start a Prefect server on the loopback, as `run` and `up` do, and send it a request."""
+    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder, ExitStack() as stack:
+        provide_database(database := Path(folder) / "prefect.db")
+        server = TemporaryServer(database)
+        stack.callback(server.stop)
+        if reason := server.wait():
             raise ServiceUnavailable(reason)
 
 
@@ -149,7 +147,7 @@ def draw() -> None:
 
 
 def ask_ray() -> None:
-    """Let a worker of Ray import this program."""
+    """Run a function of this package in a Ray worker."""
     from quorumlab.tasks.execution.ray_executor import ray_executor
 
     with ray_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
@@ -193,17 +191,15 @@ def check_plugins() -> Iterator[CheckResult]:
 def check_machine(folder: Path) -> Iterator[CheckResult]:
     """Check free memory, and the disk of a workspace."""
     memory = psutil.virtual_memory().available
-    advice = "profile=edge needs 0.3 GB: it starts neither Ray nor a server"
+    advice = "Set profile=edge, which needs 0.3 GB"
     yield _room("memory", memory, 3 * GIGABYTE // 10, advice)
-    place = next(path for path in (folder, *folder.parents) if path.exists())
+    place = next(path for path in (folder, *folder.parents) if os.access(path, os.F_OK))
     try:
-        with tempfile.TemporaryFile(dir=place) as file:
-            file.write(b"x")
-    except OSError as error:
-        found = f"{place} cannot be written: {error.strerror}"
-        yield CheckResult("disk", "problem", found, "choose another workspace")
+        open_workspace(place)
+    except WorkspaceError as error:
+        yield CheckResult("disk", "problem", str(error))
     else:
-        advice = "choose another workspace, or make room, for example with quorumlab clean"
+        advice = "Free space with quorumlab clean, or choose another workspace"
         yield _room("disk", shutil.disk_usage(place).free, GIGABYTE // 10, advice)
 
 
@@ -213,18 +209,18 @@ def _room(what: str, free: int, needed: int, advice: str) -> CheckResult:
     return CheckResult(what, state, found, "" if state == "ok" else advice)
 
 
-def check_server(name: str, variable: str, *, is_needed: bool) -> CheckResult:
-    """Check that the server answers whose address is in a variable of the environment."""
+def check_server(variable: str, *, is_needed: bool) -> CheckResult:
+    """Check the server that an environment variable names."""
     address = os.environ.get(variable, "")
     if not address.startswith(("http://", "https://")):
-        return CheckResult(name, "ok", f"{variable} names none: the workspace's own is used")
-    shown = re.sub(r"//[^/@\s]+@", "//***@", address)
+        return CheckResult(variable, "ok", "no server set; using the workspace")
+    shown = without_logins(address)
     reason = silence_of(f"{address.rstrip('/')}/health")
     if reason is not None:
         state: State = "problem" if is_needed else "warn"
-        advice = f"start it, or unset {variable}"
-        return CheckResult(name, state, f"{shown} does not answer: {reason}", advice)
-    return CheckResult(name, "ok", f"{shown} answers")
+        advice = f"Start it, or unset {variable}"
+        return CheckResult(variable, state, f"{shown} does not answer: {reason}", advice)
+    return CheckResult(variable, "ok", f"{shown} answers")
 
 
 def check_ledger(workspace: Workspace) -> Iterator[CheckResult]:
@@ -240,7 +236,7 @@ def check_ledger(workspace: Workspace) -> Iterator[CheckResult]:
             stack.callback(engine.dispose)
             yield from _check_tables(workspace, Ledger(engine, checkpoints), checkpoints)
         except QuorumlabError as error:
-            yield CheckResult("ledger", "problem", str(error), "fix this, then run doctor again")
+            yield CheckResult("ledger", "problem", str(error))
 
 
 def _check_tables(
@@ -251,15 +247,15 @@ def _check_tables(
         refuse_unknown(schema_of(connection), place)
         broken, missing = damage(connection), missing_parts(connection)
     if broken:
-        advice = "restore a copy; quorumlab verify names the runs that are intact"
+        advice = "Restore a backup; quorumlab verify names the runs that are intact"
         yield CheckResult("ledger", "problem", "; ".join(broken), advice)
     else:
         log = f"write-ahead log {size.log / MEGABYTE:,.1f} MB"
         found = f"{place}, {size.database / MEGABYTE:,.1f} MB, {log}"
         yield CheckResult("ledger", "ok", found)
     for name, statement in missing.items():
-        yield CheckResult("tables of the ledger", "problem", f"{name} is missing", f"{statement};")
+        yield CheckResult("ledger tables", "problem", f"{name} is missing", f"{statement};")
     if not any(statement.startswith("CREATE TABLE") for statement in missing.values()):
         n = len(find_garbage(ledger, checkpoints)) + len(unfinished_files(workspace))
         if n:
-            yield CheckResult("files left behind", "warn", f"{n:,}", "quorumlab clean removes them")
+            yield CheckResult("unused files", "warn", f"{n:,}", "Run quorumlab clean")

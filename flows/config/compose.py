@@ -23,7 +23,7 @@ from quorumlab.flows.config.hydra_config import (
     owners_of,
     provide_plugins,
 )
-from quorumlab.flows.config.overrides import CONF, refuse_hostile
+from quorumlab.flows.config.overrides import CONF, quote_paths, refuse_hostile
 from quorumlab.flows.config.search import with_choices
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
@@ -33,6 +33,7 @@ from quorumlab.sim_core.runs.plan import Point
 
 MAX_COMBINATIONS = 10_000
 """Points of a sweep."""
+MAX_LABEL = 100
 
 
 def compose_experiment(
@@ -99,21 +100,38 @@ def _points(
     study: Mapping[str, list[str]],
 ) -> list[Point]:
     """Return a point for each combination of a sweep with each point of a study."""
-    points: list[Point] = []
+    points: list[tuple[str, dict[str, Any]]] = []
+    short = _shorten_paths({word for sweep in sweeps for word in sweep if word not in common})
     base = config.model_dump(mode="json")
     for sweep in sweeps:
-        own = [override for override in sweep if override not in common]
+        own = [short.get(word, word) for word in sweep if word not in common]
         for label, settings in (study or {"": []}).items():
             if not own and not settings and not label:
                 continue
-            values, _ = _load(config_name, [*sweep, *settings])
+            values, _ = _load(config_name, [*sweep, *map(quote_paths, settings)])
             name = "_".join(filter(None, [label, *map(_short, own)]))
-            changed = changed_settings(base, experiment_config(values))
-            points.append(Point(label=name, settings=changed))
-    for label, count in Counter(point.label for point in points).items():
-        if count > 1:
-            raise ConfigurationError(f"two points are called {label!r}")
-    return points
+            points.append((name, changed_settings(base, experiment_config(values))))
+    counts = Counter(name for name, _ in points)
+    unfit = {name for name, n in counts.items() if n > 1 or len(name) > MAX_LABEL} - study.keys()
+    return [
+        Point(label=f"{name[: MAX_LABEL - 10]}-{n}" if name in unfit else name, settings=changed)
+        for n, (name, changed) in enumerate(points, 1)
+    ]
+
+
+def _shorten_paths(overrides: set[str]) -> dict[str, str]:
+    """Return each override of a path without the folders and extensions that all of its key share."""
+    parts: dict[str, dict[str, list[str]]] = {}
+    for word in overrides:
+        key, _, value = word.partition("=")
+        if "/" in value and not _is_choice(word):
+            parts.setdefault(key, {})[word] = re.split(r"/|\.(?=[a-z])", value.strip("'\""))
+    short = {}
+    for key, paths in parts.items():
+        shared = set.intersection(*map(set, paths.values()))
+        for word, path in paths.items():
+            short[word] = f"{key}={'-'.join([p for p in path if p not in shared] or path[-2:])}"
+    return short
 
 
 def _load(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import difflib
+import os
 import re
 import sys
 from collections.abc import Iterable, Iterator, Sequence
@@ -14,6 +15,7 @@ from typing import Any
 
 import hydra
 from hydra.core.config_store import ConfigStore
+from hydra.core.global_hydra import GlobalHydra
 from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.errors import HydraException
 from omegaconf import OmegaConf
@@ -35,6 +37,7 @@ MAX_MESSAGE = 400
 """Characters of Hydra's own message that are shown."""
 NOT_UNDERSTOOD = re.compile(
     r"LexerNoViableAltException: (.*?)\s*\^|no viable alternative at input '(.*?)'(?: See|$)"
+    r"|(?:mismatched|extraneous) input '(.*?)' expecting"
 )
 """What Hydra's parser says of an override that it cannot read."""
 _seen: list[object] = []
@@ -57,11 +60,15 @@ def initialized(
     if files != _seen:
         _compose.cache_clear()
         _seen[:] = files
-    with hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"):
-        try:
+    callers = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
+    GlobalHydra.instance().clear()
+    try:
+        with hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"):
             yield checked
-        except ValidationError as error:
-            raise ConfigurationError(describe_validation(error)) from error
+    except ValidationError as error:
+        raise ConfigurationError(describe_validation(error)) from error
+    finally:
+        GlobalHydra.instance().hydra = callers
 
 
 def composed(config_name: str, overrides: Sequence[str]) -> Values:
@@ -150,8 +157,8 @@ def _describe_hydra(error: Exception) -> str:
         return f"unknown key {shown(key)}; {hint}"
     if (given := NOT_UNDERSTOOD.search(text)) is not None:
         return (
-            f"cannot be understood: {shown(given[1] or given[2])}: a value with signs or spaces needs "
-            "quotes of its own, as in 'KEY=\"VALUE\"'"
+            f"cannot be understood: {shown(given[1] or given[2] or given[3])}: put a value with "
+            "special characters or spaces in quotes, as in 'KEY=\"VALUE\"'"
         )
     advice = r"\s*(Set the environment variable HYDRA_FULL_ERROR|Config search path).*"
     return shortened(re.sub(advice, "", text).removeprefix("In 'config': "), MAX_MESSAGE)
@@ -247,4 +254,6 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
     def show(config: object) -> None:
         del config
 
-    show()
+    os.environ["HYDRA_FULL_ERROR"] = "1"  # raise errors instead of printing them
+    with explained(overrides):
+        show()

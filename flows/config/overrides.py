@@ -33,6 +33,8 @@ INTERPOLATION = re.compile(r"\$\\*\{")
 """Hydra removes backslashes before OmegaConf looks for interpolations."""
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
 WORKSPACE = re.compile(r"\+*workspace=(['\"]?)(.*)\1", re.DOTALL)
+BARE_PATHS = re.compile(r"(\+*[\w.]*path=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)")
+"""An override of a path that uses no quotes, lists, functions or escapes of Hydra's grammar."""
 
 
 def check_overrides(
@@ -67,7 +69,19 @@ def check_overrides(
             raise ConfigurationError(f"{shown(override)}: {reason}")
         field["workspace"] = Path(path)
     refuse_hostile(others)
-    return others, field
+    return list(map(quote_paths, others)), field
+
+
+def quote_paths(override: str) -> str:
+    """Quote the paths that Hydra would misread. Commas still separate the values of a sweep.
+
+    >>> print(quote_paths("traffic.path=year=2019/a.csv,b.csv"))
+    traffic.path='year=2019/a.csv',b.csv
+    """
+    if (match := BARE_PATHS.fullmatch(override)) is None:
+        return override
+    paths = map(str.strip, match[2].split(","))
+    return match[1] + ",".join(quoted(p) if re.search(r"(?a)[^\w./+-]", p) else p for p in paths)
 
 
 def quoted(text: str) -> str:

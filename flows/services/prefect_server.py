@@ -23,10 +23,10 @@ from typing import IO
 
 import httpx
 
-from quorumlab.flows.environment import prefect_database
+from quorumlab.flows.environment import DATABASE, SETTINGS, SQLITE, api_url, prefect_database
 from quorumlab.flows.services.processes import HOST, POLL_SECONDS, use_services
 from quorumlab.sim_core.errors import PrefectUnreachable
-from quorumlab.sim_core.messages import shortened
+from quorumlab.sim_core.messages import shortened, without_logins
 
 TEMPLATE = Path(sys.prefix) / "prefect.db"
 """Empty database that `make` lets Prefect create, since a hundred migrations take 12 s."""
@@ -38,13 +38,15 @@ ANSWER_SECONDS = 10.0
 class TemporaryServer:
     """A Prefect server that ends with this process, however that ends."""
 
-    def __init__(self) -> None:
+    def __init__(self, database: Path | None = None) -> None:
+        """Start it, by default on the database that the environment names."""
         with socket.create_server((HOST, 0)) as free:
             port = free.getsockname()[1]
         self.url = f"http://{HOST}:{port}/api"
         self._output: IO[bytes] = tempfile.TemporaryFile()  # noqa: SIM115 - lives as long as it
         self._process = subprocess.Popen(  # noqa: S603 - our own program
             [sys.executable, "-P", "-m", "quorumlab.flows.services.prefect_server", str(port)],
+            env=SETTINGS | os.environ | ({DATABASE: f"{SQLITE}{database}"} if database else {}),
             stdin=subprocess.PIPE,  # closed by the system when this process ends
             stdout=self._output,
             stderr=self._output,
@@ -52,23 +54,27 @@ class TemporaryServer:
         )
         atexit.register(self.stop)
 
-    @property
-    def failure(self) -> str | None:
-        """Last line of its output if it has ended; None while it runs."""
-        if self._process.poll() is None:
-            return None
+    def wait(self) -> str | None:
+        """Wait until the server answers. Return the reason if it never does."""
+        end = time.monotonic() + START_SECONDS
+        while self._process.poll() is None:
+            if (reason := _failure(self.url)) is None or time.monotonic() > end:
+                return reason
+            time.sleep(POLL_SECONDS)
         self._output.seek(0)
         lines = self._output.read().decode(errors="replace").split("\n")
         errors = [line for line in lines if "Error: " in line or "Exception: " in line]
         return (errors or [f"exit code {self._process.returncode}"])[-1].strip()
 
     def stop(self) -> None:
-        """End it."""
+        """Stop the server."""
         self._process.terminate()
         with suppress(subprocess.TimeoutExpired):
             self._process.wait(STOP_SECONDS)
         self._process.kill()
-        self._process.wait()
+        self._process.communicate()
+        self._output.close()
+        atexit.unregister(self.stop)
 
 
 _own: list[TemporaryServer] = []
@@ -86,17 +92,19 @@ def begin_server(workspace: Path) -> None:
 
 
 def use_server() -> None:
-    """Let Prefect use the server that `begin_server` has chosen, or the one of the user's profile."""
+    """Point Prefect at the server from `begin_server`, or at the profile's server if it answers."""
     from prefect.context import refresh_global_settings_context
     from prefect.settings import get_current_settings
 
     refresh_global_settings_context()  # Prefect may have been imported before
     if not _own or os.environ.get("PREFECT_API_URL"):
         return
-    if get_current_settings().api.url:
+    profile = get_current_settings().api.url  # `prefect server start` leaves one behind
+    if profile and _failure(api_url(profile)) is None:
         _own.pop().stop()
-        return
-    os.environ["PREFECT_API_URL"] = _own[0].url
+        os.environ["PREFECT_API_URL"] = api_url(profile)
+    else:
+        os.environ["PREFECT_API_URL"] = _own[0].url
     refresh_global_settings_context()
 
 
@@ -117,20 +125,18 @@ def expect_server() -> None:
     if not url:  # Prefect starts one
         return
     own = next((server for server in _own if server.url == url), None)
-    end = time.monotonic() + START_SECONDS
-    while True:
-        try:
-            is_encrypted = url.startswith("https:")  # reading certificates takes 60 ms
-            answer = httpx.get(f"{url}/health", timeout=ANSWER_SECONDS, verify=is_encrypted)
-            answer.raise_for_status()
-        except httpx.HTTPError as error:
-            failure = own.failure if own else str(error)
-            if failure is None and time.monotonic() < end:
-                time.sleep(POLL_SECONDS)
-                continue
-            reason = shortened(failure or str(error), 400)
-            raise PrefectUnreachable(place=url, reason=reason) from error
-        return
+    if reason := own.wait() if own else _failure(url):
+        raise PrefectUnreachable(place=without_logins(url), reason=shortened(reason, 400))
+
+
+def _failure(url: str) -> str | None:
+    """Return why Prefect's API does not answer, or None if it does."""
+    is_encrypted = url.startswith("https:")  # reading certificates takes 60 ms
+    try:
+        answer = httpx.get(f"{url}/health", timeout=ANSWER_SECONDS, verify=is_encrypted)
+    except (httpx.HTTPError, httpx.InvalidURL) as error:
+        return str(error) or type(error).__name__
+    return None if answer.is_success else f"status {answer.status_code}"
 
 
 def provide_database(database: Path | None) -> None:

@@ -32,8 +32,6 @@ MAX_PORTS = 100
 ANSWER_SECONDS = 3.0
 STOP_SECONDS = 30.0
 POLL_SECONDS = 0.1
-SAME_SECONDS = 60.0
-"""A correction of the clock also moves the time at which a process was created."""
 
 
 @dataclass(frozen=True)
@@ -43,7 +41,7 @@ class Service:
     name: str
     pid: int
     began: float
-    """Time of its creation, since process numbers are used again."""
+    """Start time in seconds since boot, because process ids are reused."""
     address: str
     health: str
     log: str
@@ -53,7 +51,7 @@ class Service:
         """The process; None if it is gone."""
         try:
             found = psutil.Process(self.pid)
-            is_same = abs(found.create_time() - self.began) < SAME_SECONDS
+            is_same = start_time(found) == self.began
             return found if is_same and found.status() != psutil.STATUS_ZOMBIE else None
         except psutil.NoSuchProcess:
             return None
@@ -65,6 +63,11 @@ class Service:
             return "is gone"
         reason = silence_of(self.health)
         return None if reason is None else f"does not answer: {reason}"
+
+
+def start_time(process: psutil.Process) -> float:
+    """Return when a process started, in seconds since boot. Setting the clock does not change it."""
+    return round(process.create_time() - psutil.boot_time(), 2)
 
 
 def read_services(folder: Path) -> list[Service]:

@@ -39,6 +39,7 @@ from quorumlab.flows.services.processes import (
     password_of,
     program_call,
     read_services,
+    start_time,
     stop,
     write_services,
 )
@@ -124,7 +125,7 @@ def _start(folder: Path, name: str, program: Program, address: str) -> Service:
     with log.open("a") as output:
         call = program_call(program.argv, program.environment)
         process = subprocess.Popen(**call, stdout=output, stderr=output, start_new_session=True)
-    began, api = psutil.Process(process.pid).create_time(), "/api" if name == PREFECT else ""
+    began, api = start_time(psutil.Process(process.pid)), "/api" if name == PREFECT else ""
     return Service(name, process.pid, began, address + api, address + program.health, str(log))
 
 

@@ -49,7 +49,7 @@ def is_at_work(engine: Engine, experiment: str) -> bool:
 def _lock_file(engine: Engine, experiment: str) -> IO[str]:
     folder = Path(str(engine.url.database)).parent / FOLDER
     folder.mkdir(exist_ok=True)
-    return (folder / experiment).open("a")
+    return (folder / experiment).open("a+")  # on NFS, a shared lock needs read access
 
 
 @contextmanager

@@ -12,6 +12,7 @@ import secrets
 import signal
 import socket
 import sys
+import tempfile
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -36,8 +37,16 @@ from quorumlab.tasks.execution.utilisation import WorkerId
 from quorumlab.tasks.machine import usable_processors
 from quorumlab.tasks.monitoring.logs import LogTarget
 
-PRELOADED = {"RAY_preload_python_modules": "quorumlab.tasks.execution.ray_worker"}
-"""Workers import it before Ray adds the current folder to their search path, whose files may have any name."""
+LOCAL_SETTINGS = {
+    # Workers import this before Ray puts the current folder on their search path.
+    "RAY_preload_python_modules": "quorumlab.tasks.execution.ray_worker",
+    # Use 127.0.0.1, on Linux too. Other addresses change with Wi-Fi and VPNs.
+    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
+    # Under `uv run`, Ray would copy the current folder and install it again for its workers.
+    "RAY_ENABLE_UV_RUN_RUNTIME_ENV": "0",
+}
+MAX_TMPDIR = 39
+"""The path of a socket has at most 107 bytes, and Ray adds up to 68."""
 PACKAGE = Path(__file__).parents[2]
 """Shipped to the workers of a cluster: what they simulate is what this command has planned."""
 NOT_SHIPPED = ["**/__pycache__/**", "/flows", "/conf", "/dashboard"]
@@ -208,7 +217,10 @@ def n_cpus(config: ExecutorConfig) -> int:
 
 
 def _start_local(config: ExecutorConfig) -> None:
-    inherited = {k: v for k, v in (WORKER_ENVIRONMENT | PRELOADED).items() if k not in os.environ}
+    folder = tempfile.gettempdir()
+    sockets = {"RAY_TMPDIR": folder if len(os.fsencode(folder)) <= MAX_TMPDIR else "/tmp"}  # noqa: S108
+    settings = WORKER_ENVIRONMENT | LOCAL_SETTINGS | sockets
+    inherited = {k: v for k, v in settings.items() if k not in os.environ}
     os.environ.update(inherited)  # in a runtime environment it would cost workers a second each
     try:
         _init(

@@ -8,7 +8,10 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from tests.inline import call, run_inline
+from tests.program import Program
 
 
 def examined(workspace: Path, code: int) -> Any:
@@ -17,7 +20,10 @@ def examined(workspace: Path, code: int) -> Any:
     return json.loads(done.out)
 
 
-def test_missing_index_is_a_problem_with_a_statement_that_makes_it(tmp_path: Path) -> None:
+def test_missing_index_is_a_problem_with_a_statement_that_makes_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("quorumlab.flows.commands.doctor.check_work", list)
     assert examined(tmp_path / "none", 0)["sound"] is True
     run_inline(tmp_path, "experiment.replicates=1", "simulation={nodes: 8, steps: 5}")
     with closing(sqlite3.connect(tmp_path / "ledger.db")) as database, database:
@@ -27,3 +33,17 @@ def test_missing_index_is_a_problem_with_a_statement_that_makes_it(tmp_path: Pat
     with closing(sqlite3.connect(tmp_path / "ledger.db")) as database, database:
         database.execute(found["advice"])
     assert examined(tmp_path, 0)["sound"] is True
+
+
+def test_what_would_stop_an_experiment_is_found(tmp_path: Path) -> None:
+    broken = {
+        "QUORUMLAB_WORKSPACE": "/proc/workspace",
+        "PREFECT_API_URL": "http://me:secret@127.0.0.1:9",
+        "PREFECT_LOGGING_LEVEL": "loud",
+        "RAY_TMPDIR": "/proc/ray",
+    }
+    done = Program(tmp_path, broken).run("doctor", "--json")
+    assert (done.returncode, done.stderr) == (1, "")
+    problems = {f["what"] for f in json.loads(done.stdout)["findings"] if f["state"] == "problem"}
+    assert problems == {"disk", "PREFECT_API_URL", "Prefect server", "Ray worker"}
+    assert "secret" not in done.stdout

@@ -5,7 +5,9 @@ from __future__ import annotations
 import json
 import re
 import sqlite3
+import threading
 from contextlib import closing, suppress
+from http.server import BaseHTTPRequestHandler, HTTPServer
 from itertools import count
 from pathlib import Path
 from typing import Any
@@ -147,6 +149,31 @@ def test_metrics_are_published_to_a_server_that_stores_no_files(
     run(folder, *server, "logging.level=WARNING")
     assert [each.info.status for each in published(folder)] == ["FINISHED"] * 3
     assert caplog.text.count("--serve-artifacts") == 1
+
+
+def test_server_with_a_login_names_the_variables_that_work(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    class Login(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            is_known = self.headers["Authorization"] == "Basic bWU6bWU="  # me:me
+            self.send_response(200 if is_known else 401)
+            self.end_headers()
+            self.wfile.write(b"{}" if is_known else b"You are not authenticated.")
+
+    def ask() -> None:
+        uri = f"http://127.0.0.1:{server.server_port}"
+        with mlflow_client(TrackingConfig(kind="mlflow_server", uri=uri), tmp_path) as client:
+            client.get_experiment_by_name("experiment")
+
+    with HTTPServer(("127.0.0.1", 0), Login) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        with pytest.raises(ServiceUnavailable) as refused:
+            ask()
+        for name in re.findall(r"MLFLOW_\w+", str(refused.value)):
+            monkeypatch.setenv(name, "me")
+        ask()
+        server.shutdown()
 
 
 def test_wrong_address_is_not_remembered(folder: Path) -> None:

@@ -21,6 +21,7 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.environment import correct_inherited_settings
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.user_folders import private_folder
 from tests.inline import Done, call
 
 TINY = ("profile=edge", "simulation={nodes: 6, steps: 2}", "experiment.replicates=1")
@@ -62,7 +63,9 @@ def test_points_are_named_after_what_differs_in_paths(name: str) -> None:
     assert [point.label for point in points] == ["path-monday", "path-sunday"]
 
 
-@pytest.mark.parametrize("names", [("a" * 120, "b" * 120), ("'月曜'", "'日曜'")], ids=["long", "kanji"])
+@pytest.mark.parametrize(
+    "names", [("a" * 120, "b" * 120), ("'月曜'", "'日曜'")], ids=["long", "kanji"]
+)
 def test_any_values_give_distinct_labels(names: tuple[str, str]) -> None:
     sweep = f"traffic.path={','.join(names)}"
     _, points = compose_experiment(["traffic=table", sweep], multirun=True)
@@ -122,6 +125,13 @@ def test_experiment_can_be_locked_on_nfs(ledger: Ledger, monkeypatch: pytest.Mon
     monkeypatch.setattr(fcntl, "flock", fcntl.lockf)
     with present(ledger.engine, "mine"):
         pass
+
+
+def test_folder_that_others_can_write_is_not_used_as_a_home() -> None:
+    folder = private_folder()
+    assert private_folder() == folder
+    folder.chmod(0o777)
+    assert private_folder() != folder
 
 
 def call_with(effect: object, *options: str) -> Done:

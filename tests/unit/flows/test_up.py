@@ -8,7 +8,7 @@ import psutil
 import pytest
 
 from quorumlab.flows.services.prefect_server import begin_server, is_temporary, use_server
-from quorumlab.flows.services.processes import PREFECT, Service, write_services
+from quorumlab.flows.services.processes import PREFECT, Service, start_time, write_services
 from quorumlab.sim_core.workspace import Workspace
 from tests.inline import call
 
@@ -32,12 +32,14 @@ def test_damaged_list_of_services_is_named(tmp_path: Path, command: str) -> None
 
 
 def test_flow_uses_the_server_that_is_up_whatever_was_imported_and_the_clock_says(
-    tmp_path: Path,
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from prefect.settings import get_current_settings
 
     process = psutil.Process()
-    began, address = process.create_time() + 2, "http://127.0.0.1:9/api"  # a corrected clock
+    began, address = start_time(process), "http://127.0.0.1:9/api"
+    corrected = psutil.boot_time() + 3_600  # setting the clock moves the boot time in /proc/stat
+    monkeypatch.setattr("psutil._pslinux.boot_time", lambda: corrected)
     server = Service(PREFECT, process.pid, began, address, f"{address}/health", "")
     write_services(Workspace(tmp_path), [server])
     assert get_current_settings().api.url != address

@@ -1,0 +1,65 @@
+"""Translate an unexpected exception into one line: what is wrong, where, and what to do."""
+
+from __future__ import annotations
+
+import errno
+import tempfile
+import traceback
+from contextlib import suppress
+from typing import Any
+
+from pydantic import ValidationError
+
+from quorumlab.sim_core.messages import describe_validation, shortened, without_logins
+
+CONFIGURATION = "the configuration cannot be read", "Check it with `quorumlab run --cfg job`"
+DATABASE = "a database failed", "Check its disk or server, then run `quorumlab verify`"
+SETTINGS = "a setting is wrong", "Check your PREFECT_* variables and the file .env"
+LIBRARIES = {
+    "hydra": CONFIGURATION,
+    "omegaconf": CONFIGURATION,
+    "yaml": CONFIGURATION,
+    "pydantic_core": SETTINGS,
+    "pydantic_settings": SETTINGS,
+    "sqlalchemy": DATABASE,
+    "sqlite3": DATABASE,
+    "psycopg": DATABASE,
+    "ray": ("Ray failed", "Set executor=processes to get the same results without Ray"),
+    "httpx": ("a request failed", "Check the server, HTTPS_PROXY and NO_PROXY"),
+    "prefect": ("Prefect failed", "Set orchestrator=none to run without Prefect"),
+    "mlflow": ("MLflow failed", "Set tracking=off to run without MLflow"),
+}
+"""Problem and advice, by the package that defines the exception."""
+SYSTEM = {
+    errno.EMFILE: "Raise the limit with `ulimit -n`, or lower executor.num_cpus",
+    errno.EACCES: "Check its owner and permissions, or use a workspace of your own",
+    errno.ENOSPC: "Free disk space in the workspace and in TMPDIR",
+}
+
+
+def describe(error: BaseException) -> str:
+    """Return the message for an exception, and save its traceback to a temporary file."""
+    unknown = f"unexpected {type(error).__name__}", "Run `quorumlab doctor` to look for the cause"
+    package = type(error).__module__.partition(".")[0]
+    problem, advice = LIBRARIES.get(package, unknown)
+    reason = str(error).strip().partition("\n")[0]
+    if isinstance(error, OSError) and error.errno in SYSTEM:
+        problem, advice = "the system refused", SYSTEM[error.errno]
+    elif isinstance(error, ValidationError):
+        reason = f"{error.title}: {describe_validation(error)}"
+    elif package == "httpx":
+        failed: Any = error
+        with suppress(AttributeError, RuntimeError):  # not all of them have a request
+            reason = f"{failed.request.url}: {reason}"
+    reason = shortened(without_logins(reason), 400).rstrip(".")
+    return f"{problem}: {reason}. {advice}. {_save_traceback(error)}"
+
+
+def _save_traceback(error: BaseException) -> str:
+    try:
+        with tempfile.NamedTemporaryFile(prefix="quorumlab-", suffix=".txt", delete=False) as file:
+            text = without_logins("".join(traceback.format_exception(error)))
+            file.write(text.encode(errors="replace"))
+    except OSError:
+        return "Add --debug for details"
+    return f"Details for a bug report: {file.name}"
