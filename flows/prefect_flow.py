@@ -105,7 +105,7 @@ def simulate_as_task(index: int, batch: Batch, context: BatchContext) -> dict[st
 
 
 class FlowOutcome:
-    """How the work of a flow has ended, even if Prefect's server is away and records nothing."""
+    """The outcome of a flow, kept here in case Prefect's server is down."""
 
     has_begun = False
     error: BaseException | None = None
@@ -121,7 +121,7 @@ def _flow_run_name() -> str:
 
 
 class NetworkForm:
-    """The form of the flow, which has the settings of networks."""
+    """Gives the flow's form the settings of the network model."""
 
     @staticmethod
     def __get_pydantic_json_schema__(_: Any, handler: GetJsonSchemaHandler) -> dict[str, Any]:
@@ -146,7 +146,7 @@ def experiment(
 
     Args:
         config: The experiment.
-        points: Its points; none for the configuration alone.
+        points: The points to run. Leave it empty to run the configuration alone.
         execute: Whether to execute runs.
 
     Raises:
@@ -177,7 +177,7 @@ def experiment(
 
 
 def run_as_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool) -> None:
-    """Run the flow in this process. The work continues if Prefect's server goes away.
+    """Run the flow in this process. The work continues if Prefect's server stops.
 
     Raises:
         ServiceUnavailable: the server does not answer at the beginning.

@@ -1,4 +1,4 @@
-"""The folder of everything that is kept."""
+"""The workspace: the folder with the ledger, checkpoints and results."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from quorumlab.sim_core.messages import describe_validation
 
 @dataclass(frozen=True)
 class Workspace:
-    """Names of what is in a workspace."""
+    """Paths in a workspace."""
 
     folder: Path
 
@@ -28,17 +28,17 @@ class Workspace:
 
     @property
     def ledger_settings(self) -> Path:
-        """Where the ledger is, if it is not in `database`."""
+        """Connection settings of a PostgreSQL ledger."""
         return self.folder / "ledger.json"
 
     @property
     def has_ledger(self) -> bool:
-        """Whether an experiment has been entered here."""
+        """Whether an experiment has been registered here."""
         return self.database.is_file() or self.ledger_settings.is_file()
 
     @property
     def checkpoints(self) -> Path:
-        """States of runs."""
+        """Saved states of runs."""
         return self.folder / "checkpoints"
 
     def experiment(self, name: str) -> Path:
@@ -47,7 +47,7 @@ class Workspace:
 
 
 def open_workspace(folder: Path) -> Workspace:
-    """Return a workspace, made if it is not there.
+    """Return a workspace, creating it if necessary.
 
     Raises:
         WorkspaceError: it cannot be created, written or locked.
@@ -70,7 +70,7 @@ def open_workspace(folder: Path) -> Workspace:
 
 
 def existing_workspace(folder: Path) -> Workspace:
-    """Return a workspace that must be there.
+    """Return an existing workspace.
 
     Raises:
         WorkspaceError: there is no ledger in it.
@@ -85,7 +85,7 @@ def existing_workspace(folder: Path) -> Workspace:
 
 
 def remember_ledger(workspace: Workspace, settings: LedgerConfig) -> None:
-    """Note in a workspace that its ledger is in PostgreSQL, for the commands that only name it.
+    """Save the PostgreSQL settings in a workspace, so that other commands find its ledger.
 
     Raises:
         WorkspaceError: its ledger is somewhere else already.
@@ -101,10 +101,10 @@ def remember_ledger(workspace: Workspace, settings: LedgerConfig) -> None:
 
 
 def read_ledger_settings(workspace: Workspace) -> LedgerConfig:
-    """Return where the ledger of a workspace is kept.
+    """Return the ledger settings of a workspace.
 
     Raises:
-        WorkspaceError: the file that says so is damaged.
+        WorkspaceError: the settings file is damaged.
     """
     path = workspace.ledger_settings
     if not path.exists():
@@ -114,7 +114,7 @@ def read_ledger_settings(workspace: Workspace) -> LedgerConfig:
     except (OSError, ValidationError) as error:
         reason = error.strerror if isinstance(error, OSError) else describe_validation(error)
         raise WorkspaceError(
-            f"{path} does not say where the ledger is: {reason}. Give a command with "
+            f"{path} cannot be read: {reason}. Delete it, then run an experiment with "
             "ledger=postgresql ledger.url=... to write it again"
         ) from error
 

@@ -1,4 +1,4 @@
-"""The machine that this program runs on: its description, processors that may be used, and memory."""
+"""This machine's description, usable processors and memory."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ PACKAGES = (
     "quorumlab prefect ray mesa sqlmodel hydra-core mlflow psutil pandas great-expectations numpy"
 )
 MAX_ESTIMATES = 8
-"""Configurations of an experiment that are estimated: the largest ones."""
+"""Memory is estimated for this many of the largest configurations."""
 MIB = 1 << 20
 CGROUP = Path("/sys/fs/cgroup")
 QUOTA_FILES = (("cpu.max",), ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"))
@@ -71,14 +71,14 @@ def refuse_what_does_not_fit(
 
 
 def n_workers(executor: ExecutorConfig) -> int:
-    """Return how many runs an executor has at work at the same time."""
+    """Return how many runs an executor executes at the same time."""
     if executor.kind == "inline":
         return 1
     return max(1, (executor.num_cpus or usable_processors()) // executor.partitions)
 
 
 def describe_environment() -> dict[str, Any]:
-    """Return what somebody needs to know who wants the same figures again."""
+    """Return the versions and hardware needed to reproduce the results."""
     return {
         "python": platform.python_version(),
         "platform": platform.platform(),

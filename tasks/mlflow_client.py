@@ -55,7 +55,7 @@ def tracking_address(tracking: TrackingConfig, workspace: Path) -> str:
 def mlflow_client(
     tracking: TrackingConfig, workspace: Path, failure: type[ServiceUnavailable] = MlflowAway
 ) -> Iterator[MlflowClient]:
-    """Give a client of MLflow. One process of a workspace at a time has one.
+    """Yield an MLflow client. Only one process per workspace has one at a time.
 
     Raises:
         ConfigurationError: `tracking=mlflow_server` without an address.
@@ -106,7 +106,7 @@ def optional_files(
 
 
 def _provide_database(path: Path) -> None:
-    """Create MLflow's database whole or not at all: a kill amid its migrations would damage it."""
+    """Create MLflow's database atomically, because a kill during its migrations would damage it."""
     from mlflow import MlflowClient
 
     if not path.exists():

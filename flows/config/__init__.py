@@ -1,1 +1,1 @@
-"""From what a user types to a validated experiment and its points."""
+"""Turn overrides into a validated experiment and its points."""

@@ -1,4 +1,4 @@
-"""From what a user typed to a validated configuration and its points."""
+"""Compose a validated configuration and its points from overrides."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
 
 MAX_COMBINATIONS = 10_000
-"""Points of a sweep."""
+"""Maximum number of points in a sweep."""
 MAX_LABEL = 100
 
 
@@ -76,7 +76,7 @@ def compose_experiment(
 def compose_optimisation(
     overrides: Sequence[str], *, config_name: str = "config"
 ) -> ExperimentConfig:
-    """Return the configuration of an optimisation, with what the choices of groups stand for.
+    """Return the configuration of an optimisation, with the settings of each group choice.
 
     Raises:
         ConfigurationError: an unknown key or choice, a wrong type or value, or points of another kind.
@@ -157,7 +157,7 @@ def _load(
 
 
 def _read_list(file: Path) -> Any:
-    """Return what a YAML file has, which the schema checks."""
+    """Return the content of a YAML file. The schema validates it later."""
     try:
         return OmegaConf.to_container(OmegaConf.load(file))
     except (OSError, ValueError, YAMLError) as error:

@@ -1,4 +1,4 @@
-"""From the rows of a design to validated points, without composing each of them anew."""
+"""Turn the rows of a design into validated points, without composing each one."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ class PointMaker:
     def __init__(
         self, config: ExperimentConfig, factors: Mapping[str, Factor], compose: Compose, place: str
     ) -> None:
-        """Compose nothing before it is asked for; `place` is the key of the factors, for messages."""
+        """Compose lazily. `place` is the key of the factors, for messages."""
         self.base = config.model_dump(mode="json")
         self._factors, self._place = factors, place
         self._compose = cache(lambda choices: compose(list(choices)))
@@ -117,15 +117,15 @@ def is_group(key: str) -> bool:
 
 
 def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
-    """Check what can be said of factors without a configuration.
+    """Run the checks of factors that need no configuration.
 
     Raises:
-        ConfigurationError: a factor never changes a result, or a value of a group is none of its choices.
+        ConfigurationError: a factor never changes a result, or a value of a group is not one of its choices.
     """
     for key, factor in factors.items():
         if key == "simulation.steps":
             raise ConfigurationError(
-                f"{place}: simulation.steps makes no other points: a short run is the beginning "
+                f"{place}: simulation.steps cannot be a factor: a short run is the beginning "
                 "of a long one, and each step's figures are in steps.parquet"
             )
         top = key.split(".")[0]
@@ -147,7 +147,7 @@ def _ends(factor: Factor) -> list[Any]:
         return factor
     if factor.integer:
         return [int(factor.low), int(factor.high)]
-    # A key of whole numbers takes both ends, and little between them.
+    # An integer key may accept both ends, so also try a value between them.
     return [factor.low, factor.high, factor.low + (factor.high - factor.low) / math.pi]
 
 
@@ -165,7 +165,7 @@ def _set(values: dict[str, Any], key: str, value: Any, source: str) -> None:
 
 
 def value_at(values: Mapping[str, Any], key: str) -> Any:
-    """Return what is at a key with dots, where things in lists have numbers; None where nothing is.
+    """Return the value at a dotted key, or None. Numbers index into lists.
 
     >>> value_at({"a": {"b": [{"c": 1}, {"c": 2}]}}, "a.b.1.c"), value_at({"a": [1]}, "a.7")
     (2, None)

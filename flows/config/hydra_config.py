@@ -1,4 +1,4 @@
-"""What Hydra composes of `conf/` and overrides: plain values, with the choices of plug-ins."""
+"""Compose `conf/`, plug-ins and overrides into plain values with Hydra."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ NOT_UNDERSTOOD = re.compile(
     r"LexerNoViableAltException: (.*?)\s*\^|no viable alternative at input '(.*?)'(?: See|$)"
     r"|(?:mismatched|extraneous) input '(.*?)' expecting"
 )
-"""What Hydra's parser says of an override that it cannot read."""
+"""Hydra's messages for an override that it cannot read."""
 _seen: list[object] = []
 """Names and times of the files in `conf/` that cached compositions come from."""
 
@@ -48,7 +48,7 @@ _seen: list[object] = []
 def initialized(
     overrides: Sequence[str], config_name: str
 ) -> Iterator[tuple[list[str], dict[str, Path]]]:
-    """Let Hydra read `conf/` in a block; give the checked overrides, and the workspace among them.
+    """Let Hydra read `conf/` in a block. Yield the checked overrides, and the workspace among them.
 
     Earlier compositions are forgotten if a file has changed.
 
@@ -72,10 +72,10 @@ def initialized(
 
 
 def composed(config_name: str, overrides: Sequence[str]) -> Values:
-    """Return what `hydra.compose` gives, as plain values.
+    """Return the result of `hydra.compose` as plain values.
 
     Reading and merging files takes a fifth of a second. The points of a sweep mostly differ in
-    plain values, which are set on a copy of what is composed of the other overrides.
+    plain values, which are set on a copy of the cached composition.
 
     Raises:
         HydraException: as `hydra.compose` does.
@@ -181,7 +181,7 @@ def owners_of(key: str) -> list[str]:
 
 
 def _nearest(key: str) -> str | None:
-    """Return the key that was probably meant: the same one in another section, or one alike.
+    """Return the key that was probably meant: the same one in another section, or a similar one.
 
     >>> _nearest("simulation.node"), _nearest("experiment.nodes"), _nearest("x")
     ('simulation.nodes', 'simulation.nodes', None)

@@ -1,6 +1,6 @@
 """Overrides that users type, checked before Hydra reads them.
 
-Configuration is data: nothing in it is evaluated, read from elsewhere, or endless.
+Configuration is data: it cannot run code or read variables, and its size is limited.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from quorumlab.sim_core.runs.plan import Point
 CONF = Path(__file__).resolve().parents[2] / "conf"
 MAX_CHARACTERS = 20_000
 MAX_NESTING = 20
-"""Brackets within brackets, and keys below keys; the schema needs five."""
+"""Maximum depth of brackets and keys. The schema needs five."""
 CONFIG_NAME = re.compile(r"[A-Za-z0-9_-]+(/[A-Za-z0-9_-]+)*")
 INTERPOLATION = re.compile(r"\$\\*\{")
 """Hydra removes backslashes before OmegaConf looks for interpolations."""
@@ -47,14 +47,14 @@ def check_overrides(
 
     Raises:
         ConfigurationError: no folder can have this name, `refuse_hostile` refuses an override, or
-            `config_name` is no name of a file in `conf/`.
+            `config_name` is not a file in `conf/`.
 
     >>> check_overrides(["workspace=R&D (new), it's", "simulation.nodes=5"])
     (['simulation.nodes=5'], {'workspace': PosixPath("R&D (new), it's")})
     """
     if len(config_name) > MAX_CHARACTERS or not CONFIG_NAME.fullmatch(config_name):
         raise ConfigurationError(
-            f"--config-name {shown(config_name)}: expected the name of a file in conf/ without its ending"
+            f"--config-name {shown(config_name)}: expected the name of a file in conf/ without its extension"
         )
     others, field = [], {}
     named = os.environ.get("QUORUMLAB_WORKSPACE")
@@ -127,7 +127,7 @@ def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) 
     """Check that an operator has registered the program of an experiment in `conf/model`, if it has one.
 
     Raises:
-        ConfigurationError: none has.
+        ConfigurationError: the program is not registered.
     """
     registered: list[Any] = [OmegaConf.load(path) for path in (CONF / "model").glob("*.yaml")]
     known = [(each.get("program"), each.get("python")) for each in registered]
@@ -150,7 +150,7 @@ def refuse_hostile(overrides: Iterable[Any], *, source: str = "") -> None:
     `source` says in the message where they come from.
 
     Raises:
-        ConfigurationError: one is no text, no plain value, too long, or leads out of `conf/`.
+        ConfigurationError: one is not a plain string, is too long, or leads out of `conf/`.
     """
     for override in overrides:
         if (reason := _objection(override)) is not None:
@@ -160,7 +160,7 @@ def refuse_hostile(overrides: Iterable[Any], *, source: str = "") -> None:
 def _objection(override: Any) -> str | None:
     """Return why an override is refused; None if it is accepted."""
     if not isinstance(override, str):
-        return "an override is a text KEY=VALUE"
+        return "expected a string KEY=VALUE"
     if len(override) > MAX_CHARACTERS or CONTROL.search(override):
         return f"expected at most {MAX_CHARACTERS:,} characters, and no control characters"
     if INTERPOLATION.search(override) or "_target_" in override:
@@ -171,7 +171,7 @@ def _objection(override: Any) -> str | None:
         return f"nested more than {MAX_NESTING} deep"
     group = key.lstrip("+~").partition("@")[0].strip()
     if re.match(r"hydra\b", group):
-        return "an experiment has no settings of Hydra: leave it out"
+        return "hydra.* settings are not supported. Remove this override"
     if not group or not (CONF / group).is_dir() or re.search(r"[({]", value):
         return None
     for name in re.split(r"[\[\], '\"]+", value):

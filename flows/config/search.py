@@ -1,4 +1,4 @@
-"""What an optimisation tries: from its configuration and the results so far to its next points."""
+"""Choose the next points of an optimisation from its results so far."""
 
 from __future__ import annotations
 
@@ -27,26 +27,26 @@ from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 PLACE = "optimise.factors"
 START = "start"
 MAX_COMBINATIONS = 200
-"""Combinations of choices of groups that are looked at one by one."""
+"""Maximum number of combinations of group choices. Each one is validated."""
 MAY_CHANGE = {"trials", "choices"}
-"""Keys of a search that may differ when it goes on."""
+"""Keys of a search that may differ when it is resumed."""
 BATCH = 8
 """Points that are chosen together: with some replicates of each, all processors have work."""
 
 
 def is_optimisation(config: ExperimentConfig) -> bool:
-    """Return whether an experiment's points are chosen by what others have found."""
+    """Return whether an experiment's points are chosen from earlier results."""
     return bool(config.optimise.factors)
 
 
 class Search:
-    """What an optimisation may try, from its configuration alone."""
+    """The search space and goals of an optimisation."""
 
     def __init__(self, config: ExperimentConfig) -> None:
         """Read goals and factors.
 
         Raises:
-            ConfigurationError: a metric or a constraint is none.
+            ConfigurationError: a metric or a constraint is unknown.
         """
         self.config = config
         self.aim = aim_of(config)
@@ -54,7 +54,7 @@ class Search:
         self._maker = PointMaker(config, config.optimise.factors, self._chosen, PLACE)
 
     def row_of(self, settings: Mapping[str, Any]) -> Row:
-        """Return the values of the factors at a point; None of a key that it does not have."""
+        """Return the values of the factors at a point; None for a missing key."""
         values = {**self._maker.base, **settings}
         return tuple(
             values[key]["kind"] if is_group(key) else value_at(values, key)
@@ -62,7 +62,7 @@ class Search:
         )
 
     def trials(self, points: Sequence[Point], records: Sequence[RunRecord]) -> list[Trial]:
-        """Return what the runs of points say, in the order of the points."""
+        """Return one trial for each point, in order."""
         runs: dict[int, list[RunRecord]] = defaultdict(list)
         for record in records:
             runs[record.point_index].append(record)
@@ -100,7 +100,7 @@ class Search:
 
 
 def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig:
-    """Return a configuration that says what the choices of its factors stand for, all checked.
+    """Return a configuration with the validated settings of each group choice.
 
     Raises:
         ConfigurationError: naming the factor or the key, and what is wrong with it.
@@ -108,7 +108,7 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
     factors = config.optimise.factors
     if not factors:
         raise ConfigurationError(
-            "optimise.factors: say what may vary, for example "
+            "optimise.factors: name the settings to vary, for example "
             "'optimise.factors={adversary.share: {low: 0, high: 0.5}}'"
         )
     if config.experiment.until is not None:
@@ -137,8 +137,8 @@ def _combinations(factors: dict[str, Any]) -> list[tuple[Any, ...]]:
     n = math.prod(map(len, parts))
     if n > MAX_COMBINATIONS:
         raise ConfigurationError(
-            f"optimise.factors: {n:,} combinations of choices of groups, {MAX_COMBINATIONS} are the "
-            "most: fewer choices"
+            f"optimise.factors: {n:,} combinations of group choices exceed the limit of "
+            f"{MAX_COMBINATIONS}. Use fewer choices"
         )
     return list(itertools.product(*parts))
 
@@ -146,7 +146,7 @@ def _combinations(factors: dict[str, Any]) -> list[tuple[Any, ...]]:
 def stored_trials(
     config: ExperimentConfig, results: ExperimentResults
 ) -> tuple[list[Point], list[Trial]]:
-    """Return the points that the ledger has of an optimisation, and what their runs say."""
+    """Return the stored points of an optimisation and their trials."""
     points = [Point(label=p["label"], settings=p["settings"]) for p in results.point_descriptions]
     return points, Search(config).trials(points, results.records)
 
@@ -157,7 +157,7 @@ def next_plan(
     trials: Sequence[Trial],
     n_replicates: Mapping[str, int],
 ) -> tuple[Plan, list[Point]]:
-    """Return plan and points with what comes next; the same number of runs where nothing does.
+    """Return the plan and points with the next runs added, if there are any.
 
     First come the trials that are asked for, batch by batch; then fresh replicates of the best and the
     start, which no choice has used. Both follow from results alone, in whatever order they came in.
@@ -173,20 +173,22 @@ def next_plan(
 
 
 def expect_same_search(before: ExperimentConfig, now: ExperimentConfig) -> None:
-    """Return if an optimisation of this name may go on as it is configured now.
+    """Check that an existing optimisation can continue with this configuration.
 
     Raises:
-        ConfigurationError: it looks for something else, or elsewhere.
+        ConfigurationError: its goals, factors or replicates differ.
     """
     name = f"experiment {now.experiment.name} exists"
     if not before.optimise.factors:
-        raise ConfigurationError(f"{name} and is no optimisation: choose another experiment.name")
+        raise ConfigurationError(
+            f"{name} and is not an optimisation: choose another experiment.name"
+        )
     old, new = (c.optimise.model_dump(mode="json", exclude=MAY_CHANGE) for c in (before, now))
     other = [f"optimise.{key}" for key in old if old[key] != new[key]]
     if before.experiment.replicates != now.experiment.replicates:
         other.append("experiment.replicates")
     if other:
         raise ConfigurationError(
-            f"{name}, with another {', '.join(other)}: its trials were chosen by that. Only "
+            f"{name} with a different {', '.join(other)}. Only "
             "optimise.trials may change; choose another experiment.name for another search"
         )

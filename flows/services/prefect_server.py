@@ -1,7 +1,7 @@
-"""Prefect's server for a command: the one that is up, or one that starts and ends with the command.
+"""The Prefect server for a command: the one from `quorumlab up`, or a temporary one.
 
-Prefect would start a temporary server itself, but only when the flow begins. Started first, it is
-ready when Prefect, Ray and the data are.
+Prefect would start a temporary server itself, but only when the flow begins. Starting it earlier
+overlaps its start-up with imports and data loading.
 """
 
 from __future__ import annotations

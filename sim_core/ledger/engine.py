@@ -27,16 +27,16 @@ OPERATIONS = {
     **dict.fromkeys(("SELECT", "WITH"), "ledger.read"),
     **dict.fromkeys(("INSERT", "UPDATE", "DELETE"), "ledger.write"),
 }
-"""What statements count as, by their first word."""
+"""The operation that a statement counts as, by its first word."""
 CONNECT_SECONDS = 10
 RECYCLE_SECONDS = 1_800
 """Age at which a connection is replaced: firewalls drop idle ones after an hour."""
 SLOW_QUERY_SECONDS = 1.0
 """Queries that take longer are logged with their plan: those of the dashboard should take a tenth of it."""
 MAX_REASON = 600
-"""Characters of a database's own message."""
+"""Maximum length of a quoted database message."""
 CLOCK_INSTRUCTIONS = 100_000
-"""SQLite's instructions between two looks at the clock, some milliseconds."""
+"""SQLite instructions between two timeout checks: a few milliseconds."""
 
 
 def open_engine(
@@ -44,13 +44,13 @@ def open_engine(
 ) -> Engine:
     """Return an engine on the ledger: in SQLite the file `path`, which PostgreSQL ignores.
 
-    Tables are created where there are none; with `as_it_is`, nothing is changed.
+    Missing tables are created. With `as_it_is`, nothing is changed.
 
-    Options `{"readonly": True}` of a connection promise not to write: it takes no lock, sees one
+    A connection with the option `{"readonly": True}` takes no lock, sees one
     state of the database, and its statements have a time limit.
 
     Raises:
-        WorkspaceError: the file cannot be opened, or is of another version of this program.
+        WorkspaceError: the file cannot be opened, or is from another version of this program.
         ServiceUnavailable: PostgreSQL does not answer.
     """
     settings = settings or SqliteLedger()
@@ -68,7 +68,9 @@ def open_engine(
             engine.connect().close()
     except (DatabaseError, UnicodeDecodeError) as error:
         engine.dispose()
-        reason = shortened(str(getattr(error, "orig", "its schema is no text")).strip(), MAX_REASON)
+        reason = shortened(
+            str(getattr(error, "orig", "its schema is not valid text")).strip(), MAX_REASON
+        )
         kind = LedgerUnreadable if is_file else LedgerUnreachable
         raise kind(place=place, reason=reason) from error
     return engine
@@ -124,7 +126,7 @@ def _sqlite_engine(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Eng
 
     @event.listens_for(engine, "begin")
     def begin(connection: Connection) -> None:
-        """Take the write lock at once, or fail half-way because somebody wrote in between."""
+        """Take the write lock at once, so that another writer cannot make the transaction fail."""
         readonly = connection.get_execution_options().get("readonly", False)
         connection.exec_driver_sql("BEGIN" if readonly else "BEGIN IMMEDIATE")
         _set_clock(connection, settings.statement_timeout_seconds if readonly else None)
@@ -133,7 +135,7 @@ def _sqlite_engine(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Eng
 
 
 def _set_clock(connection: Connection, seconds: float | None) -> None:
-    """Let SQLite give up what takes longer than so many seconds from now on."""
+    """Make SQLite abort statements after `seconds` from now."""
     driver: Any = connection.connection.driver_connection
     if seconds is None:
         driver.set_progress_handler(None, 0)

@@ -1,7 +1,7 @@
-"""Who is at work on an experiment: a hint for people and for the reconciler, never a guard.
+"""Locks that show which experiments are running. They are only a hint: epochs guard the writes.
 
-A driver holds a shared lock, of a file beside the ledger (SQLite) or of a session (PostgreSQL), which
-the system takes back when the driver dies, however it dies. Writes are guarded by epochs alone.
+A driver takes a shared lock on a file next to the ledger (SQLite) or in a session (PostgreSQL).
+The system releases it when the driver dies.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ FOLDER = "drivers"
 
 @contextmanager
 def present(engine: Engine, experiment: str) -> Iterator[None]:
-    """Let everybody see, until the end of the block, that this process works on an experiment."""
+    """Mark an experiment as running in this process until the block ends."""
     if engine.dialect.name == "sqlite":
         with _lock_file(engine, experiment) as file:
             fcntl.flock(file, fcntl.LOCK_SH)
@@ -54,7 +54,7 @@ def _lock_file(engine: Engine, experiment: str) -> IO[str]:
 
 @contextmanager
 def _session(engine: Engine) -> Iterator[Connection]:
-    """Give a connection of its own, whose end lets go of its locks."""
+    """Yield a dedicated connection. Closing it releases its locks."""
     connection = engine.connect().execution_options(isolation_level="AUTOCOMMIT")
     connection.detach()
     try:

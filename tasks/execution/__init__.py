@@ -1,1 +1,1 @@
-"""Where runs are executed: in this process, in worker processes, or on Ray."""
+"""Executors run simulations in this process, in worker processes, or on Ray."""

@@ -1,4 +1,4 @@
-"""How many runs a worker gets at a time, and how many batches are handed out: no result depends on it."""
+"""Split runs into batches and limit how many are in flight. Results do not depend on this."""
 
 from __future__ import annotations
 
@@ -15,25 +15,25 @@ from quorumlab.tasks.monitoring.issues import find_issues
 from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS, ResourceUsage
 
 BATCHES_PER_WORKER = 8
-"""At least, where there are runs enough: the last batch to end keeps other workers idle only briefly."""
+"""Target minimum, so that the last batch keeps other workers idle only briefly."""
 GOOD_BATCH, MAX_BATCH = 25, 100
-"""Replicates that advance together cost less each: up to the first number much less, beyond the second not."""
+"""Batching replicates saves much time up to the first size, and none beyond the second."""
 CHECK_SECONDS = 10.0
 LIMITS = AlertsConfig(memory_percent=80, cpu_percent=70, response_seconds=0.4)
-"""Lower than those of alerts: it is time to act before anybody has to. Processors are those in use by others."""
+"""Lower than the alert limits, to act before an alert. CPU counts only other programs."""
 CALM_CHECKS = 3
 """Checks without a shortage after which more work is handed out again."""
 
 
 class Batch:
-    """Runs that one worker executes. Not a tuple: Prefect would look through all that is in it."""
+    """Runs that one worker executes. Not a tuple: Prefect would inspect every element."""
 
     def __init__(self, index: int, specs: Sequence[RunSpec]) -> None:
         self.index, self.specs = index, specs
 
 
 def make_batches(runs: Sequence[RunSpec], n_workers: int) -> list[Batch]:
-    """Return the runs in batches, on which results do not depend: as many for each worker.
+    """Split the runs into batches, the same number for each worker.
 
     Runs that share their steps before an intervention are in one batch, so that a worker simulates those
     steps once.
@@ -65,7 +65,7 @@ def next_batch(waiting: deque[Batch], max_runs: int) -> Batch:
 
 
 class Adaptation:
-    """How many batches may be in flight, and of how many runs: fewer while other programs need the machine."""
+    """Reduces the number and size of batches while other programs need the machine."""
 
     def __init__(
         self,
@@ -76,7 +76,7 @@ class Adaptation:
         usage: Callable[[], Mapping[str, float]] | None = None,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Start with the most of both; `usage` returns samples as `ResourceUsage.read` does."""
+        """Start at both maximums; `usage` returns samples as `ResourceUsage.read` does."""
         self._is_enabled = config.enabled
         self._max_in_flight, self._max_runs = in_flight, batch_runs
         self.in_flight, self.batch_runs = in_flight, batch_runs
@@ -118,7 +118,7 @@ class Adaptation:
             return None
         made = {
             "seconds": round(self._checked - self._began, 1),
-            "reason": shortages[0].text if shortages else "enough again",
+            "reason": shortages[0].text if shortages else "resources recovered",
             "in_flight": self.in_flight,
             "batch_runs": self.batch_runs,
         }

@@ -16,26 +16,26 @@ WORKER_ENVIRONMENT = {
     "OPENBLAS_NUM_THREADS": "1",
     "MALLOC_MMAP_THRESHOLD_": str(1 << 20),
 }
-"""For workers: there is one per processor, and large arrays go back to the system when they are freed."""
+"""Each worker uses one thread, and returns freed arrays to the system."""
 
 
 class Executor:
-    """Executes the jobs of batches: this one in the calling thread, others each batch in one worker."""
+    """Executes batches in the calling thread. Subclasses send each batch to a worker."""
 
     dies_with_driver = True
-    """Whether a run that kills the process that executes it kills this one."""
+    """Whether a run that crashes its process also crashes the driver."""
     max_in_flight = 1
-    """Batches that it can be given at once, which grows and shrinks with a cluster."""
+    """Number of batches it accepts at once. This changes with the size of a cluster."""
     _is_closed = False
 
     def figures(self) -> dict[str, float]:
-        """Return figures of its own, under the names of samples of resources; may take a millisecond."""
+        """Return the executor's own resource metrics. This must be fast."""
         return {}
 
     def execute(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
-        """Yield the segments of the jobs as they are made; tell where, as soon as one has begun.
+        """Yield the segments of the jobs as they are produced. Call `placed` when a worker starts.
 
         Raises:
             WorkerDied: the process that executed them is gone.

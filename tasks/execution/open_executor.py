@@ -1,4 +1,4 @@
-"""Where runs are executed: in this process, in worker processes, or on Ray."""
+"""Choose and start an executor."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from quorumlab.tasks.monitoring.logs import LogTarget
 
 
 def worth_starting(config: ExecutorConfig, size: int) -> ExecutorConfig:
-    """Return the executor to use: not Ray where even the largest simulation has few agents (`size`)."""
+    """Replace Ray with worker processes if the largest simulation (`size` agents) is small."""
     if not config.kind.startswith("ray_") or config.partitions > 1 or size >= config.min_nodes:
         return config
     return config.model_copy(update={"kind": "processes"})
@@ -21,7 +21,7 @@ def worth_starting(config: ExecutorConfig, size: int) -> ExecutorConfig:
 
 @contextmanager
 def open_executor(config: ExecutorConfig, log: LogTarget | None = None) -> Iterator[Executor]:
-    """Give the executor that the configuration names, for as long as it is needed.
+    """Yield the configured executor, and stop it afterwards.
 
     Its workers log to `log`.
 

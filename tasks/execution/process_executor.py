@@ -1,8 +1,7 @@
-"""Worker processes of our own that execute batches: no Ray, no server, nothing but sockets.
+"""Execute batches in worker processes, without Ray or a server.
 
-A worker is a plain program (`quorumlab.tasks.execution.worker_process`) at the other end of a socket. Its death closes the
-socket, so that the thread that waits for a segment learns of it at once; so does ours for the worker.
-Workers are in sessions of their own: Ctrl-C reaches the driver alone.
+Each worker runs `worker_process` and talks to the driver over a socket. If either side dies, the socket
+closes and the other side notices at once. Workers have their own sessions, so Ctrl-C reaches only the driver.
 """
 
 from __future__ import annotations
@@ -67,7 +66,7 @@ class Worker:
         self._socket = Connection(ours.detach())
 
     def execute(self, jobs: Sequence[Job]) -> Iterator[Item]:
-        """Yield what the worker makes of the jobs, and tell it what has been taken.
+        """Yield the worker's results and acknowledge each one.
 
         Raises:
             WorkerDied: the process is gone.
@@ -81,7 +80,7 @@ class Worker:
             raise WorkerDied(reason=self._cause_of_death()) from error
 
     def end(self) -> None:
-        """End the process in the midst of its work: it keeps nothing that could be torn."""
+        """Kill the process. This is safe, because workers store nothing."""
         self.process.kill()
         self.process.wait()
 
@@ -101,14 +100,14 @@ class Worker:
         if code < 0:
             cause = f"process {self.process.pid} was killed by {signal.Signals(-code).name}"
         if code == -signal.SIGKILL:
-            cause += " (by somebody, or for want of memory)"
+            cause += " (by a user, or because memory ran out)"
         self._output.seek(0)
         lines = self._output.read().decode(errors="replace").strip().splitlines()
         return ": ".join([cause, *lines[-1:]])
 
 
 class ProcessExecutor(Executor):
-    """Executes each batch in one of its worker processes, which live from batch to batch."""
+    """Executes each batch in one of its worker processes, which are reused."""
 
     dies_with_driver = False
 
@@ -125,7 +124,7 @@ class ProcessExecutor(Executor):
         self._lock = threading.Lock()
         self._busy: set[Worker] = set()
         self._free = queue.LifoQueue[Worker | None]()
-        """Workers without work, the last that had some first; None is a place for one to be started."""
+        """Idle workers, most recently used first. None is a slot for a new worker."""
         try:
             for _ in range(n_workers):
                 self._free.put(self._start())
@@ -138,7 +137,7 @@ class ProcessExecutor(Executor):
     ) -> Iterator[Item]:
         """Yield the segments of the jobs as a worker makes them.
 
-        A worker that is left in the midst of its jobs is ended, and another takes its place.
+        If the caller stops early, the worker is killed and replaced.
         """
         worker = self._take()
         placed(WorkerId(here().node, worker.process.pid))
@@ -171,7 +170,7 @@ class ProcessExecutor(Executor):
             self._free.put(None)
 
     def _take(self) -> Worker:
-        """Return a worker as soon as there is a place for one."""
+        """Wait for a free slot and return its worker."""
         worker = self._free.get()
         with self._lock:
             if self._is_closed:

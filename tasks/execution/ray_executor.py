@@ -1,7 +1,7 @@
-"""Runs on Ray: one started for an experiment, or a cluster that is there; and who may talk to it.
+"""Execute batches on a local Ray instance or an existing cluster.
 
-Ray is called directly, one streaming task per batch, with no retries of its own: a dead worker is
-seen by the thread that waits for the batch, which alone decides what runs again.
+Each batch is one streaming task. Ray's retries are off: the thread that waits for a batch notices a dead
+worker and decides what to repeat.
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ LOCAL_SETTINGS = {
 MAX_TMPDIR = 39
 """The path of a socket has at most 107 bytes, and Ray adds up to 68."""
 PACKAGE = Path(__file__).parents[2]
-"""Shipped to the workers of a cluster: what they simulate is what this command has planned."""
+"""Shipped to the workers of a cluster, so that they run the same code as the driver."""
 NOT_SHIPPED = ["**/__pycache__/**", "/flows", "/conf", "/dashboard"]
 CONNECT_SECONDS = 10.0
 SEGMENTS_AHEAD = 4
@@ -59,7 +59,7 @@ SEGMENTS_AHEAD = 4
 def ray_executor(config: ExecutorConfig, log: LogTarget | None = None) -> Iterator[RayExecutor]:
     """Start Ray, or connect to a cluster, while the block lasts.
 
-    A Ray that this process uses already, a notebook's for instance, is used, and left alone at the end.
+    If this process already uses Ray, as a notebook may, that instance is used and left running.
 
     Raises:
         UserError: the token of the cluster is missing.
@@ -76,7 +76,7 @@ def ray_executor(config: ExecutorConfig, log: LogTarget | None = None) -> Iterat
         invent_token()
         _start_local(config)
     if handler is not None and threading.current_thread() is threading.main_thread():
-        signal.signal(signal.SIGTERM, handler)  # not that of Ray
+        signal.signal(signal.SIGTERM, handler)  # Ray has replaced it
     try:
         yield RayExecutor(config, log, is_local=config.kind == "ray_local")
     finally:
@@ -108,7 +108,7 @@ class RayExecutor(Executor):
 
     @property
     def max_in_flight(self) -> int:  # type: ignore[override]  # a cluster grows and shrinks
-        """Batches that Ray can be given at once: one more than it has room for, so that more is asked of it."""
+        """One batch more than Ray has room for, so that an autoscaler sees demand."""
         if self._config.max_in_flight:
             return self._config.max_in_flight
         there = int(self._ray.cluster_resources().get("CPU", 0))
@@ -116,7 +116,7 @@ class RayExecutor(Executor):
         return max(1, usable // self._config.partitions) + 1
 
     def figures(self) -> dict[str, float]:
-        """Return what of Ray is in use; a question to its head, of less than a millisecond.
+        """Return the Ray resources in use.
 
         Raises:
             OSError: Ray is gone.
@@ -136,14 +136,14 @@ class RayExecutor(Executor):
     def execute(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
-        """Yield the segments of the jobs as the worker makes them; tell where, when it begins."""
+        """Yield the segments of the jobs as they are produced. Call `placed` when the worker starts."""
         stream: Any = None
         try:
             stream = self._remote.remote(
                 list(jobs), None if self._is_local else program(jobs[0][0].config), self._log
             )
             self._streams.add(stream)
-            if self._is_closed:  # meanwhile
+            if self._is_closed:  # closed during submission
                 self.close()
             for reference in stream:
                 got = self._ray.get(reference)
@@ -166,7 +166,7 @@ class RayExecutor(Executor):
             self._ray.cancel(stream, force=True)
 
     def _translated(self, error: Exception) -> Exception:
-        """Return what an error of Ray means here."""
+        """Return the quorumlab error for a Ray error."""
         errors, reason = self._ray.exceptions, first_line(error).rstrip(".")
         dead = errors.WorkerCrashedError, errors.ActorDiedError, errors.OutOfMemoryError
         if isinstance(error, errors.TaskCancelledError):
@@ -175,7 +175,7 @@ class RayExecutor(Executor):
             return WorkerDied(reason=reason)
         if isinstance(error, errors.RuntimeEnvSetupError):
             return RayNodeDiffers(node="the cluster", reason=reason)
-        if isinstance(error, errors.RayTaskError):  # of our own code
+        if isinstance(error, errors.RayTaskError):  # raised by our own code
             cause = getattr(error, "cause", None)
             return (
                 ServiceUnavailable(str(cause)) if isinstance(cause, ServiceUnavailable) else error
@@ -184,9 +184,9 @@ class RayExecutor(Executor):
 
 
 def invent_token() -> None:
-    """Let Ray obey only this process and its children: it listens on all interfaces.
+    """Create a token, so that only this process and its children can use Ray.
 
-    Has to happen before Ray is imported, which reads these variables once.
+    Call this before Ray is imported, which reads these variables once.
     """
     if "RAY_AUTH_MODE" not in os.environ:
         os.environ["RAY_AUTH_MODE"] = "token"
@@ -194,10 +194,10 @@ def invent_token() -> None:
 
 
 def find_token() -> None:
-    """Let Ray show the cluster the token that the user has for it; before Ray is imported.
+    """Make Ray use the user's cluster token. Call this before Ray is imported.
 
     Raises:
-        UserError: there is none, and the user has not said that the cluster asks for none.
+        UserError: there is no token, and RAY_AUTH_MODE is not set.
     """
     if "RAY_AUTH_MODE" in os.environ:
         return
@@ -205,14 +205,14 @@ def find_token() -> None:
     if not os.environ.get("RAY_AUTH_TOKEN") and not file.is_file():
         raise UserError(
             f"executor=ray_cluster: no token in RAY_AUTH_TOKEN or {file}. Set the one that the cluster was "
-            "started with. A cluster without a token runs the code of anybody who reaches it; if yours has "
+            "started with. A cluster without a token runs code for anyone who can reach it. If yours has "
             "none on purpose, set RAY_AUTH_MODE=disabled"
         )
     os.environ["RAY_AUTH_MODE"] = "token"
 
 
 def n_cpus(config: ExecutorConfig) -> int:
-    """Return the processors of a Ray of this machine."""
+    """Return the number of processors for a local Ray instance."""
     return max(config.num_cpus or usable_processors(), config.partitions)
 
 
@@ -253,7 +253,7 @@ def _init(failure: type[ServiceUnavailable], place: str = "", **settings: Any) -
 
     try:
         ray.init(log_to_driver=False, logging_level=logging.ERROR, **settings)
-    except Exception as error:  # of many types, `Exception` itself among them
+    except Exception as error:  # Ray also raises plain `Exception`
         raise failure(what="Ray", place=place, reason=first_line(error)) from error
 
 

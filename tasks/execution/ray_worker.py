@@ -1,6 +1,6 @@
 """The part of the Ray executor that runs in its workers.
 
-Ray is imported only when it has to be: who may talk to it is read once, when it is imported.
+Ray is imported late, because it reads its authentication settings on import.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class RayObject:
         self._actor = self._ray.remote(num_cpus=0)(kind).remote(*arguments)
 
     def submit(self, method: str, *arguments: Any) -> Callable[[], Any]:
-        """Start a call; what is returned waits for its result."""
+        """Start a call and return a function that waits for its result."""
         reference = getattr(self._actor, method).remote(*arguments)
         return lambda: self._ray.get(reference)
 
@@ -42,10 +42,10 @@ class RayObject:
 def simulate_on_node(
     jobs: Sequence[Job], planned_by: str | None, log: LogTarget | None = None
 ) -> Iterator[WorkerId | list[Item]]:
-    """Yield where this is, then the segments of the jobs, those of a while together.
+    """Yield this worker's id, then lists of segments. Each object costs Ray milliseconds.
 
-    Each object costs Ray milliseconds. The batches beyond the first of a network live in actors, which
-    end with the run. `planned_by` is the program whose runs these are, None where it is certainly this one.
+    Further partitions of a network live in actors that end with the run. `planned_by` has the driver's
+    versions, or is None for a local Ray instance.
 
     Raises:
         ServiceUnavailable: this node would simulate something else than what was planned.
@@ -64,7 +64,7 @@ def simulate_on_node(
 
 
 def expect_the_same(jobs: Sequence[Job], planned_by: str, me: WorkerId) -> None:
-    """Return if runs have the same keys here: code, libraries, configuration, content of data files.
+    """Check that runs have the same keys here: code, libraries, configuration, content of data files.
 
     Raises:
         ServiceUnavailable: a key differs, or a data file cannot be read.
@@ -78,18 +78,18 @@ def expect_the_same(jobs: Sequence[Job], planned_by: str, me: WorkerId) -> None:
             found = program(spec.config)
             reason = f"it has {found}, and the command {planned_by}"
             if found == planned_by:
-                reason = "a data file has another content there"
+                reason = "a data file has different content there"
             raise RayNodeDiffers(node=me.node, reason=reason)
 
 
 def program(config: ModelSettings) -> str:
-    """Return the versions of what is simulated and of the libraries that compute it."""
+    """Return the versions of the model and its numerical libraries."""
     model = load_model(config.model).version()[:12]
     return f"model {model}, numpy {version('numpy')}, numba {version('numba')}"
 
 
 def gathered(items: Iterable[Item], seconds: float) -> Iterator[list[Item]]:
-    """Yield the items of an iterable in lists, each of those that came within so many seconds.
+    """Group the items that arrive within `seconds` into lists.
 
     >>> list(gathered("abc", seconds=60)), list(gathered("abc", seconds=0))
     ([['a', 'b', 'c']], [['a'], ['b'], ['c']])

@@ -1,4 +1,4 @@
-"""Which worker executed which batch, and when: how busy workers were, what they waited for, and what helps.
+"""Measure how busy workers were, and suggest improvements.
 
 Times are seconds since the experiment began to simulate.
 """
@@ -18,11 +18,11 @@ from typing import Any
 from quorumlab.sim_core.operations import Operations
 
 MIN_SHARE, MIN_SECONDS = 0.1, 10.0
-"""Share of the workers' time, and seconds, from which waiting for something is worth advice."""
+"""Minimum share and duration of waiting that lead to advice."""
 LITTLE = "there is little to gain"
 ADVICE = {
-    "start": "start-up took most of the rest: more runs at once, or executor=processes",
-    "tail": "the last batches kept few workers busy: more runs at once, or shorter ones",
+    "start": "start-up took most of the rest: try more runs at once, or executor=processes",
+    "tail": "the last batches kept few workers busy: try more runs at once, or shorter ones",
     "between": "they waited for work: raise executor.max_in_flight or checkpoint.every",
 }
 
@@ -61,7 +61,7 @@ class Utilisation:
     tail_share: float
     """Waiting for the last batches to end."""
     between_share: float
-    """Waiting for something to be handed out."""
+    """Waiting for the next batch."""
     advice: str
 
     def __str__(self) -> str:
@@ -74,7 +74,7 @@ class Utilisation:
 
 
 class Occupancy:
-    """Notes which batch is where, from any thread."""
+    """Records which worker executes each batch. Thread-safe."""
 
     def __init__(
         self, clock: Callable[[], float] = time.monotonic, operations: Operations | None = None
@@ -86,7 +86,7 @@ class Occupancy:
 
     @contextmanager
     def batch(self, index: int, runs: int) -> Iterator[Callable[[WorkerId], None]]:
-        """Note a batch while the block lasts; call what is given as soon as it is at a worker."""
+        """Record a batch during the block. Call the yielded function when a worker starts it."""
         begun: list[tuple[WorkerId, float]] = []
         entered = self._clock()
 
@@ -102,7 +102,7 @@ class Occupancy:
             self._stays.extend(BatchExecution(index, runs, *at, ended) for at in begun)
 
     def stays(self) -> list[BatchExecution]:
-        """Return what is over, in the order of its beginning.
+        """Return the finished executions, ordered by start time.
 
         A worker that has another batch is done with the one before, whose last rows may still be on
         their way into the ledger.
@@ -123,7 +123,7 @@ class Occupancy:
 
 
 def here() -> WorkerId:
-    """Return this process as a place."""
+    """Return the id of this process."""
     return WorkerId(platform.node() or "localhost", os.getpid())
 
 
@@ -132,7 +132,7 @@ def summarised(stays: Sequence[BatchExecution]) -> Utilisation:
 
     >>> one, two = WorkerId("a", 1), WorkerId("a", 2)
     >>> str(summarised([BatchExecution(0, 5, one, 0.0, 100.0), BatchExecution(1, 5, two, 0.0, 40.0)]))
-    '2 workers, busy 70% of 100.0 s; the last batches kept few workers busy: more runs at once, or shorter ones'
+    '2 workers, busy 70% of 100.0 s; the last batches kept few workers busy: try more runs at once, or shorter ones'
     """
     first, last = dict[WorkerId, float](), dict[WorkerId, float]()
     nodes: dict[str, float] = defaultdict(float)
@@ -161,7 +161,7 @@ def summarised(stays: Sequence[BatchExecution]) -> Utilisation:
 
 
 def trace(stays: Sequence[BatchExecution]) -> str:
-    """Return stays as a trace that Perfetto and Chrome show (microseconds; nodes, and workers in them)."""
+    """Return the executions as a trace for Perfetto or Chrome, in microseconds."""
     nodes = {name: n for n, name in enumerate(dict.fromkeys(stay.place.node for stay in stays), 1)}
     events: list[dict[str, Any]] = [
         {"ph": "M", "name": "process_name", "pid": number, "args": {"name": name}}

@@ -1,11 +1,10 @@
-"""A worker process of the executor `processes`: simulates what it is sent, and streams it back.
+"""A worker of `executor=processes`: simulates jobs and streams the results back.
 
     python -P -m quorumlab.tasks.execution.worker_process DESCRIPTOR NICE [LOG]
 
-It is started by `quorumlab.tasks.execution.process_executor` with one end of a socket. The driver sends lists of jobs, and a
-`None` for each segment that it has taken; the worker sends segments and errors, and `None` when a
-list is done. When the driver is gone, by kill -9 too, the socket closes and the worker ends at once.
-Only what a run needs is imported here: a worker is small, and is there in a second.
+The driver sends lists of jobs over a socket, and `None` to acknowledge each segment. The worker sends
+segments and errors, and `None` at the end of a list. It exits as soon as the socket closes.
+Keep the imports few, so that workers stay small and start fast.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from quorumlab.tasks.monitoring.profilers import simulate_as_asked
 SEGMENTS_AHEAD = 4
 """Segments that a worker may be ahead of the driver before it waits."""
 UNUSED = ("scipy.linalg.cython_blas", "scipy.linalg.cython_lapack")
-"""What Numba looks for to call linear algebra, of which no compiled pass has any: 17 MB."""
+"""Numba imports these for linear algebra, which no kernel uses. They take 17 MB."""
 
 
 def main(argv: Sequence[str]) -> None:
@@ -49,7 +48,7 @@ def main(argv: Sequence[str]) -> None:
 def _listen(
     driver: Connection, jobs: queue.SimpleQueue[list[Job]], free: threading.Semaphore
 ) -> None:
-    """Take in what the driver sends; when it is gone, end this process in the midst of a step."""
+    """Receive the driver's messages. Exit at once when the driver is gone."""
     try:
         while True:
             message = driver.recv()
@@ -59,18 +58,18 @@ def _listen(
                 jobs.put(message)
     except (EOFError, OSError):
         os._exit(0)
-    except Exception:  # noqa: BLE001 - whatever it is, nobody would hear of it from a thread
+    except Exception:  # noqa: BLE001 - otherwise only this thread would end
         traceback.print_exc()
         sys.stderr.flush()
         os._exit(1)
 
 
 def load_numba_without_scipy() -> None:
-    """Let Numba find no SciPy while it loads what calls it; others may import it afterwards."""
+    """Hide SciPy while Numba loads. Other code can still import it afterwards."""
     absent = [name for name in UNUSED if name not in sys.modules]
     sys.modules |= dict.fromkeys(absent)  # type: ignore[arg-type]  # None: not to be found
     try:
-        import numba.np.arraymath  # noqa: F401 - else loaded by the first compiled pass
+        import numba.np.arraymath  # noqa: F401 - else loaded by the first kernel
     finally:
         for name in absent:
             del sys.modules[name]

@@ -216,5 +216,5 @@ def test_run_and_optimise_refuse_experiments_of_the_other(tmp_path: Path) -> Non
     with pytest.raises(ConfigurationError, match="quorumlab optimise"):
         compose_experiment([FACTORS, "optimise.metric=f1"])
     run_inline(tmp_path, SMALL, "experiment.name=best", "experiment.replicates=1")
-    with pytest.raises(ConfigurationError, match="no optimisation"):
+    with pytest.raises(ConfigurationError, match="not an optimisation"):
         optimised(tmp_path)
