@@ -1,29 +1,35 @@
-"""The simulated system: a network of nodes that detects, publishes, votes and learns.
+"""The simulation engine, the built-in network model, the ledger and the analysis of results.
 
-Nothing in here knows Prefect, Ray, MLflow, Hydra or Great Expectations.
+This package does not import Prefect, Ray, MLflow, Hydra or Great Expectations.
 """
 
 import hashlib
 import os
 from pathlib import Path
 
+from quorumlab.sim_core.user_folders import is_writable, private_folder
 
-def _name_compiled_code() -> None:
-    """Let Numba keep compiled code under a name that changes with the source of any of it.
 
-    Its own cache looks at the file of a function alone, and would go on using what was compiled from
-    an older version of another file. A user's NUMBA_CACHE_DIR is respected.
+def _set_numba_cache_dir() -> None:
+    """Point Numba's cache at a directory named after the hash of all compiled sources.
+
+    Numba only checks the file that defines a function, so it would reuse stale code after a change
+    to another file. An existing NUMBA_CACHE_DIR takes precedence.
     """
     package = Path(__file__).parent
-    if "NUMBA_CACHE_DIR" in os.environ or not os.access(package, os.W_OK):
+    if "NUMBA_CACHE_DIR" in os.environ:
         return
+    cache = package / "__pycache__"
+    if not is_writable(str(cache)):
+        home = f"{os.environ.get('XDG_CACHE_HOME') or '~/.cache'}/quorumlab"
+        cache = Path(home).expanduser() if is_writable(home) else private_folder()
     digest = hashlib.sha256()
     for path in sorted(package.rglob("*.py")):
         source = path.read_bytes()
         if b"njit" in source or path.name == "state.py":
             digest.update(source)
-    folder = package / "__pycache__" / f"compiled-{digest.hexdigest()[:16]}"
+    folder = cache / f"compiled-{digest.hexdigest()[:16]}"
     os.environ["NUMBA_CACHE_DIR"] = str(folder)
 
 
-_name_compiled_code()
+_set_numba_cache_dir()

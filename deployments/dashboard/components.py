@@ -1,4 +1,4 @@
-"""Components that all pages share: questions to the ledger, controls, tiles, charts and tables."""
+"""Components that all pages share: cached queries, controls, tiles, charts and tables."""
 
 from __future__ import annotations
 
@@ -39,21 +39,19 @@ def workspace() -> Workspace:
     return Workspace(workspace_folder())
 
 
-# --- questions to the ledger --------------------------------------------------------------
+def query(
+    function: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments
+) -> Answer | None:
+    """Run a cached query on the ledger.
 
-
-def ask(question: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments) -> Answer | None:
-    """Return what a question to the ledger gives.
-
-    Where the ledger is unavailable, the page says so, and the last answer is returned if this visit
-    has one.
+    If the ledger is unavailable, show a warning and return this visitor's last result, if any.
     """
-    name, place = f"{question.__module__}.{question.__name__}", workspace()
+    name, place = f"{function.__module__}.{function.__name__}", workspace()
     answers = st.session_state.setdefault("answers", {})
     try:
-        answer: Answer = _ask(place.folder, _version(place), name, arguments, question)
+        answer: Answer = _cached_query(place.folder, _version(place), name, arguments, function)
     except (QuorumlabError, DBAPIError, OSError) as error:
-        reason = plain(" ".join(str(error).split())[:MAX_REASON])
+        reason = escape_markdown(" ".join(str(error).split())[:MAX_REASON])
     else:
         answers[name] = arguments, answer, time.time()
         return answer
@@ -67,28 +65,27 @@ def ask(question: Callable[[Ledger, *Arguments], Answer], *arguments: *Arguments
 
 
 @st.cache_data(ttl=60, max_entries=256, show_spinner=False)
-def _ask(folder: Path, version: Hashable, name: str, arguments: Any, _question: Any) -> Any:
-    """Return an answer, from the cache while the ledger is the same."""
+def _cached_query(
+    folder: Path, version: Hashable, name: str, arguments: Any, _function: Any
+) -> Any:
+    """Run a query. `version` and `name` only serve as cache keys."""
     del version, name
     with open_ledger(folder) as ledger:
-        return _question(ledger, *arguments)
+        return _function(ledger, *arguments)
 
 
 def _version(place: Workspace) -> tuple[int, ...]:
-    """Return values that change with the ledger: of its files or, for PostgreSQL, the time."""
+    """Return a cache key: modification times for SQLite, the current time for PostgreSQL."""
     files = (place.database, place.database.with_name("ledger.db-wal"))
     found = [file.stat() for file in files if file.is_file()]
     return tuple(stat.st_mtime_ns for stat in found if stat.st_size) or (int(time.time()),)
 
 
-# --- controls -----------------------------------------------------------------------------
-
-
 def show_controls() -> None:
     """Show the sidebar: how pages are refreshed, and links to Prefect and MLflow."""
     with st.sidebar:
-        st.slider("Refresh every … seconds (0: off)", 0, 30, 5, key="every")
-        st.number_input("Points per chart, at most", 100, 10_000, 1_000, step=100, key="points")
+        st.slider("Refresh interval in seconds (0: off)", 0, 30, 5, key="every")
+        st.number_input("Maximum points per chart", 100, 10_000, 1_000, step=100, key="points")
         prefect, mlflow = links(workspace().folder)
         if prefect:
             st.link_button("New experiment", prefect, icon=":material/play_arrow:", width="stretch")
@@ -104,7 +101,7 @@ def links(folder: Path) -> tuple[str | None, str | None]:
         prefect, mlflow = address_of(folder, PREFECT), address_of(folder, MLFLOW)
         login = (password_of(folder) or "").partition(":")[::2]
     except QuorumlabError as error:
-        st.warning(plain(str(error)))
+        st.warning(escape_markdown(str(error)))
         return None, None
     form = "deployments"
     if prefect:
@@ -121,15 +118,15 @@ def max_points() -> int:
 
 
 def live(part: Callable[..., None], *arguments: Any) -> None:
-    """Show a part of a page, and refresh it alone as often as the sidebar says."""
+    """Show a page fragment that refreshes at the interval set in the sidebar."""
     seconds = st.session_state.get("every", 5)
     st.fragment(partial(part, *arguments), run_every=seconds or None)()
 
 
 def choose_experiment() -> str | None:
-    """Return the chosen experiment, at first the latest; None if there is none."""
+    """Show the experiment selector and return the choice, or None if there are no experiments."""
     if workspace().has_ledger:
-        found = ask(experiments)
+        found = query(experiments)
         if found is None:
             return None
         if found:
@@ -142,41 +139,38 @@ def choose_experiment() -> str | None:
 
 
 def choose_run(name: str) -> Any:
-    """Return the row of `run_table` of the chosen run; None if none has begun."""
-    table = ask(run_table, name)
+    """Show the run selector and return its `run_table` row, or None if no run has started."""
+    table = query(run_table, name)
     if table is None:
         return None
     begun = table[table["steps"] > 0].set_index("run", drop=False)
     if begun.empty:
-        st.info("No run has a step yet.", icon=":material/info:")
+        st.info("No run has started yet.", icon=":material/info:")
         return None
     caption = begun["point"] + ", replicate " + begun["replicate"].astype(str)
     caption += " (" + begun.index.str[:12] + ", " + begun["state"] + ")"
     chosen = st.selectbox("Run", begun.index, format_func=caption.to_dict().__getitem__, key="run")
-    return begun.loc[chosen].to_dict()  # plain numbers: SQLite takes those of NumPy for bytes
-
-
-# --- what pages show ----------------------------------------------------------------------
+    return begun.loc[chosen].to_dict()  # SQLite would treat NumPy numbers as bytes
 
 
 def tile(title: str, value: float | str, note: str = "", *, form: str = "{:,.0f}") -> None:
-    """Show a figure with its change within the last minute of this visit.
+    """Show a value and its change over the last minute.
 
     Use it in a horizontal container.
     """
     change = None
     if not isinstance(value, str):
-        looks = st.session_state.setdefault(
+        recent = st.session_state.setdefault(
             f"{title} of {st.session_state.get('experiment')}", deque()
         )
-        looks.append((time.time(), value))
-        while time.time() - looks[0][0] > RECENT_SECONDS:
-            looks.popleft()
-        change = form.format(value - looks[0][1])
+        recent.append((time.time(), value))
+        while time.time() - recent[0][0] > RECENT_SECONDS:
+            recent.popleft()
+        change = form.format(value - recent[0][1])
         value = form.format(value)
     with st.container(border=True, width=150, height="stretch", gap=None):
         st.metric(title, value, change if re.search("[1-9]", change or "") else None, "off")
-        st.caption(plain(note))
+        st.caption(escape_markdown(note))
 
 
 def show_chart(
@@ -184,13 +178,13 @@ def show_chart(
 ) -> None:
     """Show a chart, with its description below it and for screen readers."""
     st.altair_chart(figure, key=key, alt=caption)
-    st.caption(plain(caption))
+    st.caption(escape_markdown(caption))
 
 
 def show_lines(
     table: pd.DataFrame, x: str, y: str, caption: str, *, key: str, series: str | None = None
 ) -> None:
-    """Show a line per series, told apart by colour and dashes."""
+    """Show one line per series, each with its own colour and dash pattern."""
     n_series = table[series].nunique() if series else 0
     chart = alt.Chart(table, title=y, height=280 + 18 * n_series).encode(
         alt.X(x, title=None if x == "time" else x),
@@ -199,8 +193,8 @@ def show_lines(
     )
     if series:
         legend = alt.Legend(title=None, orient="bottom", direction="vertical", labelLimit=300)
-        looks = [kind(series, sort=None, legend=legend) for kind in (alt.Color, alt.StrokeDash)]
-        show_chart(chart.mark_line(strokeWidth=2).encode(*looks), caption, key=key)
+        styles = [kind(series, sort=None, legend=legend) for kind in (alt.Color, alt.StrokeDash)]
+        show_chart(chart.mark_line(strokeWidth=2).encode(*styles), caption, key=key)
     else:
         show_chart(chart.mark_line(point=True), caption, key=key)
 
@@ -213,11 +207,11 @@ def show_table(table: pd.DataFrame, caption: str, *, key: str, **columns: Any) -
 def show_issue(severity: str, what: str, advice: str) -> None:
     """Show a problem and what to do about it."""
     show = {"critical": st.error, "high": st.error, "medium": st.warning}.get(severity, st.info)
-    show(f"**{severity}**: {plain(what)}  \n{plain(advice)}")
+    show(f"**{severity}**: {escape_markdown(what)}  \n{escape_markdown(advice)}")
 
 
-def plain(text: str) -> str:
-    """Return Markdown that shows a text as it is."""
+def escape_markdown(text: str) -> str:
+    """Escape Markdown in a text."""
     return "".join(f"\\{letter}" if letter in MARKUP else letter for letter in text)
 
 

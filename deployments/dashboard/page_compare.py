@@ -8,33 +8,32 @@ from tempfile import TemporaryDirectory
 import streamlit as st
 from rich.console import Console
 
-from quorumlab.dashboard.components import ask, choose_experiment, workspace
+from quorumlab.dashboard.components import choose_experiment, query, workspace
 from quorumlab.dashboard.queries import experiments, point_labels
 from quorumlab.flows.commands.compare import compare_experiments
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
 
 MAX_RUNS = 20_000
-"""Runs that a page compares. `quorumlab compare` has no such limit."""
+"""`quorumlab compare` has no such limit."""
 HEIGHT = 1_000
-"""Pixels of the comparison, which scrolls within them."""
 
 
 def show() -> None:
     """Show the page."""
     st.title("Compare")
-    known = ask(experiments) if workspace().has_ledger else None
+    known = query(experiments) if workspace().has_ledger else None
     if not known:
-        choose_experiment()  # says what to do
+        choose_experiment()  # shows the hint for an empty workspace
         return
     names = st.multiselect("Experiments", known, list(known)[:1], max_selections=10, key="compared")
     if not names:
         st.info("Choose an experiment.", icon=":material/info:")
         return
-    labels = ask(labels_of, tuple(names))
+    labels = query(labels_of, tuple(names))
     baseline = st.selectbox("Baseline", labels or (), key="baseline")
     with st.spinner("Comparing points"):
-        page = ask(compare, tuple(names), baseline)
+        page = query(compare, tuple(names), baseline)
     if page is not None:
         file = f"{'_'.join(names)}.html"
         st.download_button("Download this page", page, file, on_click="ignore")
@@ -42,7 +41,7 @@ def show() -> None:
 
 
 def labels_of(ledger: Ledger, names: tuple[str, ...]) -> list[str]:
-    """Return the points of experiments; of several, they are called EXPERIMENT/POINT."""
+    """Return point labels, as EXPERIMENT/POINT if there are several experiments."""
     prefixes = {name: f"{name}/" if len(names) > 1 else "" for name in names}
     return [p + label for name, p in prefixes.items() for label in point_labels(ledger, name)]
 

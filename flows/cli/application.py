@@ -1,16 +1,22 @@
-"""The application that all commands belong to, and their common options."""
+"""The Typer application and options that commands share."""
 
 from __future__ import annotations
 
+from importlib.metadata import version
 from pathlib import Path
 from typing import Annotated
 
 import typer
 from typer import Option
 
+from quorumlab.flows.cli.completion import complete
+
 app = typer.Typer(
     name="quorumlab",
-    help="Batch experiments on decentralised threat detection.\n\n--debug shows the traceback of an error.",
+    help="Run simulations in batches and find out which design is better.",
+    epilog="Start with [bold]quorumlab run +study=quickstart[/].\n\n"
+    "Add --debug to any command to see the traceback of an error.\n\n"
+    'Tab completion in bash: eval "$(quorumlab -sc install=bash)"',
     no_args_is_help=True,
     add_completion=False,
     pretty_exceptions_enable=False,
@@ -18,6 +24,24 @@ app = typer.Typer(
 )
 WorkspaceOption = Annotated[
     Path,
-    Option("--workspace", envvar="QUORUMLAB_WORKSPACE", help="Folder of everything kept."),
+    Option("--workspace", envvar="QUORUMLAB_WORKSPACE", help="Folder for all results."),
 ]
 DEFAULT_WORKSPACE = Path("workspace")
+
+
+def _show_version(is_asked: bool) -> None:  # noqa: FBT001 - typer passes it
+    if is_asked:
+        print(f"quorumlab {version('quorumlab')}")
+        raise typer.Exit
+
+
+@app.callback()
+def _common_options(
+    _: Annotated[
+        bool, Option("--version", callback=_show_version, help="Show the version and exit.")
+    ] = False,
+    _completion: Annotated[
+        str | None, Option("--shell-completion", "-sc", callback=complete, hidden=True)
+    ] = None,
+) -> None:
+    """Declare the options that come before a command."""

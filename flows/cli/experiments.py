@@ -1,31 +1,58 @@
-"""Commands that carry out experiments."""
+"""Commands that run experiments."""
 
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Any
 
 import typer
 from rich.console import Console
+from rich.panel import Panel
+from rich.table import Table
 from typer import Argument, Option
+from typer.core import TyperCommand
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
-from quorumlab.flows.config.overrides import choose_model
 
-PASSED_TO_HYDRA = ("--help", "-h", "--hydra-help", "--cfg", "-c", "--info", "-i", "--resolve", "-r")
-COMPLETION = ("--shell-completion", "-sc")
+PASSED_TO_HYDRA = (
+    "--hydra-help",
+    "--cfg",
+    "-c",
+    "--info",
+    "-i",
+    "--resolve",
+    "-r",
+    "--shell-completion",
+    "-sc",
+)
 
 PANEL = "Experiments"
+OVERRIDES = "[OPTIONS] [KEY=VALUE]..."
 ModelOption = Annotated[
     str | None,
-    Option(metavar="FILE.py:NAME", help="A model of your own: a function, a class, or a command."),
+    Option(metavar="FILE.py:NAME", help="Your model: a function, a class, or a command."),
 ]
 PythonOption = Annotated[
     Path | None,
-    Option(
-        help="The Python of your model, or the folder of its environment; by default the active one."
-    ),
+    Option(help="Python interpreter or environment for your model. Default: the active one."),
 ]
+
+
+class RunCommand(TyperCommand):
+    """A command whose help also lists the configuration groups."""
+
+    def format_help(self, ctx: Any, formatter: Any) -> None:
+        """Print the usual help, then the choices of each group."""
+        super().format_help(ctx, formatter)
+        from quorumlab.flows.config.overrides import CONF, choices_of
+
+        grid = Table.grid(padding=(0, 2, 0, 0))
+        grid.add_column(style="bold cyan")
+        for group in sorted({path.parent.name for path in CONF.glob("*/*.yaml")}):
+            grid.add_row(f"{'+' * (group == 'study')}{group}=", ", ".join(choices_of(group)))
+        Console(highlight=False).print(
+            Panel(grid, title="Choices", title_align="left", border_style="dim")
+        )
 
 
 @app.command(
@@ -33,29 +60,42 @@ PythonOption = Annotated[
     context_settings={
         "allow_extra_args": True,
         "ignore_unknown_options": True,
-        "help_option_names": [],
+        "help_option_names": ["--help", "-h"],
     },
-    options_metavar="[-m] [--dry-run] [--model FILE.py:NAME] [--python PATH] [--config-name NAME] [--cfg job] [--help]",
+    options_metavar=OVERRIDES,
+    cls=RunCommand,
 )
 def run(
     context: typer.Context,
-    multirun: Annotated[bool, Option("--multirun", "-m")] = False,
-    dry_run: Annotated[bool, Option("--dry-run")] = False,
+    multirun: Annotated[
+        bool, Option("--multirun", "-m", help="Run every combination of KEY=A,B lists.")
+    ] = False,
+    dry_run: Annotated[
+        bool, Option("--dry-run", help="Only estimate time, memory and disk.")
+    ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
-    config_name: Annotated[str, Option("--config-name", "-cn")] = "config",
+    config_name: Annotated[
+        str, Option("--config-name", "-cn", help="Hydra config to use.")
+    ] = "config",
 ) -> None:
-    """Run an experiment: every replicate of a configuration, [bold]KEY=VALUE[/] ...
+    """Run an experiment, or a sweep with -m [bold]KEY=A,B[/].
 
-    A sweep with -m KEY=A,B; a preset with +study=NAME; --cfg job shows the composed configuration
-    and --help all choices. The same command again goes on where it was.
+    Finished runs are reused, so repeat a command to resume or extend it.
+
+    quorumlab run +study=quickstart
+    quorumlab run -m adversary=colluder adversary.share=0,0.2,0.4
+    quorumlab run -m --model model.py:simulate parameters.rate=1,2
+
+    Common keys: experiment.name, experiment.replicates, simulation.steps.
+    Add [bold]--cfg job[/] to print all keys with their values.
     """
+    from quorumlab.flows.config.overrides import choose_model
+
     overrides = [*choose_model(model, python), *context.args]
-    if any(word.split("=")[0] in (*PASSED_TO_HYDRA, *COMPLETION) for word in overrides):
+    if any(word.split("=")[0] in PASSED_TO_HYDRA for word in overrides):
         from quorumlab.flows.config.hydra_config import hand_to_hydra
 
-        if not {"--help", "-h"}.isdisjoint(overrides):
-            print(context.get_usage())
         hand_to_hydra(overrides, config_name)
         return
     from quorumlab.flows.config.compose import compose_experiment
@@ -64,7 +104,7 @@ def run(
     if dry_run:
         from quorumlab.flows.commands.run import show_dry_run
 
-        show_dry_run(config, points, Console())
+        show_dry_run(config, points, Console(highlight=False))
     else:
         from quorumlab.flows.commands.run import launch_experiment
 
@@ -74,23 +114,26 @@ def run(
 @app.command(
     rich_help_panel=PANEL,
     context_settings={"allow_extra_args": True, "ignore_unknown_options": True},
-    options_metavar="[--json] [--model FILE.py:NAME] [--config-name NAME] [--debug]",
+    options_metavar=OVERRIDES,
 )
 def optimise(
     context: typer.Context,
     as_json: Annotated[
-        bool, Option("--json", help="One JSON document; what else there is goes to stderr.")
+        bool, Option("--json", help="Print JSON. Other output goes to stderr.")
     ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
-    config_name: Annotated[str, Option("--config-name", "-cn")] = "config",
+    config_name: Annotated[
+        str, Option("--config-name", "-cn", help="Hydra config to use.")
+    ] = "config",
 ) -> None:
-    """Find the best point: [bold]optimise.metric=... optimise.factors=...[/] and any KEY=VALUE.
+    """Search for the settings that give the best result.
 
-    Points are chosen by what those before have found. The same command again goes on where it was;
-    a larger optimise.trials adds to it.
+    Pass [bold]optimise.metric=... optimise.factors=...[/] and any other KEY=VALUE.
+    Repeat the command to resume. Raise optimise.trials to search further.
     """
     from quorumlab.flows.commands.optimise import optimise as run_optimisation
+    from quorumlab.flows.config.overrides import choose_model
 
     overrides = [*choose_model(model, python), *context.args]
     run_optimisation(overrides, config_name=config_name, as_json=as_json)
@@ -101,7 +144,7 @@ def resume(
     experiment: Annotated[str, Argument(help="Name of the experiment.")],
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Go on with an experiment after a crash or an interruption."""
+    """Continue an experiment after a crash or an interruption."""
     from quorumlab.flows.commands.run import launch_experiment, stored_experiment
 
     launch_experiment(*stored_experiment(workspace, experiment))
@@ -109,13 +152,13 @@ def resume(
 
 @app.command(rich_help_panel=PANEL)
 def status(
-    experiment: Annotated[str | None, Argument(help="Name; without it all.")] = None,
+    experiment: Annotated[str | None, Argument(help="Experiment name. Default: all.")] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Show progress and states, and what failed and why."""
+    """Show the progress of experiments and why runs failed."""
     from quorumlab.flows.commands.inspect import show_experiments, show_runs
 
     if experiment is None:
-        show_experiments(workspace, Console())
+        show_experiments(workspace, Console(highlight=False))
     else:
-        show_runs(workspace, experiment, Console())
+        show_runs(workspace, experiment, Console(highlight=False))

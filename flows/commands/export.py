@@ -36,17 +36,17 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         UserError: there is no such experiment; the folder is not empty.
     """
     if target.exists() and (not target.is_dir() or any(target.iterdir())):
-        raise UserError(f"{target} exists and is not empty: name another folder")
+        raise UserError(f"{target} exists and is not empty. Choose another folder")
     with opened(folder) as (place, ledger):
         experiment = find_experiment(ledger, name)
         config, _ = stored_points(experiment)
-        findings = collect_results(ledger, name)
+        results = collect_results(ledger, name)
         (target / "ledger").mkdir(parents=True)
         described = experiment.model_dump(mode="json")
         described["config"] = config.model_dump(mode="json", exclude={"workspace"})
         write_whole(target / "experiment.json", json.dumps(described, indent=2, allow_nan=False))
-        write_whole(target / "runs.parquet", runs_frame(findings.records).to_parquet(index=False))
-        write_whole(target / "steps.parquet", findings.steps.to_parquet(index=False))
+        write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
+        write_whole(target / "steps.parquet", results.steps.to_parquet(index=False))
         for file in COPIED:
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)
@@ -71,7 +71,7 @@ def _write_table(ledger: Ledger, runs: Sequence[dict[str, Any]], table: Table, p
     schema = pa.schema([("run_id", pa.string()), *columns])
     with pq.ParquetWriter(path, schema, compression="zstd") as writer:
         for run in runs:
-            for rows in stream_entries(ledger, run["id"], table.name):  # memory holds one batch
+            for rows in stream_entries(ledger, run["id"], table.name):  # one batch at a time
                 within = [(run["run_key"], *row[1:]) for row in rows if row[1] < run["horizon"]]
                 values = zip(*within, strict=True) if within else [()] * len(schema)
                 arrays = [pa.array(v, f.type) for v, f in zip(values, schema, strict=True)]

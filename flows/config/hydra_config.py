@@ -1,8 +1,9 @@
-"""What Hydra composes of `conf/` and overrides: plain values, with the choices of plug-ins."""
+"""Compose `conf/`, plug-ins and overrides into plain values with Hydra."""
 
 from __future__ import annotations
 
 import difflib
+import os
 import re
 import sys
 from collections.abc import Iterable, Iterator, Sequence
@@ -14,6 +15,7 @@ from typing import Any
 
 import hydra
 from hydra.core.config_store import ConfigStore
+from hydra.core.global_hydra import GlobalHydra
 from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.errors import HydraException
 from omegaconf import OmegaConf
@@ -35,8 +37,9 @@ MAX_MESSAGE = 400
 """Characters of Hydra's own message that are shown."""
 NOT_UNDERSTOOD = re.compile(
     r"LexerNoViableAltException: (.*?)\s*\^|no viable alternative at input '(.*?)'(?: See|$)"
+    r"|(?:mismatched|extraneous) input '(.*?)' expecting"
 )
-"""What Hydra's parser says of an override that it cannot read."""
+"""Hydra's messages for an override that it cannot read."""
 _seen: list[object] = []
 """Names and times of the files in `conf/` that cached compositions come from."""
 
@@ -45,7 +48,7 @@ _seen: list[object] = []
 def initialized(
     overrides: Sequence[str], config_name: str
 ) -> Iterator[tuple[list[str], dict[str, Path]]]:
-    """Let Hydra read `conf/` in a block; give the checked overrides, and the workspace among them.
+    """Let Hydra read `conf/` in a block. Yield the checked overrides, and the workspace among them.
 
     Earlier compositions are forgotten if a file has changed.
 
@@ -57,18 +60,22 @@ def initialized(
     if files != _seen:
         _compose.cache_clear()
         _seen[:] = files
-    with hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"):
-        try:
+    callers = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
+    GlobalHydra.instance().clear()
+    try:
+        with hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"):
             yield checked
-        except ValidationError as error:
-            raise ConfigurationError(describe_validation(error)) from error
+    except ValidationError as error:
+        raise ConfigurationError(describe_validation(error)) from error
+    finally:
+        GlobalHydra.instance().hydra = callers
 
 
 def composed(config_name: str, overrides: Sequence[str]) -> Values:
-    """Return what `hydra.compose` gives, as plain values.
+    """Return the result of `hydra.compose` as plain values.
 
     Reading and merging files takes a fifth of a second. The points of a sweep mostly differ in
-    plain values, which are set on a copy of what is composed of the other overrides.
+    plain values, which are set on a copy of the cached composition.
 
     Raises:
         HydraException: as `hydra.compose` does.
@@ -150,8 +157,8 @@ def _describe_hydra(error: Exception) -> str:
         return f"unknown key {shown(key)}; {hint}"
     if (given := NOT_UNDERSTOOD.search(text)) is not None:
         return (
-            f"cannot be understood: {shown(given[1] or given[2])}: a value with signs or spaces needs "
-            "quotes of its own, as in 'KEY=\"VALUE\"'"
+            f"cannot be understood: {shown(given[1] or given[2] or given[3])}: put a value with "
+            "special characters or spaces in quotes, as in 'KEY=\"VALUE\"'"
         )
     advice = r"\s*(Set the environment variable HYDRA_FULL_ERROR|Config search path).*"
     return shortened(re.sub(advice, "", text).removeprefix("In 'config': "), MAX_MESSAGE)
@@ -174,7 +181,7 @@ def owners_of(key: str) -> list[str]:
 
 
 def _nearest(key: str) -> str | None:
-    """Return the key that was probably meant: the same one in another section, or one alike.
+    """Return the key that was probably meant: the same one in another section, or a similar one.
 
     >>> _nearest("simulation.node"), _nearest("experiment.nodes"), _nearest("x")
     ('simulation.nodes', 'simulation.nodes', None)
@@ -231,7 +238,7 @@ def _store(group: str, name: str, node: Values, package: str | None = None) -> N
 
 
 def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
-    """Let Hydra's own command line answer --help, --cfg, --info and completion."""
+    """Let Hydra's own command line answer --cfg, --info and completion."""
     others, workspace = check_overrides(overrides, config_name)
     overrides = [*others, *(f"{key}={quoted(str(path))}" for key, path in workspace.items())]
     for group in ENTRY_POINTS:
@@ -241,10 +248,12 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
     for name in set(model_names()) - set(MODELS):
         _store("model", name, {"model": name}, package="_global_")
     provide_plugins(overrides)
-    sys.argv = ["quorumlab run", *adding_parameters(overrides)]
+    sys.argv = ["quorumlab", *adding_parameters(overrides)]
 
     @hydra.main(version_base=None, config_path=str(CONF), config_name=config_name)
     def show(config: object) -> None:
         del config
 
-    show()
+    os.environ["HYDRA_FULL_ERROR"] = "1"  # raise errors instead of printing them
+    with explained(overrides):
+        show()

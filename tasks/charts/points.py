@@ -10,10 +10,10 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.comparison.explanations import in_short
+from quorumlab.sim_core.analysis.comparison.explanations import short_verdict
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.analysis.comparison.formatting import digits_of
-from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, surest
+from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
 from quorumlab.sim_core.model_registry import meaning_of
 from quorumlab.sim_core.simulation import Direction
 from quorumlab.tasks.charts.theme import (
@@ -33,18 +33,18 @@ from quorumlab.tasks.charts.theme import (
 
 MAX_POINTS = 40
 MAX_DOTS = 100
-"""Single runs of a point: more of them hide each other, and take seconds to draw."""
+"""Runs drawn per point. More would overlap and take seconds to draw."""
 ROW = 26
 MAX_BAND = 4.0
-"""A smallest effect of more than so many times the largest difference does not set the scale."""
+"""The shaded band is clipped to this multiple of the largest difference."""
 MAX_CURVES = 8
 MAX_LEVELS = 24
-"""Values of a factor in a map."""
+"""Maximum number of values of a factor in a heat map."""
 MAX_PANELS = 8
 SHIFT = 0.012
 """Distance between the marks of neighbouring curves, as a share of the axis."""
 LOGARITHMIC = 100.0
-"""Ratio of the largest to the smallest value from which on an axis is logarithmic."""
+"""An axis is logarithmic if its values span at least this ratio."""
 X = "M-1,-1L1,1M-1,1L1,-1"
 VERDICTS = {
     Verdict.BETTER: (GREEN, "circle", GREEN),
@@ -55,7 +55,7 @@ VERDICTS = {
     Verdict.TOO_FEW: (ORANGE, "diamond", PAPER),
     Verdict.EQUAL: (GREY, "square", GREY),
 }
-"""Colour, shape and filling of a verdict's marker; hollow ones show no difference."""
+"""Colour, shape and fill of each verdict's marker."""
 
 
 def intervals(runs: pd.DataFrame, metrics: Sequence[str]) -> alt.TopLevelMixin:
@@ -101,8 +101,8 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
     """
     columns = ["point", "difference", "low", "high", "band", "text", "colour", "shape", "fill"]
     rows = [
-        (c.point, found.difference, found.ci_low, found.ci_high, c.smallest_effect or 0.0, in_short(c), *VERDICTS[c.verdict])
-        for c in surest(comparisons, MAX_POINTS)
+        (c.point, found.difference, found.ci_low, found.ci_high, c.smallest_effect or 0.0, short_verdict(c), *VERDICTS[c.verdict])
+        for c in most_significant(comparisons, MAX_POINTS)
         if (found := c.found).difference is not None
     ]  # fmt: skip
     table = pd.DataFrame(rows, columns=columns).astype(dict.fromkeys(columns[1:5], float))
@@ -137,8 +137,8 @@ def over_factors(
 ) -> dict[str, alt.TopLevelMixin]:
     """Return charts of a metric over the factors that vary, by the names of their files.
 
-    One or two factors have curves over a number and a map. Where points form no grid, or more
-    factors vary, each has a panel. Two named policies have none of these.
+    A grid of one or two factors gets curves and a heat map. Other designs get one panel per
+    factor. A single categorical factor gets no chart.
     """
     factors = sorted(factors_of(points), key=lambda f: (f.is_number, len(f.levels)), reverse=True)
     labels = [point.label for point in points]
@@ -175,12 +175,13 @@ def curves(table: pd.DataFrame, metric: str, factors: Sequence[Factor]) -> alt.T
     table["at"] = np.exp(places) if is_log else places
     scale = alt.Scale(type="log" if is_log else "linear", zero=False, nice=False, padding=12)
     ticks = list(across.levels) if len(across.levels) <= MAX_CURVES else alt.Undefined
-    looks = series("curve:N", names, title)
+    styles = series("curve:N", names, title)
     base = alt.Chart(table).encode(
-        alt.X("at:Q", title=across.name, scale=scale).axis(grid=False, values=ticks), looks["color"]
+        alt.X("at:Q", title=across.name, scale=scale).axis(grid=False, values=ticks),
+        styles["color"],
     )
     up = alt.Y("mean:Q", title=metric_label(metric).axis).scale(zero=False)
-    line = base.mark_line(point=alt.OverlayMarkDef(size=45)).encode(up, looks["strokeDash"])
+    line = base.mark_line(point=alt.OverlayMarkDef(size=45)).encode(up, styles["strokeDash"])
     bars = base.mark_rule(strokeWidth=1.5, opacity=0.7).encode(alt.Y("low:Q"), alt.Y2("high"))
     name = heading(metric, table, "mean with 95 % interval")
     return alt.layer(bars, line).properties(width=400, height=220, title=name)

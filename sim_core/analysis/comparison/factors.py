@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
+from operator import ne
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.comparison.pairing import LARGEST
+from quorumlab.sim_core.analysis.comparison.pairing import MAX_VALUE, Result
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, point_intervals
 from quorumlab.sim_core.runs.point_values import differing_settings
 
@@ -19,18 +21,18 @@ class PointResult:
 
     label: str
     values: Mapping[str, Any]
-    """What differs between points, by configuration key."""
+    """Settings that differ between points, by configuration key."""
     intervals: Mapping[str, Interval]
 
     def mean(self, metric: str) -> float | None:
         """Return the mean of a metric over the replicates, or None where it is undefined."""
         found = self.intervals.get(metric)
         mean = None if found is None else found.mean
-        return mean if mean is not None and abs(mean) < LARGEST else None
+        return mean if mean is not None and abs(mean) < MAX_VALUE else None
 
 
 def point_results(labels: Sequence[str], records: Sequence[RunRecord]) -> list[PointResult]:
-    """Return the points of some runs, with what differs between them and the means of each."""
+    """Return each point with its distinguishing settings and its means."""
     configs = {record.label: record.config for record in records}
     values = differing_settings([configs.get(label, {}) for label in labels])
     return list(map(PointResult, labels, values, point_intervals(records, labels)))
@@ -45,14 +47,14 @@ class Factor:
 
     @cached_property
     def is_number(self) -> bool:
-        """Whether values are numbers, so that distances between them mean something."""
+        """Whether all values are numbers."""
         return all(
             isinstance(value, int | float) and not isinstance(value, bool) for value in self.values
         )
 
     @cached_property
     def levels(self) -> tuple[Any, ...]:
-        """Values that occur: numbers by size, others in order of the points."""
+        """Distinct values: sorted if numeric, otherwise in the order of the points."""
         found = tuple(dict.fromkeys(self.values))
         return tuple(sorted(found)) if self.is_number else found
 
@@ -66,9 +68,9 @@ class Factor:
 
 
 def factors_of(points: Sequence[PointResult]) -> list[Factor]:
-    """Return the factors of some points, without those that follow from another.
+    """Return the factors that vary, except those that another factor determines.
 
-    How many liars there are follows from which liars there are, where each kind has its share.
+    For example, `adversary.share` is dropped if each kind of adversary has its own share.
 
     >>> values = [{"a": "none", "b": 1}, {"a": "liar", "a.share": 0.2, "b": 1}, {"a": "none", "b": 2}]
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
@@ -83,7 +85,32 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
     return kept
 
 
+def baseline_hint(records: Sequence[Result], baseline: str) -> str:
+    """Suggest another baseline for a point that differs from this one in several factors."""
+    configs = {
+        record.label: record.config
+        if isinstance(record, RunRecord)
+        else {str(column): value for column, value in enumerate(record.label.split(","))}
+        for record in records
+    }
+    settings = differing_settings(list(configs.values()))
+    factors = factors_of([PointResult("", values, {}) for values in settings])
+    levels = {label: [f.values[index] for f in factors] for index, label in enumerate(configs)}
+
+    def at_distance(label: str, n_factors: int) -> str | None:
+        own = levels.get(label, [])
+        return next((x for x in levels if sum(map(ne, own, levels[x])) == n_factors), None)
+
+    point = at_distance(baseline, 2)
+    if point is None or (neighbour := at_distance(point, 1)) is None:
+        return ""
+    return (
+        f"{point} differs from the baseline in two factors. To isolate one of them, "
+        f"compare with --baseline={shlex.quote(neighbour)}"
+    )
+
+
 def _follows(factor: Factor, other: Factor) -> bool:
-    """Return whether a factor's value is known where another's is, which says less than the point."""
+    """Return whether `other` determines `factor` without being unique to each point."""
     pairs = set(zip(other.values, factor.values, strict=True))
     return len(pairs) == len(other.levels) < len(factor.values)
