@@ -64,7 +64,7 @@ TESTS = {
 """Tests of each module, relative to `tests/unit`."""
 NO_EFFECT = ("fault_point", "LOG.", "log.", "telemetry.")
 """Calls that are never dropped: they only write logs and figures."""
-CPU_SECONDS = 200
+CPU_SECONDS = 120
 """Limit for one fault: an endless loop counts as noticed."""
 SANDBOX = (
     "bwrap --ro-bind / / --dev /dev --proc /proc --unshare-all --cap-drop ALL --die-with-parent "
@@ -210,18 +210,21 @@ def passes_schedules(seeds: range) -> bool:
     return True
 
 
+def run_tests(modules: list[ModuleType], *options: str) -> int:
+    """Run the tests of some modules; return pytest's exit code."""
+    files = dict.fromkeys(f"tests/unit/{name}.py" for module in modules for name in TESTS[module])
+    options += ("-qx", "--assert=plain", "-pno:cacheprovider", "-pno:xdist", "--tb=line")
+    with tempfile.TemporaryDirectory() as folder:
+        return pytest.main([*options, f"--basetemp={folder}/tests", *files])
+
+
 def look_for_faults(modules: list[ModuleType]) -> int:
     """Run schedules and the tests of some modules, the quickest first; return an exit code."""
-    if not passes_schedules(range(1, 13)):
+    if not passes_schedules(range(1, 9)):
         return BY_SCHEDULES
-    files = dict.fromkeys(f"tests/unit/{name}.py" for module in modules for name in TESTS[module])
-    options = ["-qx", "--assert=plain", "-pno:cacheprovider", "-pno:xdist", "--tb=line"]
-    options += ["--timeout=90", "--timeout-method=signal"]
-    with tempfile.TemporaryDirectory() as folder:
-        code = pytest.main([*options, f"--basetemp={folder}/tests", *files])
-    if code != pytest.ExitCode.OK:
+    if code := run_tests(modules, "--timeout=60", "--timeout-method=signal"):
         return BY_TESTS if code == pytest.ExitCode.TESTS_FAILED else BROKEN
-    return 0 if passes_schedules(range(13, 201)) else BY_SCHEDULES
+    return 0 if passes_schedules(range(9, 201)) else BY_SCHEDULES
 
 
 def start(fault: Fault | None) -> int:
@@ -286,7 +289,8 @@ def main() -> None:
     print(
         f"{len(chosen)} of {len(found)} possible faults. First, the tests without any:", flush=True
     )
-    if not passes_schedules(range(0)) or os.waitpid(start(None), 0)[1]:  # the first loads libraries
+    # First in this process, so that children find everything loaded. Then in a child, as a control.
+    if run_tests(list(TARGETS)) or os.waitpid(start(None), 0)[1]:
         sys.exit("The tests fail without a planted fault. Fix that first.")
     counts = Counter[str]()
     for fault, noticed_by in try_faults(chosen):
