@@ -66,12 +66,12 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
     """
     log.info("batch %d begins: %d runs", batch.index, len(batch.specs))
     work = _Work(batch.index, context, log)
-    is_alone, n_deaths = False, 0
+    n_deaths = 0
     while specs := [spec for spec in batch.specs if not work.is_over(spec.run_key)]:
         try:
-            is_alone |= not work.attempt(specs[:1] if is_alone else specs)
+            work.attempt(specs[:1] if work.one_by_one else specs)
         except WorkerDied as error:
-            is_alone, n_deaths = True, n_deaths + 1
+            work.one_by_one, n_deaths = True, n_deaths + 1
             text = f"{error}; its runs resume from their checkpoints"
             log.warning("batch %d: %s", batch.index, text)
             context.run.listener.warn(text)
@@ -85,6 +85,8 @@ class _Work:
 
     def __init__(self, index: int, context: BatchContext, log: Log) -> None:
         self.done: dict[str, Execution] = {}
+        self.one_by_one = False
+        """Whether each run is executed alone, to find the one that kills its process."""
         self._death: str | None = None
         """Why the last worker died."""
         self._index, self._context, self._log = index, context, log
@@ -97,12 +99,8 @@ class _Work:
         """Return whether a run has its result, or has failed."""
         return run_key in self.done and self.done[run_key].is_over
 
-    def attempt(self, specs: Sequence[RunSpec]) -> bool:
-        """Execute runs until they are over, or their worker dies.
-
-        Returns:
-            False if nothing was executed, because each run must be tried alone.
-        """
+    def attempt(self, specs: Sequence[RunSpec]) -> None:
+        """Execute runs until they are over, their worker dies, or they must run one by one."""
         self._specs = {spec.run_key: spec for spec in specs}
         self._claims = {claim.run_key: claim for claim in self._ledger.claim(specs)}
         for spec in specs:
@@ -110,12 +108,11 @@ class _Work:
                 self.done[spec.run_key] = Execution(spec.steps, is_over=True)
                 self._run.listener.ended(spec.run_key, None)
         specs = [spec for spec in specs if spec.run_key in self._claims]
-        if not specs:
-            return True
         if len(specs) > 1 and any(claim.was_abandoned for claim in self._claims.values()):
-            return False
-        if len(specs) == 1 and self._has_killed(specs[0]):
-            return True
+            self.one_by_one = True
+            return
+        if not specs or (len(specs) == 1 and self._has_killed(specs[0])):
+            return
         jobs = [self._job(spec) for spec in specs]
         with (
             self._run.telemetry.batch(self._index, len(specs)) as trace,
@@ -137,7 +134,6 @@ class _Work:
                 if self._context.stopping.is_set():
                     self._release()
                 raise
-        return True
 
     def _take(self, item: Item, trace: object) -> None:
         if isinstance(item, Attachment):
@@ -192,11 +188,10 @@ class _Work:
             LOG.debug("committed steps %d to %d", segment.first_step, segment.next_step)
             if is_over:
                 LOG.info("run finished")
-        if is_over:
-            self._run.telemetry.ended(None)
-            self._run.listener.ended(key, None)
-            if self._context.on_finished is not None:
-                self._context.on_finished(key)
+                self._run.telemetry.ended(None)
+                self._run.listener.ended(key, None)
+                if self._context.on_finished is not None:
+                    self._context.on_finished(key)
 
     def _keep(self, file: Attachment) -> None:
         """Save a worker's profile. A failure does not affect the run."""

@@ -211,8 +211,8 @@ class CheckpointFolder:
             temporary.rename(path)
             self._fsync_directory()
         except OSError as error:
-            with suppress(OSError):  # where there is no folder, there is no file
-                temporary.unlink(missing_ok=True)
+            with suppress(OSError):
+                temporary.unlink()
             raise FileWriteError(place=path, reason=error.strerror) from error
         offsets = accumulate(map(len, contents), initial=0)
         return [
@@ -255,7 +255,7 @@ class CheckpointFolder:
     def remove(self, name: str) -> None:
         """Remove a file whose checkpoints are not needed any more; one that stays is found as garbage."""
         with suppress(OSError):
-            self._path(name).unlink(missing_ok=True)
+            self._path(name).unlink()
 
     def _path(self, name: str) -> Path:
         """Return the path of a file, whose name may come from a database that was changed."""

@@ -346,8 +346,7 @@ class DiskPath:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT))
         self.disk.files[target.name] = self.disk.files.pop(self.name)
 
-    def unlink(self, *, missing_ok: bool) -> None:
-        assert missing_ok
+    def unlink(self) -> None:
         self.disk.at("unlink")
         self.disk.files.pop(self.name, None)
 

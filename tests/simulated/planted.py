@@ -146,6 +146,8 @@ def faults_in(module: ModuleType, names: tuple[str, ...]) -> Iterator[Fault]:
             and code.co_firstlineno in (node.lineno, *(d.lineno for d in node.decorator_list))
         )
         for parent in (spot, *(node for each in spot.body for node in ast.walk(each))):
+            if isinstance(parent, ast.keyword) and parent.arg == "strict":
+                continue  # an assertion about lengths, not behaviour
             for field, value in ast.iter_fields(parent):
                 nodes = value if isinstance(value, list) else [value]
                 for place, node in enumerate(nodes):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 import sqlite3
 import threading
 from contextlib import closing, suppress
@@ -115,6 +116,9 @@ def test_a_point_is_a_run_with_means_curves_and_its_replicates(folder: Path) -> 
         assert len(client.get_metric_history(point["mlflow_run_id"], "steps/messages_sent")) == 10
         table = client.download_artifacts(point["mlflow_run_id"], "replicates.csv")
         assert len(Path(table).read_text().splitlines()) == 1 + 2
+        assert Path(table).read_text().startswith("run_id,")
+        (mean,) = client.get_metric_history(point["mlflow_run_id"], "messages_sent")
+        assert mean.step == 0
     (whole,) = runs.keys() - {point["mlflow_run_id"] for point in found["points"]}
     assert runs[whole].data.params["simulation.nodes"] == "6"
     assert "table.csv" in runs[whole].data.params["data"]
@@ -191,6 +195,7 @@ def test_changed_points_are_replaced_and_others_stay(folder: Path) -> None:
     run(folder, "adversary=none,flipper,silent")
     after = {point["label"]: point["mlflow_run_id"] for point in summary(folder)["points"]}
     assert before.items() <= after.items()
+    shutil.rmtree(folder / "mlartifacts" / "experiment" / after["none"])  # a user has made room
     run(folder, "adversary=none,flipper,silent", "simulation.steps=14")
     grown = content(folder)
     assert grown.keys() == {"mine", "none", "flipper", "silent"}

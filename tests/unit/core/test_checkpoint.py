@@ -11,6 +11,7 @@ from typing import Any
 
 import msgspec
 import numpy as np
+import psutil
 import pytest
 import zstandard
 
@@ -181,6 +182,21 @@ def test_pickles_are_refused_and_not_opened(
             with pytest.raises(CheckpointMismatch):
                 read(forged)
     assert not (tmp_path / "unpickled").exists()
+
+
+def test_writing_creates_the_folder_and_closes_all_files(tmp_path: Path):
+    folder = CheckpointFolder(tmp_path / "new" / "checkpoints")
+    before = psutil.Process().num_fds()
+    for step in range(20):
+        folder.write([b"state"], run_key="a" * 64, step=step, epoch=1)
+    assert psutil.Process().num_fds() < before + 20
+
+
+def test_name_from_a_forged_ledger_removes_no_other_file(tmp_path: Path):
+    (tmp_path / "thesis").touch()
+    with pytest.raises(CheckpointMismatch):
+        CheckpointFolder(tmp_path).remove("thesis")
+    assert (tmp_path / "thesis").exists()
 
 
 def test_owners_of_a_run_write_different_files(tmp_path: Path):

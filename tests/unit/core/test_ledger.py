@@ -245,6 +245,28 @@ def test_previous_owner_learns_why_its_checkpoint_cannot_be_written(ledger, regi
         ledger.commit(new, next(simulate(spec)))
 
 
+def test_finished_run_cannot_be_released(ledger, register, make_spec):
+    spec = make_spec()
+    register(ledger, spec)
+    (claim,) = ledger.claim([spec])
+    ledger.commit_all([(claim, segment) for segment in simulate(spec)])
+    with pytest.raises(OwnershipLost):
+        ledger.release_claim(claim)
+    assert run_of(ledger, spec)["state"] == "finished"
+    (again,) = ledger.claim([make_spec(detail="all")])
+    assert (again.steps, again.checkpoints) == (0, ())
+
+
+def test_damaged_last_checkpoint_is_replaced(ledger, register, make_spec):
+    spec = make_spec()
+    register(ledger, spec)
+    for _ in range(2):
+        ledger.commit(ledger.claim([spec])[0], next(simulate(spec)))
+        (path,) = ledger._checkpoints.folder.iterdir()
+        assert path.read_bytes()
+        path.write_bytes(b"")
+
+
 def test_text_that_looks_like_sql_is_kept_as_text(ledger, register, make_spec):
     text = "x'; DROP TABLE run; --"
     spec = make_spec()

@@ -47,8 +47,8 @@ class Driver(Executor):
         self.attempts.append([spec.replicate for spec, _ in jobs])
         return self.worker(jobs)
 
-    def simulate(self) -> list[Execution]:
-        with LedgerWriter(self.run.ledger, segments=1) as writer:
+    def simulate(self, segments: int = 1) -> list[Execution]:
+        with LedgerWriter(self.run.ledger, segments=segments, flush_seconds=3_600) as writer:
             self.context = simulate.BatchContext(self.run, writer, self, self.finished.append)
             done = simulate.simulate_batch(Batch(0, self.specs), self.context, logging.getLogger())
         return [done[key] for key in self.keys]
@@ -131,7 +131,7 @@ def test_failed_run_keeps_the_steps_before_its_error(driver: Driver) -> None:
             yield RunError(job[0].run_key, "overflow", "")
 
     driver.worker = worker
-    assert driver.simulate() == [Execution(0, 2, is_over=True)] * 2
+    assert driver.simulate(segments=64) == [Execution(0, 2, is_over=True)] * 2
     assert driver.rows("state", "steps", "error") == [("failed", 2, "overflow")] * 2
     assert driver.finished == []
 
