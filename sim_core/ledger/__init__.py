@@ -1,1 +1,1 @@
-"""The append-only ledger: entries and hash chain (pure), tables, store."""
+"""The append-only ledger: its tables, storage, verification and validation."""

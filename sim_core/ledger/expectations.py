@@ -1,10 +1,9 @@
-# ruff: noqa: S608 - the queries are put together from the schema's own names
-"""What the rows of finished runs must meet, as queries for the rows that do not.
+# ruff: noqa: S608 - the queries are built from schema names only
+"""Validation rules for finished runs, as SQL queries that select violations.
 
-Each query looks at all runs of `{batch}` at once, and at the steps before the horizon up to which the
-experiment uses them. Its name is its identity in reports. The queries are in the SQL that SQLite and
-PostgreSQL share: subqueries in FROM have names, conditions are no numbers, and whatever is added up is
-NUMERIC, where no stored value overflows.
+Each query checks all runs in `{batch}` up to the experiment's horizon. Reports identify a rule by
+its name. Queries must work in both SQLite and PostgreSQL: give subqueries an alias, do not use
+booleans as numbers, and cast to NUMERIC before adding so that sums cannot overflow.
 """
 
 from __future__ import annotations
@@ -20,24 +19,24 @@ from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.simulation import EntryKind, Model
 
 CHAIN = "the chain recomputes"
-"""Rule for every model that `verify` checks."""
+"""Name of the hash chain rule, which `verify` checks for every model."""
 Run = Mapping[str, Any]
 """A row of `Ledger.runs_of`."""
 Kept = Callable[[str], frozenset[str]]
-"""From `ledger.detail` to the kinds of entries that are kept."""
+"""Maps `ledger.detail` to the entry kinds that are stored."""
 
 
 @dataclass(frozen=True)
 class Query:
-    """A rule, as the query for what breaks it."""
+    """A validation rule, expressed as a query for its violations."""
 
     name: str
     broken: str
-    """Selects `run`, `step` and `detail` (the evidence) of each place that breaks the rule."""
+    """Selects `run`, `step` and `detail` for each violation."""
 
     @property
     def by_run(self) -> str:
-        """The query for one row per broken run: `run_id`, `places` and the first one's `detail`."""
+        """A query with one row per invalid run: `run_id`, violation count `places`, first `detail`."""
         return f"""
             SELECT r.run_id, b.places, b.detail FROM {{batch}} AS r JOIN (
                 SELECT run, detail, count(*) OVER (PARTITION BY run) AS places,
@@ -47,7 +46,7 @@ class Query:
 
 
 class Compared(NamedTuple):
-    """One place where something stored is compared with what it should be."""
+    """A mismatch between a stored value and the expected one."""
 
     at: str
     expected: str
@@ -56,15 +55,15 @@ class Compared(NamedTuple):
 
 @dataclass(frozen=True)
 class Rules:
-    """What the runs of a model have to meet."""
+    """The validation rules of a model."""
 
     queries: tuple[Query, ...] = ()
     settings: Callable[[Run], Mapping[str, int | None]] = lambda _: {}
-    """Numbers of a run's settings that the queries use, as columns of `{batch}`."""
+    """Returns a run's integer settings, which become columns of `{batch}`."""
     comparisons: tuple[str, ...] = ()
     """Names of the rules that SQL cannot express."""
     compare: Callable[[Connection, Run], Mapping[str, list[Compared]]] = lambda _, __: {}
-    """Returns the places that break each of these."""
+    """Returns the mismatches for each rule in `comparisons`."""
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -72,9 +71,9 @@ class Rules:
         return (*(query.name for query in self.queries), *self.comparisons, CHAIN)
 
     def batch(self, runs: Sequence[Run]) -> str:
-        """Return the query for `{batch}`: these runs, one at least, with the settings that queries use.
+        """Return the `{batch}` subquery for one or more runs and their settings.
 
-        Only numbers of them become part of the query.
+        Only integers are interpolated into the SQL.
 
         >>> "(VALUES (7, 30, 16)) AS used" in Rules(settings=lambda _: {"n": 16}).batch([{"id": 7, "horizon": 30}])
         True
@@ -89,8 +88,8 @@ class Rules:
             for row in numbers
         )
         columns = "".join(
-            f", CAST(used.column{place} AS NUMERIC) AS {name}"
-            for place, name in enumerate(settings[0], 3)
+            f", CAST(used.column{index} AS NUMERIC) AS {name}"
+            for index, name in enumerate(settings[0], 3)
         )
         return f"""
             SELECT run.id AS run, run.run_key AS run_id, run.detail,
@@ -100,7 +99,7 @@ class Rules:
 
 @cache
 def rules_of(model: Model) -> Rules:
-    """Return what the runs of a model have to meet: rules for every model, and its own."""
+    """Return the common rules plus the model's own."""
     kinds, own = model.entries, model.expectations() or Rules()
     common = (
         Query("every step has a block", gaps("block")),
@@ -112,11 +111,11 @@ def rules_of(model: Model) -> Rules:
     return replace(own, queries=(*common, *own.queries))
 
 
-# --- parts of queries: `r` is a run of the batch, `e` an entry of it ------------------------
+# In all queries, `r` is a run of the batch and `e` is one of its entries.
 
 
 def entries(kind: str) -> str:
-    """Return the source of a kind's entries with their runs."""
+    """Return a FROM clause that joins a kind's entries with their runs."""
     return f"{{batch}} AS r JOIN {kind} AS e ON e.run = r.run AND e.step < r.horizon"
 
 
@@ -128,15 +127,17 @@ def described(kind: EntryKind, *shown: str) -> str:
     return "'" + " || ', ".join(parts)
 
 
-def where(source: str, kind: EntryKind, wrong: str, *shown: str) -> str:
+def where(source: str, kind: EntryKind, condition: str, *shown: str) -> str:
     """Return the query for entries `e` that satisfy a condition, with their keys and some columns."""
-    return f"SELECT e.run, e.step, {described(kind, *shown)} AS detail FROM {source} WHERE {wrong}"
+    return (
+        f"SELECT e.run, e.step, {described(kind, *shown)} AS detail FROM {source} WHERE {condition}"
+    )
 
 
 def gaps(table: str) -> str:
     """Return the query for steps without a row."""
     return f"""
-        SELECT run, step + 1 AS step, 'nothing of steps ' || (step + 1) || ' to ' || (next - 1) AS detail
+        SELECT run, step + 1 AS step, 'no rows for steps ' || (step + 1) || ' to ' || (next - 1) AS detail
         FROM (
             SELECT run, step, lead(step, 1, horizon) OVER (PARTITION BY run ORDER BY step) AS next
             FROM (
@@ -147,13 +148,13 @@ def gaps(table: str) -> str:
 
 
 def uncommitted(kind: EntryKind) -> str:
-    """Return the query for entries of steps that the run has not made."""
+    """Return the query for entries outside the run's committed steps."""
     source = f"{{batch}} AS r JOIN {kind.name} AS e ON e.run = r.run"
     return where(source, kind, "e.step < 0 OR e.step >= (SELECT steps FROM run WHERE id = r.run)")
 
 
 def unkept(kept: Kept, kind: EntryKind) -> str:
-    """Return the query for runs with entries that their detail does not keep."""
+    """Return the query for runs with entries that their `ledger.detail` excludes."""
     name = kind.name
     return f"""
         SELECT r.run, 0 AS step, '{name} entries, though detail is ' || r.detail AS detail

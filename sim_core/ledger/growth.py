@@ -1,4 +1,4 @@
-"""What may become of an experiment whose name exists: the same again, or more of it."""
+"""Rules for reusing an experiment's name: it may be repeated or extended, but not changed."""
 
 from __future__ import annotations
 
@@ -13,48 +13,49 @@ from quorumlab.sim_core.runs.plan import Plan, plan_runs, result_relevant
 
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:
-    """Return whether an experiment holds anything; if all its runs failed at once, another may have its name."""
+    """Return False if the experiment failed before its first step, so its name can be reused."""
     return existing.state != "failed" or any(run["steps"] for run in ledger.runs_of(existing.name))
 
 
 def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> None:
-    """Accept the same experiment with more points, replicates or steps, and nothing else.
+    """Check that a plan only adds points, replicates or steps to an existing experiment.
 
     Raises:
-        ExperimentConflict: saying what differs.
+        ExperimentConflict: anything else differs.
     """
     if existing.key == plan.key:
         return
     before, points = stored_points(existing)
-    found = []
+    conflicts = []
     if existing.environment.get("model_version") != load_model(config.model).version():
-        found.append("the code of the model has changed since")
+        conflicts.append("the code of the model has changed")
     if before.experiment.seed != config.experiment.seed:
-        found.append(f"experiment.seed was {before.experiment.seed}")
+        conflicts.append(f"experiment.seed was {before.experiment.seed}")
     if before.experiment.until is not None and config.experiment.until is None:
-        found.append("its points have as many replicates as experiment.until asked for")
+        conflicts.append("it was run with experiment.until")
     fewer = before.experiment.replicates > config.experiment.replicates
     if fewer and before.experiment.until is None and config.experiment.until is None:
-        found.append(f"it has {before.experiment.replicates} replicates already")
+        conflicts.append(f"it has {before.experiment.replicates} replicates already")
     if before.simulation.steps > config.simulation.steps:
-        found.append(f"it has {before.simulation.steps} steps already")
-    if not found:
+        conflicts.append(f"it has {before.simulation.steps} steps already")
+    if not conflicts:
         new = {content_hash(result_relevant(c)) for c in plan.configs}
         by_label = dict(zip(plan.labels, map(result_relevant, plan.configs), strict=True))
         old = plan_runs(before, points)
         if old.key != existing.key:
-            found.append("what the ledger has of it, or a data file, has changed since")
-        gone, keys = [], set[str]()
+            conflicts.append("its stored configuration or a data file has changed")
+        missing, keys = [], set[str]()
         for label, parts in zip(old.labels, map(result_relevant, old.configs), strict=True):
             if content_hash(parts) not in new:
-                gone.append(label)
+                missing.append(label)
                 now = by_label.get(label, parts)
                 keys |= {key for key in parts if parts[key] != now.get(key)}
-        if gone:
+        if missing:
             differences = f" in {', '.join(sorted(keys))}" if keys else ""
-            found.append(f"its points {', '.join(gone)} are missing or differ{differences}")
-    if found:
+            conflicts.append(f"its points {', '.join(missing)} are missing or differ{differences}")
+    if conflicts:
         raise ExperimentConflict(
-            f"experiment {plan.name!r} exists and cannot become this one: {'; '.join(found)}. Points, "
-            f"replicates and steps may only be added; choose another experiment.name, or none, or delete it: quorumlab clean {plan.name}"
+            f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
+            "add points, replicates and steps. Change or omit experiment.name, or delete the "
+            f"old experiment: quorumlab clean {plan.name}"
         )

@@ -1,6 +1,6 @@
-"""Check the rows of experiments and runs; a damaged one is an error that names its column.
+"""Validate experiment and run rows when they are read. Errors name the damaged column.
 
-Rows of a run's steps have hashes instead, see `verify`.
+Per-step rows are protected by hashes instead; see `verify`.
 """
 
 from __future__ import annotations
@@ -21,28 +21,28 @@ from quorumlab.sim_core.runs.plan import Label, Point
 from quorumlab.sim_core.schema import Name
 from quorumlab.sim_core.simulation import Model
 
-ADVICE = "Another program has changed it: restore a copy of the ledger, or choose another workspace"
+ADVICE = "Another program or quorumlab version may have written it: restore a copy of the ledger, or choose another workspace"
 MAX_REASON = 200
 MAX_STEPS = 10_000_000
-"""As `simulation.steps` allows."""
+"""The upper limit of `simulation.steps`."""
 
 
 def _printable(text: str) -> str:
     if not text.isprintable():
-        raise ValueError("holds a control character")
+        raise ValueError("contains a control character")
     return text
 
 
 Text = Annotated[str, AfterValidator(_printable)]
 State = Annotated[Text, Field(min_length=1, max_length=40)]
-"""One that nobody knows is shown as it is, and leads to nothing."""
+"""Unknown states are displayed but otherwise ignored."""
 Hash = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
 Count = Annotated[int, Field(ge=0)]
 Seconds = Annotated[float, Field(ge=0)]
 
 
 class _Row(BaseModel):
-    """Values as they are, none made to fit."""
+    """Strict validation, without type coercion."""
 
     model_config = ConfigDict(strict=True, allow_inf_nan=False)
 
@@ -73,7 +73,7 @@ class _Run(_Row):
     replicate: Count
     model_version: Text
     detail: Text
-    """One that nobody knows is a break that `verify` and validation name; see `kept_kinds`."""
+    """Unknown values are reported by `verify` and validation; see `kept_kinds`."""
     epoch: Count
     state: State
     steps: Annotated[int, Field(ge=0, le=MAX_STEPS)]
@@ -95,19 +95,19 @@ class _Run(_Row):
 RUNS = TypeAdapter(list[_Run])
 
 
-def damaged(place: str, column: str, reason: object) -> LedgerFailed:
+def damaged(location: str, column: str, reason: object) -> LedgerFailed:
     """Return the error that names a damaged column."""
     return LedgerFailed(
-        f"the ledger's row of {place} is damaged: column {column}: {reason}. {ADVICE}"
+        f"the ledger's row of {location} is damaged: column {column}: {reason}. {ADVICE}"
     )
 
 
-def _first_error(place: str, error: ValidationError, *, skip: int = 0) -> LedgerFailed:
-    """Return the error that names the first wrong column; `skip` parts of its path name none."""
+def _first_error(location: str, error: ValidationError, *, skip: int = 0) -> LedgerFailed:
+    """Return an error for the first invalid column, ignoring the first `skip` parts of its path."""
     first = error.errors()[0]
     column = ".".join(shortened(str(part)) for part in first["loc"][skip:])
     reason = shortened(first["msg"].removeprefix("Value error, "), MAX_REASON)
-    return damaged(place, column, f"{reason}, found {shown(first['input'])}")
+    return damaged(location, column, f"{reason}, found {shown(first['input'])}")
 
 
 def checked_experiment(row: Mapping[str, Any]) -> Experiment:
@@ -125,24 +125,24 @@ def checked_experiment(row: Mapping[str, Any]) -> Experiment:
 
 
 def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Return rows of `Ledger.runs_of` as they are.
+    """Validate and return rows of `Ledger.runs_of`.
 
     Raises:
-        LedgerFailed: one is damaged.
+        LedgerFailed: a row is damaged.
     """
-    place = f"experiment {experiment}, run "
+    location = f"experiment {experiment}, run "
     try:
         RUNS.validate_python(rows)
     except ValidationError as error:
         number = error.errors()[0]["loc"][0]
         key = rows[number]["run_key"] if isinstance(number, int) else ""
         name = shown(key[:12] if isinstance(key, str) else key)
-        raise _first_error(place + name, error, skip=1) from error
+        raise _first_error(location + name, error, skip=1) from error
     return list(rows)
 
 
 def model_of(run: Mapping[str, Any]) -> Model:
-    """Return what was simulated in a run, by its row.
+    """Return the model of a run row.
 
     Raises:
         LedgerFailed: its configuration names no model.
@@ -155,16 +155,16 @@ def model_of(run: Mapping[str, Any]) -> Model:
 
 
 def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]]:
-    """Return configuration and points of an experiment as the ledger has them.
+    """Return an experiment's stored configuration and points.
 
     Raises:
-        LedgerFailed: what is stored is no configuration (any more).
+        LedgerFailed: the stored configuration is invalid.
         ConfigurationError: a plug-in that it names is not installed, or cannot be used.
     """
-    place = f"experiment {experiment.name}"
+    location = f"experiment {experiment.name}"
     points = [Point(label=p["label"], settings=p["settings"]) for p in experiment.points]
     if not points:
-        raise damaged(place, "points", "there are none")
+        raise damaged(location, "the list is empty")
     column = "config"
     try:
         config = experiment_config(experiment.config)
@@ -172,16 +172,15 @@ def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]
             column = f"points, {point.label}"
             config.with_settings(point.settings)
     except PluginError as error:
-        where = f"{place}, column {column} of its row in the ledger"
+        where = f"{location}, column {column} of its row in the ledger"
         raise ConfigurationError(f"{where}: {error}") from error
     except ConfigurationError as error:
-        reason = f"{error}. Unless another version of this program wrote it"
-        raise damaged(place, column, reason) from error
+        raise damaged(location, column, error) from error
     return config, points
 
 
 def kept_kinds(model: Model, run_key: str, detail: str) -> frozenset[str]:
-    """Return the kinds of entries of which a run keeps the rows.
+    """Return the entry kinds that a run stores as rows.
 
     Raises:
         LedgerFailed: its detail is unknown.
@@ -193,20 +192,22 @@ def kept_kinds(model: Model, run_key: str, detail: str) -> frozenset[str]:
 
 
 def label_of(experiment: Experiment, row: Mapping[str, Any]) -> str:
-    """Return the label of the point that a run of an experiment is at.
+    """Return the label of a run's point.
 
     Raises:
         LedgerFailed: the experiment has no such point.
     """
     n_points = len(experiment.points)
     if row["point"] >= n_points:
-        place = f"experiment {experiment.name}, run {row['run_key'][:12]}"
-        raise damaged(place, "point", f"{row['point']}, but the experiment has {n_points} points")
+        location = f"experiment {experiment.name}, run {row['run_key'][:12]}"
+        raise damaged(
+            location, "point", f"{row['point']}, but the experiment has {n_points} points"
+        )
     return str(experiment.points[row["point"]]["label"])
 
 
 def read_json(text: Any) -> Any:
-    """Return the content of a JSON column; what is no JSON stays a text, which checking the row refuses."""
+    """Parse a JSON column. Invalid JSON is returned unchanged, so that row validation reports it."""
     try:
         return json.loads(text)
     except (ValueError, TypeError, RecursionError):

@@ -1,4 +1,4 @@
-"""Entries as rows of the database: write them, read them, and pack them as they were hashed."""
+"""Write and read ledger entries as database rows, and repack rows for hashing."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 Row = Sequence[Any]
 NAN = float("nan")
 CODES = {"u1": "B", "u4": "I", "i2": "h", "i8": "q", "f4": "f", "f8": "d"}
-"""How `struct` calls the fields of records."""
+"""`struct` format code of each NumPy field type."""
 
 
 def entry_rows(run: int, entries: Entries) -> Iterator[tuple[Any, ...]]:
@@ -47,19 +47,19 @@ def entry_rows(run: int, entries: Entries) -> Iterator[tuple[Any, ...]]:
 def insert_entries(
     connection: Connection, table: Table, parts: Sequence[tuple[int, Entries]]
 ) -> None:
-    """Write entries of runs, given by run and entries; none of them may exist already."""
-    found = chain.from_iterable(entry_rows(run, entries) for run, entries in parts if len(entries))
-    insert_rows(connection, table, list(found))
+    """Insert new entries, given as (run, entries) pairs."""
+    rows = chain.from_iterable(entry_rows(run, entries) for run, entries in parts if len(entries))
+    insert_rows(connection, table, list(rows))
 
 
 def insert_rows(connection: Connection, table: Table, rows: Sequence[Row]) -> None:
-    """Write rows, in the order of the table's columns; PostgreSQL gets them by COPY."""
+    """Insert rows whose values are in column order. Uses COPY on PostgreSQL."""
     if not rows:
         return
     names = table.columns.keys()
     if connection.dialect.name == "sqlite":
-        marks = ", ".join("?" * len(names))
-        connection.exec_driver_sql(f"INSERT INTO {table.name} VALUES ({marks})", list(rows))  # noqa: S608 - names come from the schema
+        placeholders = ", ".join("?" * len(names))
+        connection.exec_driver_sql(f"INSERT INTO {table.name} VALUES ({placeholders})", list(rows))  # noqa: S608 - names come from the schema
         return
     driver: Any = connection.connection.driver_connection
     statement = f"COPY {table.name} ({', '.join(names)}) FROM STDIN"
@@ -69,7 +69,7 @@ def insert_rows(connection: Connection, table: Table, rows: Sequence[Row]) -> No
 
 
 def pack_records(kind: EntryKind, rows: Sequence[Row]) -> bytes:
-    """Return the records of rows without their run, as they were hashed.
+    """Pack rows, without their `run` column, into the bytes that were hashed.
 
     Raises:
         ValueError: a value does not fit its field, or arrays have different lengths.
@@ -78,13 +78,13 @@ def pack_records(kind: EntryKind, rows: Sequence[Row]) -> bytes:
         return b""
     arrays = _arrays(kind)
     if not all(isinstance(rows[0][k], bytes) for k in arrays):
-        raise ValueError("a number stands in place of an array")
+        raise ValueError("expected an array, found a number")
     return b"".join(map(_packer(kind, tuple(len(rows[0][k]) for k in arrays)), rows))
 
 
 @cache
 def _arrays(kind: EntryKind) -> tuple[int, ...]:
-    """Return the places of the fields that are arrays."""
+    """Return the indices of the array fields."""
     names = kind.record.names or ()
     return tuple(k for k, name in enumerate(names) if kind.record[name].subdtype is not None)
 
@@ -110,9 +110,9 @@ def _packer(kind: EntryKind, sizes: tuple[int, ...]) -> Callable[[Row], bytes]:
     pack_values = Struct("<" + "".join(codes)).pack
 
     def pack(row: Row) -> bytes:
-        for k, size in arrays.items():  # `struct` would fill up a shorter one
+        for k, size in arrays.items():  # `struct` would silently pad a short array
             if not isinstance(row[k], bytes) or len(row[k]) != size:
-                raise ValueError(f"{names[k]} has another length than {size} bytes")
+                raise ValueError(f"{names[k]} does not have a length of {size} bytes")
         values = row
         if texts or None in row:
             values = [NAN if value is None else value for value in row]
@@ -132,22 +132,21 @@ ROWS_AT_ONCE = 10_000
 def stream_entries(ledger: Ledger, run: int, kind: str) -> Iterator[list[tuple[Any, ...]]]:
     """Yield the entries of a kind, or the blocks, of a run in the order of their keys, in batches.
 
-    Every batch is a query of its own that starts after the last key, so that reading holds no
-    transaction open, and sees rows that are committed meanwhile.
+    Uses keyset pagination, so no transaction stays open and newly committed rows are included.
     """
     table = next(table for table in row_tables() if table.name == kind)
     keys = [column for column in table.primary_key if column.name != "run"]
     statement = select(table).where(table.c.run == run).order_by(*keys).limit(ROWS_AT_ONCE)
-    following = statement
+    next_page = statement
     while True:
         with ledger.reading() as connection:
-            rows = [tuple(row) for row in connection.execute(following)]
+            rows = [tuple(row) for row in connection.execute(next_page)]
         if rows:
             yield rows
         if len(rows) < ROWS_AT_ONCE:
             return
         last = map(literal, rows[-1][1 : 1 + len(keys)])
-        following = statement.where(tuple_(*keys) > tuple_(*last))
+        next_page = statement.where(tuple_(*keys) > tuple_(*last))
 
 
 def read_table(ledger: Ledger, table: Table, runs: Sequence[int]) -> pd.DataFrame:
@@ -163,7 +162,7 @@ def read_table(ledger: Ledger, table: Table, runs: Sequence[int]) -> pd.DataFram
 
 
 def read_step_metrics(ledger: Ledger, runs: Sequence[int]) -> pd.DataFrame:
-    """Return the metrics of each step of models without entries of their own, a column for each."""
-    found = read_table(ledger, entry_table(STEP_METRIC), runs)
-    wide = found.pivot(index=["run", "step"], columns="name", values="value")
+    """Return the `step_metric` entries of runs, with one column per metric."""
+    rows = read_table(ledger, entry_table(STEP_METRIC), runs)
+    wide = rows.pivot(index=["run", "step"], columns="name", values="value")
     return wide.rename_axis(columns=None).reset_index()

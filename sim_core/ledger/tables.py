@@ -1,4 +1,4 @@
-"""Tables of the ledger database: create them, find missing ones, and refuse those of other versions.
+"""The ledger's tables, their creation and schema version checks.
 
 The columns of an entry's table are `run` and the fields of its record, in this order; arrays are stored as
 the record's own bytes (little-endian), so that digests can be recomputed from rows.
@@ -34,7 +34,7 @@ from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind
 
 
 class Experiment(SQLModel, table=True):
-    """An experiment as the user asked for it."""
+    """An experiment with its configuration and points."""
 
     name: str = Field(primary_key=True)
     key: str
@@ -61,7 +61,7 @@ class Run(SQLModel, table=True):
     model_version: str
     detail: str
     epoch: int = 0
-    """Raised by each driver that claims the run; writes of an older epoch are dropped."""
+    """Fencing token, incremented by each claim. Writes from an older epoch are dropped."""
     state: str = "planned"
     """planned, running, finished, failed, quarantined"""
     steps: int = 0
@@ -69,17 +69,17 @@ class Run(SQLModel, table=True):
     head: str | None = None
     """Hash of the last committed block: the run's fingerprint."""
     claimed_at: float | None = None
-    """When the run was claimed first (seconds since 1970): origin of metric timestamps."""
+    """Unix time of the first claim, used as the origin of metric timestamps."""
     wall_seconds: float = 0.0
     cpu_seconds: float = 0.0
     peak_rss_mb: float = 0.0
     error: str | None = None
     tries: int = Field(default=0, sa_column_kwargs={"server_default": "0"})
-    """Claims since the last committed step: how often whoever executed it has died there."""
+    """Claims since the last committed step. Counts repeated crashes at the same step."""
 
 
 class ExperimentRun(SQLModel, table=True):
-    """Which run an experiment uses for which point and replicate, up to which step."""
+    """Links an experiment's point and replicate to a run and its horizon."""
 
     experiment: str = Field(primary_key=True, foreign_key="experiment.name")
     run: int = Field(primary_key=True, foreign_key="run.id", index=True)
@@ -98,11 +98,11 @@ class Summary(SQLModel, table=True):
     head: str
     metrics: dict[str, Any] = Field(sa_column=Column(JSON, nullable=False))
     validated: str | None = None
-    """Fingerprint of what was found to meet every expectation, see `validated`."""
+    """Fingerprint of the run when it last passed validation; see `validation.changed_runs`."""
 
 
 class CheckpointFile(SQLModel, table=True):
-    """A checkpoint in a file; a row never lacks its file."""
+    """The location of a checkpoint. The file exists for as long as the row does."""
 
     run: int = Field(primary_key=True, foreign_key="run.id")
     step: int = Field(primary_key=True)
@@ -119,7 +119,7 @@ def core_table(model: type[SQLModel]) -> Table:
 
 
 def _table_of_steps(name: str, *columns: Column[Any]) -> Table:
-    """Return a table whose rows lie in the tree of their key: half the file of one with rowids."""
+    """Return a per-step table. WITHOUT ROWID halves its size in SQLite."""
     return Table(
         name,
         SQLModel.metadata,
@@ -155,7 +155,7 @@ BLOCKS = _table_of_steps(
     Column("step", BigInteger, primary_key=True, autoincrement=False),
     *(Column(name, LargeBinary, nullable=False) for name in ("previous", "hash", "digests")),
 )
-"""Each step's place in the chain, with the digests of all kinds of entries."""
+"""One hash chain block per step, with the digests of all entry kinds."""
 
 
 @cache
@@ -172,11 +172,11 @@ def all_tables() -> tuple[Table, ...]:
 
 
 HEAD = 7
-"""Version of `tables`, and of the settings stored in them. Raise it with every change."""
+"""Schema version. Increment it whenever the tables or the stored settings change."""
 VERSION_TABLE = "alembic_version"
 """Alembic can take over once a released schema changes."""
 CREATE_LOCK = 0x71756F72
-"""Number of PostgreSQL's advisory lock under which one process at a time creates tables."""
+"""Key of the PostgreSQL advisory lock that serialises table creation."""
 
 
 def create_tables(engine: Engine, place: str) -> None:
@@ -207,7 +207,7 @@ def create_tables(engine: Engine, place: str) -> None:
 
 
 def schema_of(connection: Connection) -> int | None:
-    """Return the schema of a database; None where it has no tables yet."""
+    """Return the schema version, or None if the database has no tables yet."""
     if connection.dialect.name == "sqlite":
         return int(connection.execute(text("PRAGMA user_version")).scalar_one()) or None
     if not inspect(connection).has_table(VERSION_TABLE):
@@ -221,17 +221,17 @@ def refuse_unknown(found: int | None, place: str) -> None:
     """Check that this program can read a schema.
 
     Raises:
-        WorkspaceError: it is of another version.
+        WorkspaceError: the schema version differs.
     """
     if found is not None and found != HEAD:
         raise LedgerVersion(place=place, found=found, expected=HEAD)
 
 
 def refuse_other_file(path: Path) -> None:
-    """Check a SQLite file without changing a byte of it.
+    """Check the schema version of a SQLite file without modifying it.
 
     Raises:
-        WorkspaceError: it is of another version, or no database.
+        WorkspaceError: the version differs, or the file is not a database.
     """
     if not path.exists():
         return
@@ -244,14 +244,16 @@ def refuse_other_file(path: Path) -> None:
 
 
 def missing_parts(connection: Connection) -> dict[str, str]:
-    """Return the tables and indexes that a database lacks: by name, the SQL that creates them."""
-    found = inspect(connection)
-    present = set(found.get_table_names())
+    """Return the CREATE statement of each missing table and index, by name."""
+    inspector = inspect(connection)
+    present = set(inspector.get_table_names())
     missing: dict[str, Any] = {
         t.name: CreateTable(t) for t in all_tables() if t.name not in present
     }
     for table in all_tables():
-        names = {i["name"] for i in found.get_indexes(table.name)} if table.name in present else ()
+        names = (
+            {i["name"] for i in inspector.get_indexes(table.name)} if table.name in present else ()
+        )
         missing |= {str(i.name): CreateIndex(i) for i in table.indexes if i.name not in names}
     return {
         name: " ".join(str(statement.compile(dialect=connection.dialect)).split())

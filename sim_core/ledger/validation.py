@@ -1,6 +1,6 @@
-"""Validate the finished runs of an experiment; the report, as values and as a page.
+"""Validate the finished runs of an experiment and render the report.
 
-`quorumlab.tasks.expectations` has Great Expectations ask the same queries.
+`quorumlab.tasks.expectations` runs the same queries through Great Expectations.
 """
 
 from __future__ import annotations
@@ -36,21 +36,21 @@ FINGERPRINTED = (
 
 @dataclass(frozen=True)
 class Failure:
-    """One broken expectation of one run."""
+    """One failed expectation of one run."""
 
     expectation: str
     run_id: str
     detail: str
-    """The first place: step, proposal, node, what was expected and found."""
+    """The first violation: its step, proposal or node, and the expected and found values."""
 
 
 @dataclass(frozen=True)
 class ValidationReport:
-    """What the ledger's runs satisfy, and what they do not."""
+    """The result of validating a set of runs."""
 
     success: bool
     expectations: tuple[str, ...]
-    """Rules that every run was held against; none where no run was finished."""
+    """Names of the rules that were checked. Empty if no run has finished."""
     failed: tuple[Failure, ...]
 
     def in_words(self) -> str:
@@ -84,19 +84,19 @@ class ValidationReport:
 
 
 def expectation_names(runs: Sequence[Run]) -> tuple[str, ...]:
-    """Return the names of the rules that runs are held against."""
+    """Return the names of the rules that apply to the runs."""
     models = dict.fromkeys(map(model_of, runs))
     return tuple(dict.fromkeys(name for model in models for name in rules_of(model).names))
 
 
 Broken = tuple[str, str, int, str]
-"""Expectation, run key, number of places, and the first one in words."""
+"""Expectation, run key, number of violations, and a description of the first."""
 Ask = Callable[[Rules, Sequence[Run]], Iterable[Broken]]
-"""Asks the queries of rules about runs."""
+"""Executes the rules' queries for a batch of runs."""
 
 
 def finished_runs(ledger: Ledger, experiment: str, keys: Sequence[str] | None = None) -> list[Run]:
-    """Return the runs of an experiment, all or those with some keys, that reach their horizon."""
+    """Return an experiment's runs that have reached their horizon, optionally filtered by key."""
     return [run for run in ledger.runs_of(experiment, keys) if run["summary"] is not None]
 
 
@@ -106,21 +106,21 @@ def validate_runs(
     ask: Ask | None = None,
     on_progress: Callable[[int], None] = lambda _: None,
 ) -> ValidationReport:
-    """Return the report on runs of `finished_runs`.
+    """Validate runs returned by `finished_runs`.
 
-    Without `ask`, the database itself answers the queries. `on_progress` gets the number of runs that
-    are done, some at a time.
+    By default, queries go directly to the database. `on_progress` receives the number of validated
+    runs after each batch.
     """
     failed: list[Failure] = []
     n_done = 0
     for model in dict.fromkeys(map(model_of, runs)):
-        rules, mine = rules_of(model), [run for run in runs if model_of(run) is model]
-        for part in in_batches(mine):
+        rules, model_runs = rules_of(model), [run for run in runs if model_of(run) is model]
+        for part in in_batches(model_runs):
             broken = list((ask or partial(ask_database, ledger))(rules, part))
-            for name, run, places in compare_runs(ledger, rules, part):
-                at, expected, found = places[0]
+            for name, run, mismatches in compare_runs(ledger, rules, part):
+                at, expected, found = mismatches[0]
                 detail = f"expected {expected}, found {found}" if expected else found
-                broken.append((name, run["run_key"], len(places), f"{at}: {detail}"))
+                broken.append((name, run["run_key"], len(mismatches), f"{at}: {detail}"))
             failed += [
                 Failure(name, key, detail if n == 1 else f"{detail} (and {n - 1} more)")
                 for name, key, n, detail in broken
@@ -131,7 +131,7 @@ def validate_runs(
 
 
 def ask_database(ledger: Ledger, rules: Rules, runs: Sequence[Run]) -> Iterator[Broken]:
-    """Yield what breaks the queries."""
+    """Execute the rules' queries and yield the violations."""
     for query in rules.queries:
         with ledger.reading() as connection:
             statement = query.by_run.format(batch=f"({rules.batch(runs)})")
@@ -142,48 +142,48 @@ def ask_database(ledger: Ledger, rules: Rules, runs: Sequence[Run]) -> Iterator[
 def compare_runs(
     ledger: Ledger, rules: Rules, runs: Sequence[Run]
 ) -> Iterator[tuple[str, Run, list[Compared]]]:
-    """Yield each broken rule that SQL cannot express, with the run and the places where values differ."""
+    """Check the hash chain and the non-SQL rules. Yield rule, run and mismatches for each failure."""
     breaks = verify_runs(ledger, runs)
     with ledger.reading() as connection:
         for run in runs:
-            places = dict(rules.compare(connection, run))
+            mismatches = dict(rules.compare(connection, run))
             if (broken := breaks.get(run["id"])) is not None:
-                places[CHAIN] = [Compared(f"step {broken.step}", "", broken.message)]
-            yield from ((name, run, found) for name, found in places.items() if found)
+                mismatches[CHAIN] = [Compared(f"step {broken.step}", "", broken.message)]
+            yield from ((name, run, found) for name, found in mismatches.items() if found)
 
 
 def changed_runs(
     ledger: Ledger, runs: Sequence[Run], known: Mapping[int, str] | None = None
 ) -> dict[int, str]:
-    """Return the fingerprint of each run that has changed since it was found valid, by its number.
+    """Return the fingerprints of runs that changed since they passed validation, by run id.
 
-    A run has not changed if its columns give the fingerprint that was noted then, and its rows give
-    the head that is among them. Rows are not read again of runs in `known`, with their fingerprints.
+    A run is unchanged if its fingerprint equals the stored one and its hash chain verifies. The
+    chain check is skipped for runs whose fingerprint is in `known`.
     """
-    found = {
+    fingerprints = {
         run["id"]: content_hash([code_of_rules(model_of(run)), *(run[c] for c in FINGERPRINTED)])
         for run in runs
     }
-    noted = known or {}
-    same = [run for run in runs if run["validated"] == found[run["id"]]]
-    broken = verify_runs(ledger, [r for r in same if noted.get(r["id"]) != r["validated"]])
+    verified = known or {}
+    unchanged = [run for run in runs if run["validated"] == fingerprints[run["id"]]]
+    broken = verify_runs(ledger, [r for r in unchanged if verified.get(r["id"]) != r["validated"]])
     return {
-        run["id"]: found[run["id"]]
+        run["id"]: fingerprints[run["id"]]
         for run in runs
-        if run["validated"] != found[run["id"]] or run["id"] in broken
+        if run["validated"] != fingerprints[run["id"]] or run["id"] in broken
     }
 
 
 @cache
 def code_of_rules(model: Model) -> str:
-    """Return what the verdict depends on besides the ledger: the code of ledger and model."""
+    """Return a hash of the ledger and model code that validation depends on."""
     folders = Path(__file__).parent, Path(inspect.getfile(type(model))).parent
     code = [path.read_text("utf-8") for folder in folders for path in sorted(folder.glob("*.py"))]
     return content_hash([code, model.version()])
 
 
 def render_html(report: ValidationReport, experiment: str) -> str:
-    """Return the report as one page that needs nothing else.
+    """Render the report as a self-contained HTML page.
 
     >>> report = ValidationReport(False, ("a", "messages add up"), (Failure("messages add up", "5f14", "step 3"),))
     >>> "1 of 2 expectations are not met, in 1 run." in render_html(report, "e")

@@ -23,14 +23,14 @@ from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_has
 from quorumlab.sim_core.simulation import EntryKind, Model
 
 MAX_RUNS, MAX_STEPS = 200, 10_000
-"""Runs, and their steps, that are read in one transaction."""
+"""Maximum runs and total steps per read transaction."""
 ROWS_AT_ONCE = 1_000
 """`yield_per` of large reads: without it, PostgreSQL's client holds all rows in memory."""
 
 
 @dataclass(frozen=True)
 class Break:
-    """The first place where a run's rows do not give what is stored."""
+    """The first mismatch in a run's hash chain."""
 
     run_key: str
     step: int
@@ -45,11 +45,11 @@ def verify_run(ledger: Ledger, run: Run) -> Break | None:
 
 
 def verify_runs(ledger: Ledger, runs: Iterable[Run]) -> dict[int, Break]:
-    """Return the first break of each run whose chain does not recompute, by the run's number.
+    """Return the first break of each run whose hash chain is invalid, by run id.
 
-    The run's key follows from its configuration, seed and replicate. Digests of the kinds that
-    `ledger.detail` keeps follow from their rows, those of the other kinds are taken as stored; then
-    every hash, from the run's key to its head. Each run is read anew, as it is at one moment.
+    Recomputes the run key from configuration, seed and replicate, the digests of stored entry kinds
+    from their rows, and every block hash up to the head. Digests of other kinds are trusted. Each
+    run is read again from a consistent snapshot.
     """
     found: dict[int, Break] = {}
     for part in in_batches(runs):
@@ -58,7 +58,7 @@ def verify_runs(ledger: Ledger, runs: Iterable[Run]) -> dict[int, Break]:
 
 
 def in_batches(runs: Iterable[Run]) -> Iterator[list[Run]]:
-    """Yield runs in the order of their numbers, as many at once as can be read within seconds."""
+    """Yield runs in id order, in batches small enough to read within seconds."""
     batch: list[Run] = []
     n_steps = 0
     for run in sorted(runs, key=itemgetter("id")):
@@ -71,19 +71,19 @@ def in_batches(runs: Iterable[Run]) -> Iterator[list[Run]]:
         yield batch
 
 
-def _verify(ledger: Ledger, numbers: Sequence[int]) -> dict[int, Break]:
-    """Return the first breaks of runs, whose rows are read side by side in one transaction."""
+def _verify(ledger: Ledger, run_ids: Sequence[int]) -> dict[int, Break]:
+    """Return the first break of each run, reading all tables in one transaction."""
     heads = select(SUMMARIES.c.run, SUMMARIES.c.horizon, SUMMARIES.c.head)
     with ledger.reading() as connection, ExitStack() as stack:
-        rows = connection.execute(select(RUNS).where(RUNS.c.id.in_(numbers)).order_by(RUNS.c.id))
+        rows = connection.execute(select(RUNS).where(RUNS.c.id.in_(run_ids)).order_by(RUNS.c.id))
         runs = [dict(row) for row in rows.mappings()]
         summaries = {
             (run, horizon): head
-            for run, horizon, head in connection.execute(heads.where(SUMMARIES.c.run.in_(numbers)))
+            for run, horizon, head in connection.execute(heads.where(SUMMARIES.c.run.in_(run_ids)))
         }
         steps = {}
         for table in row_tables():
-            ordered = select(table).where(table.c.run.in_(numbers)).order_by(*table.primary_key)
+            ordered = select(table).where(table.c.run.in_(run_ids)).order_by(*table.primary_key)
             found = connection.execute(ordered.execution_options(yield_per=ROWS_AT_ONCE))
             steps[table.name] = _Steps(stack.enter_context(found))
         breaks = {run["id"]: next(_breaks(run, steps, summaries), None) for run in runs}
@@ -91,7 +91,7 @@ def _verify(ledger: Ledger, numbers: Sequence[int]) -> dict[int, Break]:
 
 
 class _Steps:
-    """Rows of one table in the order of runs and steps, given out by step."""
+    """A cursor over one table's rows, grouped by run and step."""
 
     def __init__(self, rows: Iterable[Row]) -> None:
         self._groups = groupby(rows, key=itemgetter(0, 1))
@@ -106,44 +106,44 @@ class _Steps:
         return rows
 
     def stray(self, run: int) -> Any:
-        """Return the step of the next row if it is one of this run; None if there is none."""
+        """Return the step of the next row if it belongs to this run, otherwise None."""
         while self._next is not None and self._next[0][0] < run:  # left from a broken run
             self._next = next(self._groups, None)
         return self._next[0][1] if self._next is not None and self._next[0][0] == run else None
 
 
-Found = Iterator[tuple[int, str, str]]
-"""Step, entry and message of each break; only the first one is asked for."""
+Mismatches = Iterator[tuple[int, str, str]]
+"""Step, entry and message of each break. Callers must consume only the first."""
 
 
 def _breaks(
     run: Run, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
-) -> Found:
-    """Yield what is wrong with a run."""
+) -> Mismatches:
+    """Yield the breaks in a run."""
     if run["detail"] not in DETAILS:
         yield 0, "run", f"unknown detail {shown(run['detail'])}"
     identity = {name: run[name] for name in ("config", "seed", "replicate")}
     if content_hash(identity | {"model": run["model_version"]}) != run["run_key"]:
-        yield 0, "run", "configuration, seed, replicate and model do not give the run's key"
+        yield 0, "run", "configuration, seed, replicate and model do not match the run's key"
     yield from _strays(run, steps, before=0)
     yield from _chain(run, steps, summaries)
     yield from _strays(run, steps)
 
 
-def _strays(run: Run, steps: Mapping[str, _Steps], before: int | None = None) -> Found:
-    """Yield rows that come next and are not of a step that the run has, or of a kind that it keeps."""
+def _strays(run: Run, steps: Mapping[str, _Steps], before: int | None = None) -> Mismatches:
+    """Yield a break for leftover rows outside the run's steps or stored entry kinds."""
     for name, rows in steps.items():
         step = rows.stray(run["id"])
         if not isinstance(step, int | None):
             yield 0, name, f"{name} rows of step {step!r:.40}"
         elif step is not None and (before is None or step < before):
-            yield step, name, f"{name} rows of step {step}, which the run does not have or keep"
+            yield step, name, f"unexpected {name} rows of step {step}"
 
 
 def _chain(
     run: Run, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
-) -> Found:
-    """Yield digests and hashes that do not recompute."""
+) -> Mismatches:
+    """Yield a break for each digest or hash that differs from its recomputed value."""
     model = model_of(run)
     wanted = model.kept(run["detail"])
     kept = [
@@ -156,31 +156,33 @@ def _chain(
         block = steps["block"].take(run["id"], step)
         if not block:
             yield step, "block", f"block {step} is missing"
-        _, follows, stored_hash, digests = block[0]
-        hashes = follows, stored_hash
-        is_whole = isinstance(digests, bytes) and len(digests) == HASH_BYTES * len(model.entries)
-        if not is_whole or not all(isinstance(h, bytes) and len(h) == HASH_BYTES for h in hashes):
-            yield step, "block", f"block {step} holds something that is no hash"
+        _, stored_previous, stored_hash, digests = block[0]
+        hashes = stored_previous, stored_hash
+        is_complete = isinstance(digests, bytes) and len(digests) == HASH_BYTES * len(model.entries)
+        if not is_complete or not all(
+            isinstance(h, bytes) and len(h) == HASH_BYTES for h in hashes
+        ):
+            yield step, "block", f"block {step} contains an invalid hash"
             return
-        for index, kind, of_nothing in kept:
+        for index, kind, empty_digest in kept:
             rows = steps[kind.name].take(run["id"], step)
-            found = _digest(model, kind, rows) if rows else of_nothing
+            found = _digest(model, kind, rows) if rows else empty_digest
             if found != digests[HASH_BYTES * index : HASH_BYTES * (index + 1)]:
-                reason = found if isinstance(found, str) else "its rows give another digest"
+                reason = found if isinstance(found, str) else "rows do not match the digest"
                 yield step, kind.name, f"{kind.name} entries of step {step}: {reason}"
-        if follows != previous:
+        if stored_previous != previous:
             yield step, "block", f"block {step} does not follow block {step - 1}"
         previous = block_hash(previous, step, digests)
         if stored_hash != previous:
-            yield step, "block", f"the hash of block {step} does not recompute"
+            yield step, "block", f"the hash of block {step} does not match its content"
         if summaries.get((run["id"], step + 1), previous.hex()) != previous.hex():
-            yield step, "head", f"the summary at step {step + 1} names another head"
+            yield step, "head", f"the summary at step {step + 1} has a different head"
     if run["head"] is not None and run["head"] != previous.hex():
         yield run["steps"] - 1, "head", "the stored head is not the hash of the last block"
 
 
 def _digest(model: Model, kind: EntryKind, rows: Sequence[Row]) -> bytes | str:
-    """Return the digest that the rows of a step give, or why they give none."""
+    """Return the digest of a step's rows, or an error message if they cannot be packed."""
     try:
         return model.digest(kind.name, len(rows), pack_records(kind, rows))
     except ValueError as error:

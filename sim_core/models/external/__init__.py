@@ -1,1 +1,1 @@
-"""Models of the user's own, in their own Python or any other language."""
+"""User-supplied models, written in Python or any other language."""

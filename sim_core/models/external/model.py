@@ -1,4 +1,4 @@
-"""A user's model as a model of the engine: each run is executed by a process of the user's own Python."""
+"""Adapter for user-supplied models. Runs execute in a separate process of the user's Python."""
 
 from __future__ import annotations
 
@@ -34,8 +34,8 @@ from quorumlab.sim_core.simulation import (
 DEFAULT_STEPS = 100
 MAX_NAME_BYTES = 64
 IDENTITY = ("run", "run_id", "label", "replicate", "state", "step", "steps", "horizon", "error")
-TAKEN = {*IDENTITY, "ledger_head", "ledger_rows", "cost", *RESOURCE_METRICS}
-"""Columns of tables that metrics are in."""
+RESERVED_COLUMNS = {*IDENTITY, "ledger_head", "ledger_rows", "cost", *RESOURCE_METRICS}
+"""Column names in result tables that metrics must not overwrite."""
 
 
 class ExternalSettings(ModelSettings):
@@ -44,15 +44,15 @@ class ExternalSettings(ModelSettings):
     model: Literal["external"] = "external"
     program: str = Field(min_length=1)
     """`FILE.py:NAME` or `MODULE:NAME`: a function, or a class such as a Mesa model. Or a shell command with
-    `{parameters}`, or a program that speaks the protocol."""
+    `{parameters}`, or a program that implements the JSON lines protocol."""
     python: str | None = None
-    """The Python that has the model's libraries; null: the active virtual environment."""
+    """Python interpreter with the model's dependencies. Defaults to the active virtual environment."""
     parameters: dict[str, JsonValue] = Field(default_factory=dict)
-    """What the model is called with, besides the seed."""
+    """Arguments passed to the model, apart from the seed."""
     checkpoints: bool = False
-    """Whether it can save its state and go on from there; found out for classes in Python."""
+    """Whether the model can save and restore its state. Detected for Python classes."""
     code: str = Field("", json_schema_extra={"readOnly": True})
-    """Hash of the model's code and of the versions of its libraries: the command fills it in."""
+    """Hash of the model's code and library versions. Filled in automatically."""
 
 
 class ExternalExperiment(ExternalSettings, ExperimentConfig):
@@ -62,13 +62,13 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
 
 
 class External(Model):
-    """Functions, classes and programs of users."""
+    """A user's function, class, command or program."""
 
     name = "external"
     experiment = ExternalExperiment
 
     def version(self) -> str:
-        """Return the version of the protocol: the model's own code is among its settings."""
+        """Return the protocol version. The hash of the model's code is part of its settings."""
         return "1"
 
     def together(self, settings: ExternalSettings) -> int:
@@ -77,110 +77,112 @@ class External(Model):
         return 1
 
     def complete(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Return settings with the model's own defaults.
+        """Add the model's default parameters and code hash to the settings.
 
         Raises:
-            ConfigurationError: there is no such model, or it has no such parameter.
+            ConfigurationError: the model cannot be loaded, or a parameter is unknown.
         """
         if not (program := values.get("program")):
-            raise ConfigurationError("model=external: name your model: --model FILE.py:NAME")
-        found = _description(values.get("python"), program)
-        defaults, needed = found.get("parameters", {}), found.get("needed", [])
-        given, others = values["parameters"] or {}, found.get("others", [])
-        if found.get("seed") in given:
+            raise ConfigurationError("model=external needs a model. Pass --model FILE.py:NAME")
+        description = _description(values.get("python"), program)
+        defaults, needed = description.get("parameters", {}), description.get("needed", [])
+        given, others = values["parameters"] or {}, description.get("others", [])
+        if description.get("seed") in given:
             raise ConfigurationError(
-                f"parameters.{found['seed']}: each replicate has a seed of its own, made of experiment.seed"
+                f"parameters.{description['seed']}: the seed is set per replicate. Use experiment.seed instead"
             )
         if others != "any":
             expect_known("parameter", given, [*defaults, *needed, *others], program)
-        steps, is_stepwise = values["simulation"]["steps"], found.get("is_stepwise", False)
+        steps, is_stepwise = values["simulation"]["steps"], description.get("is_stepwise", False)
         if steps not in (None, 1) and not is_stepwise:
             raise ConfigurationError(
-                f"simulation.steps={steps}: {_name_of(program)} has no step() to count: "
-                "how long it runs is one of its own parameters"
+                f"simulation.steps={steps}: {_name_of(program)} has no step() method. "
+                "Set the length of a run through the model's own parameters"
             )
         steps = (steps or DEFAULT_STEPS) if is_stepwise else 1
         return values | {
             "parameters": dict.fromkeys(needed) | _merged(defaults, given),
-            "checkpoints": values["checkpoints"] or found.get("checkpoints", False),
+            "checkpoints": values["checkpoints"] or description.get("checkpoints", False),
             "simulation": values["simulation"] | {"steps": steps},
-            "code": found["code"],
+            "code": description["code"],
         }
 
     def checkpoint_every(self, settings: ExternalSettings, every: int) -> int:
-        """Return the steps between checkpoints: the whole run, where it cannot go on from one."""
+        """Return the checkpoint interval: the whole run if the model cannot save its state."""
         return every if settings.checkpoints else settings.simulation.steps
 
     def identity(self, settings: ExternalSettings) -> dict[str, Any]:
-        """Return the settings without the place of the model; with its steps, where it cannot go on."""
-        found = super().identity(settings)
-        del found["python"]
-        found["program"] = _name_of(settings.program)
+        """Return the settings without file paths. Include the horizon if runs cannot be extended."""
+        identity = super().identity(settings)
+        del identity["python"]
+        identity["program"] = _name_of(settings.program)
         if not settings.checkpoints:
-            found["steps"] = settings.simulation.steps
-        return found
+            identity["steps"] = settings.simulation.steps
+        return identity
 
     def check(self, settings: ExternalSettings) -> None:
-        """Find out if all parameters are there, and if the model is the one that the settings were made for.
+        """Check that required parameters are set and that the model's code is unchanged.
 
         Raises:
             ConfigurationError: a parameter is missing, or the model has changed since.
         """
-        found = _description(settings.python, settings.program)
-        missing = [n for n in found.get("needed", []) if settings.parameters.get(n) is None]
+        description = _description(settings.python, settings.program)
+        missing = [n for n in description.get("needed", []) if settings.parameters.get(n) is None]
         if missing:
-            words = " ".join(f"parameters.{name}=..." for name in missing)
-            raise ConfigurationError(f"{_name_of(settings.program)} needs values: {words}")
-        if found["code"] != settings.code:
+            assignments = " ".join(f"parameters.{name}=..." for name in missing)
+            raise ConfigurationError(f"{_name_of(settings.program)} needs values: {assignments}")
+        if description["code"] != settings.code:
             raise ConfigurationError(
-                f"{settings.program} has changed since this experiment began: its results would not go "
-                "together. Restore the file, or start an experiment with another name"
+                f"{settings.program} has changed since this experiment began, so results would not be "
+                "comparable. Restore the file, or start an experiment with another name"
             )
 
     def start(
         self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions
     ) -> ExternalRun:
-        """Start a run, or let it go on."""
+        """Start or resume a run."""
         (replicate,) = replicates
         return ExternalRun(settings, replicate, options)
 
     def rehearse(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
     ) -> Rehearsal:
-        """Execute three whole runs, and say what they show: the last two have the same seed."""
-        made, seconds = [], 0.0
+        """Execute three full runs, the last two with the same seed, to check reproducibility."""
+        runs, seconds = [], 0.0
         for each in (seed + 1, seed, seed):
-            began = time.perf_counter()
+            started = time.perf_counter()
             run = ExternalRun(settings, Replicate(each, 0), ExecutionOptions())
-            made += run.advance(settings.simulation.steps, after_step)
-            seconds = time.perf_counter() - began
+            runs += run.advance(settings.simulation.steps, after_step)
+            seconds = time.perf_counter() - started
         other, one, same = (
-            {name: values.tolist() for name, values in each.metrics.items()} for each in made
+            {name: values.tolist() for name, values in each.metrics.items()} for each in runs
         )
-        found = "two runs with the same seed agree"
-        if repr(one) != repr(same):  # NaN equals NaN
-            found = "WARNING: two runs with the same seed differ. Does the model use its seed?"
+        seed_note = "two runs with the same seed agree"
+        if repr(one) != repr(same):  # repr makes NaN equal to NaN
+            seed_note = "WARNING: two runs with the same seed differ. Does the model use its seed?"
         elif repr(one) == repr(other):
-            found = "WARNING: another seed changes nothing, so one replicate says as much as many"
+            seed_note = "WARNING: another seed changes nothing, so all replicates may be identical"
         notes = {
             "model": _name_of(settings.program),
-            "parameters": ", ".join(f"{k}={_written(v)}" for k, v in settings.parameters.items())
+            "parameters": ", ".join(
+                f"{k}={_format_value(v)}" for k, v in settings.parameters.items()
+            )
             or "none",
             "metrics": ", ".join(
                 f"{name} undefined" if value is None else f"{name} {value:.4g}"
-                for name, value in made[1].results.items()
+                for name, value in runs[1].results.items()
             ),
-            "seed": found,
+            "seed": seed_note,
             "one run": f"{seconds:.2g} s",
         }
-        return Rehearsal(seconds, made[0].state, tuple(notes.items()))
+        return Rehearsal(seconds, runs[0].state, tuple(notes.items()))
 
 
 EXTERNAL = External()
 
 
 def _name_of(program: str) -> str:
-    """Return what identifies a model, wherever its file is.
+    """Return a model's name without its directory.
 
     >>> _name_of("models/wolves.py:WolfSheep")
     'wolves.py:WolfSheep'
@@ -189,17 +191,17 @@ def _name_of(program: str) -> str:
     return program if parts is None else f"{Path(parts[0]).name}:{parts[1]}"
 
 
-def _free(metric: str) -> str:
-    """Return the name of a metric in tables, where some names have a meaning.
+def _column_name(metric: str) -> str:
+    """Return a metric's column name, with a prefix if the name is reserved.
 
-    >>> _free("sheep"), _free("state")
+    >>> _column_name("sheep"), _column_name("state")
     ('sheep', 'metrics.state')
     """
-    return f"metrics.{metric}" if metric in TAKEN else metric
+    return f"metrics.{metric}" if metric in RESERVED_COLUMNS else metric
 
 
 def _merged(defaults: dict[str, Any], given: dict[str, Any]) -> dict[str, Any]:
-    """Return defaults with what is given, in dictionaries too.
+    """Merge the given values into the defaults, recursively.
 
     >>> _merged({"a": 1, "b": {"c": 2, "d": 3}}, {"b": {"c": 4}})
     {'a': 1, 'b': {'c': 4, 'd': 3}}
@@ -212,21 +214,21 @@ def _merged(defaults: dict[str, Any], given: dict[str, Any]) -> dict[str, Any]:
     }
 
 
-def _written(value: Any) -> str:
-    """Return a value as the command line reads it.
+def _format_value(value: Any) -> str:
+    """Format a value in command-line override syntax.
 
-    >>> _written({"noise": 0.1, "on": True, "names": ["a", None]})
+    >>> _format_value({"noise": 0.1, "on": True, "names": ["a", None]})
     '{noise: 0.1, on: true, names: [a, null]}'
     """
     if isinstance(value, dict):
-        return "{" + ", ".join(f"{key}: {_written(part)}" for key, part in value.items()) + "}"
+        return "{" + ", ".join(f"{key}: {_format_value(part)}" for key, part in value.items()) + "}"
     if isinstance(value, list):
-        return "[" + ", ".join(map(_written, value)) + "]"
+        return "[" + ", ".join(map(_format_value, value)) + "]"
     return value if isinstance(value, str) else json.dumps(value)
 
 
 def seed_of(seed: int, replicate: int) -> int:
-    """Return the seed that a model gets: the same for a replicate at each point, below 2**32.
+    """Return a replicate's seed, which is below 2**32 and the same at every point.
 
     >>> seed_of(1, 0), seed_of(1, 1)
     (996108454, 1553053142)
@@ -236,11 +238,11 @@ def seed_of(seed: int, replicate: int) -> int:
 
 
 _processes: dict[tuple[str, str], ModelProcess] = {}
-"""The process of each model that this one uses, by Python and program."""
+"""Running model processes, by interpreter and program."""
 
 
 def _process(python: str | None, program: str, *, is_current: bool = False) -> ModelProcess:
-    """Return a process for a model: a new one if the last has ended or, on request, has older code."""
+    """Return a model's process. Restart it if it is unusable or, with `is_current`, outdated."""
     key = python or sys.executable, program
     if key in _processes and not _processes[key].is_usable(is_current=is_current):
         _processes.pop(key).close()
@@ -250,56 +252,55 @@ def _process(python: str | None, program: str, *, is_current: bool = False) -> M
 
 
 def _description(python: str | None, program: str) -> dict[str, Any]:
-    """Return what a model says of itself."""
+    """Return a model's parameters, capabilities and code hash."""
     try:
         return _process(python, program, is_current=True).description
     except ModelFailed as error:
-        advice = f"\nIts Python is {python or sys.executable}; --python names another"
+        advice = f"\nThe model runs in {python or sys.executable}. Use --python to choose another interpreter"
         is_missing = "ModuleNotFoundError" in str(error)
         raise ConfigurationError(f"{program}: {error}{advice * is_missing}") from error
 
 
 class ExternalRun:
-    """One run, as far as it was asked for."""
+    """One run of a user's model. It starts with the first call of `advance`."""
 
     def __init__(
         self, settings: ExternalSettings, replicate: Replicate, options: ExecutionOptions
     ) -> None:
-        """Ask for nothing yet."""
         self._settings, self._replicate, self._options = settings, replicate, options
         self._step = 0 if replicate.state is None else int(replicate.state["step"])
         self._process: ModelProcess | None = None
-        self._look: Callable[[], None] = lambda: None
+        self._poll: Callable[[], None] = lambda: None
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
-        """Take the answers up to a step.
+        """Read the model's responses up to `to_step`.
 
         Raises:
             ModelFailed: the model has failed, or has changed since the experiment began.
         """
-        self._look = lambda: after_step(self._step)
+        self._poll = lambda: after_step(self._step)
         if self._process is None:
             self._process = _process(self._settings.python, self._settings.program)
             if self._process.description["code"] != self._settings.code:
                 raise ModelFailed(
                     f"{self._settings.program} has changed since the experiment began"
                 )
-            self._answers = self._ask(self._process)
+            self._responses = self._request(self._process)
         first = self._step
         steps: dict[int, Metrics] = {}
         results: Metrics = {}
         state, cpu_seconds, rss_mb = None, 0.0, 0.0
-        for answer in self._answers:
-            if "checkpoint" in answer:
-                self._step = answer["step"]
-                saved = np.frombuffer(base64.b64decode(answer["checkpoint"]), dtype=np.uint8)
-                state = {"step": np.array(answer["step"]), "state": saved}
+        for response in self._responses:
+            if "checkpoint" in response:
+                self._step = response["step"]
+                saved = np.frombuffer(base64.b64decode(response["checkpoint"]), dtype=np.uint8)
+                state = {"step": np.array(response["step"]), "state": saved}
             else:
-                results = {_free(name): value for name, value in answer["metrics"].items()}
-                self._step = answer.get("step", to_step)
+                results = {_column_name(name): value for name, value in response["metrics"].items()}
+                self._step = response.get("step", to_step)
                 steps[self._step - 1] = results
-                cpu_seconds = answer.get("cpu_seconds", 0.0)
-                rss_mb = answer.get("rss_mb", 0.0)
+                cpu_seconds = response.get("cpu_seconds", 0.0)
+                rss_mb = response.get("rss_mb", 0.0)
             if state is not None and self._step == to_step < self._settings.simulation.steps:
                 break
         self._step = to_step
@@ -313,8 +314,8 @@ class ExternalRun:
             )
         ]
 
-    def _ask(self, process: ModelProcess) -> Iterator[dict[str, Any]]:
-        """Yield the answers of the model."""
+    def _request(self, process: ModelProcess) -> Iterator[dict[str, Any]]:
+        """Send the run request and yield the model's responses."""
         settings, replicate = self._settings, self._replicate
         resume = None
         if replicate.state is not None:
@@ -329,24 +330,24 @@ class ExternalRun:
             "resume": resume,
         }
         try:
-            yield from process.ask(request, lambda: self._look(), self._options.memory_mb)
+            yield from process.ask(request, lambda: self._poll(), self._options.memory_mb)
         except ModelFailed as error:
             values = {**settings.parameters, "seed": request["seed"]}
-            words = ", ".join(f"{name}={value!r}" for name, value in values.items())
-            raise ModelFailed(f"{error}\n  with {words}") from error
+            assignments = ", ".join(f"{name}={value!r}" for name, value in values.items())
+            raise ModelFailed(f"{error}\n  with {assignments}") from error
 
 
 def _by_name(steps: dict[int, Metrics], first: int, last: int) -> dict[str, NDArray[np.float64]]:
-    """Return the metrics of each step from one to before another, NaN where there is none."""
-    found: dict[str, NDArray[np.float64]] = {}
+    """Return each metric's values for steps `first` to `last - 1`, with NaN for missing ones."""
+    series: dict[str, NDArray[np.float64]] = {}
     for step, metrics in steps.items():
         for name, value in metrics.items():
-            if name not in found:
+            if name not in series:
                 if len(name.encode()) > MAX_NAME_BYTES:
                     raise ModelFailed(
-                        f"metric {shown(name)}: expected {MAX_NAME_BYTES} bytes at most"
+                        f"metric {shown(name)}: the name is longer than {MAX_NAME_BYTES} bytes. Shorten it"
                     )
-                found[name] = np.full(last - first, np.nan)
+                series[name] = np.full(last - first, np.nan)
             if value is not None:
-                found[name][step - first] = value
-    return found
+                series[name][step - first] = value
+    return series

@@ -1,4 +1,4 @@
-"""The process that executes a user's model, seen from the engine."""
+"""The engine's handle on the process that runs a user's model."""
 
 from __future__ import annotations
 
@@ -21,14 +21,14 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.messages import shortened
 
 WORKER = Path(__file__).with_name("worker.py")
-LOOK_SECONDS = 0.5
-"""Time between two looks at the clock while a model is silent."""
+POLL_SECONDS = 0.5
+"""Interval between time and memory checks while waiting for the model."""
 MAX_SHOWN = 500
-"""Characters of what a model has printed that an error shows."""
+"""Maximum characters of the model's output to include in an error."""
 THREADS = dict.fromkeys(("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS"), "1")
-"""There is a process for each processor already."""
+"""One thread per process, because there is already one process per CPU."""
 MAX_GROWTH_MB = 1_000
-"""What a process may gain since its first run before another takes its place."""
+"""Memory growth since the first run above which the process is replaced."""
 MIB = 2**20
 
 
@@ -36,88 +36,88 @@ class ModelProcess:
     """A worker for one program, which executes runs one after the other."""
 
     def __init__(self, python: str, program: str) -> None:
-        """Start it.
+        """Start the worker.
 
         Raises:
-            ModelFailed: there is no such Python.
+            ModelFailed: the interpreter cannot be started.
         """
         self._first_mb = self._growth_mb = 0.0
-        self._printed = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with the process
+        self._output = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with the process
         try:
             self._process = subprocess.Popen(  # noqa: S603 - the user's own program
                 [python, "-u", str(WORKER), program],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
-                stderr=self._printed,
+                stderr=self._output,
                 env=THREADS | os.environ | {"PYTHONHASHSEED": "0"},
-                start_new_session=True,  # with a group of its own, which ends as a whole
+                start_new_session=True,  # so that close() can kill the whole process group
             )
         except OSError as error:
-            raise ModelFailed(f"python={python} does not start: {error.strerror}") from error
+            raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
 
     def is_usable(self, *, is_current: bool = False) -> bool:
-        """Return whether it lives, has not grown much and, if asked for, has today's code."""
+        """Return whether the process is alive, within its growth limit and, optionally, up to date."""
         if self._process.poll() is not None or self._growth_mb > MAX_GROWTH_MB:
             return False
         files = self.description["files"].items() if is_current else ()
-        return all(_modified(path) == at for path, at in files)
+        return all(_modified(path) == mtime for path, mtime in files)
 
     @cached_property
     def description(self) -> dict[str, Any]:
-        """What the model says of itself; also the first request, so that its code is that which was loaded.
+        """The model's description. Request it first, so that its hash matches the loaded code.
 
         Raises:
-            ModelFailed: it cannot be loaded.
+            ModelFailed: the model cannot be loaded.
         """
-        (found,) = self.ask({}, lambda: None)
-        return found
+        (description,) = self.ask({}, lambda: None)
+        return description
 
     def ask(
-        self, request: dict[str, Any], look: Callable[[], None], max_mb: float | None = None
+        self, request: dict[str, Any], poll: Callable[[], None], max_mb: float | None = None
     ) -> Iterator[dict[str, Any]]:
-        """Yield the answers to a request; call `look` now and then.
+        """Send a request and yield the responses, calling `poll` periodically.
 
-        The process ends if it is left before the last answer.
+        Closing the generator before the last response kills the process.
 
         Raises:
-            ModelFailed: the model raised an error, or its process has ended or holds more than `max_mb`.
+            ModelFailed: the model raised an exception, or its process exited or exceeded `max_mb`.
         """
-        self._printed.truncate(0)
+        self._output.truncate(0)
         assert self._process.stdin is not None
-        is_over = False
+        finished = False
         try:
-            with suppress(BrokenPipeError):  # it has ended: there will be no answer
+            with suppress(BrokenPipeError):  # the process has exited, which is reported below
                 self._process.stdin.write(json.dumps(request).encode() + b"\n")
                 self._process.stdin.flush()
-            for line in self._lines(look, max_mb):
-                answer = json.loads(line)
-                is_over = "done" in answer or "error" in answer
-                if "error" in answer:
-                    raise ModelFailed(self._with_printed(answer["error"]))
-                yield answer
-                if is_over and request:
-                    self._first_mb = self._first_mb or answer["rss_mb"]
-                    self._growth_mb = answer["rss_mb"] - self._first_mb
-                if is_over:
+            for line in self._lines(poll, max_mb):
+                response = json.loads(line)
+                finished = "done" in response or "error" in response
+                if "error" in response:
+                    raise ModelFailed(self._with_output(response["error"]))
+                yield response
+                if finished and request:
+                    self._first_mb = self._first_mb or response["rss_mb"]
+                    self._growth_mb = response["rss_mb"] - self._first_mb
+                if finished:
                     return
             code = self._process.wait()
             cause = f"exit code {code}" if code >= 0 else signal.Signals(-code).name
-            raise ModelFailed(self._with_printed(f"the model's process ended: {cause}"))
+            raise ModelFailed(self._with_output(f"the model's process ended: {cause}"))
         finally:
-            if not is_over:
+            if not finished:
                 self.close()
 
-    def _lines(self, look: Callable[[], None], max_mb: float | None) -> Iterator[bytes]:
+    def _lines(self, poll: Callable[[], None], max_mb: float | None) -> Iterator[bytes]:
         assert self._process.stdout is not None
-        pipe, parts, looked = self._process.stdout.fileno(), list[bytes](), time.monotonic()
+        pipe, parts, last_check = self._process.stdout.fileno(), list[bytes](), time.monotonic()
         while True:
-            is_ready = wait([pipe], LOOK_SECONDS)
-            look()
-            if time.monotonic() > looked + LOOK_SECONDS:
-                looked = time.monotonic()
-                if max_mb is not None and (held := self._memory_mb()) > max_mb:
+            is_ready = wait([pipe], POLL_SECONDS)
+            poll()
+            if time.monotonic() > last_check + POLL_SECONDS:
+                last_check = time.monotonic()
+                if max_mb is not None and (rss := self._memory_mb()) > max_mb:
                     raise ModelFailed(
-                        f"its process held {held:,.0f} MiB, more than limits.memory_mb={max_mb}"
+                        f"the model's process used {rss:,.0f} MiB, more than limits.memory_mb={max_mb}"
                     )
             if is_ready:
                 chunk = os.read(pipe, MIB)
@@ -131,35 +131,35 @@ class ModelProcess:
                 return
 
     def _memory_mb(self) -> float:
-        """Return what it has in memory, with all that it has started, in MiB."""
-        held = 0
+        """Return the resident memory of the process and its descendants, in MiB."""
+        rss = 0
         with suppress(psutil.NoSuchProcess):
-            here = psutil.Process(self._process.pid)
-            for process in (here, *here.children(recursive=True)):
+            worker = psutil.Process(self._process.pid)
+            for process in (worker, *worker.children(recursive=True)):
                 with suppress(psutil.NoSuchProcess):
-                    held += process.memory_info().rss
-        return held / MIB
+                    rss += process.memory_info().rss
+        return rss / MIB
 
-    def _with_printed(self, error: str) -> str:
-        """Return an error with the end of what the model has printed during this run."""
-        self._printed.seek(0)
-        text = self._printed.read().decode(errors="replace").strip()[-MAX_SHOWN:]
-        return f"{error}\n  it printed: {shortened(text, MAX_SHOWN)}" if text else error
+    def _with_output(self, error: str) -> str:
+        """Append the end of the model's output during this run to an error message."""
+        self._output.seek(0)
+        text = self._output.read().decode(errors="replace").strip()[-MAX_SHOWN:]
+        return f"{error}\n  model output: {shortened(text, MAX_SHOWN)}" if text else error
 
     def close(self) -> None:
-        """End it with all that it has started, in the midst of its work too."""
-        if self._printed.closed:  # its number may be that of another process by now
+        """Kill the process and its descendants."""
+        if self._output.closed:  # the PID may have been reused
             return
         with suppress(ProcessLookupError):
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
-        for pipe in (self._process.stdin, self._process.stdout, self._printed):
+        for pipe in (self._process.stdin, self._process.stdout, self._output):
             with suppress(BrokenPipeError):  # a request that was not read
                 pipe.close()  # type: ignore[union-attr]
 
 
 def _modified(path: str) -> int | None:
-    """Return when a file was changed last; None if it is gone."""
+    """Return a file's modification time, or None if it is missing."""
     with suppress(OSError):
         return Path(path).stat().st_mtime_ns
     return None

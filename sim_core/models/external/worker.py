@@ -1,4 +1,4 @@
-"""Execute runs of a model in its own Python: the standard library alone, Python 3.9 or later.
+"""Run a user's model in its own interpreter. Needs only the standard library of Python 3.9+.
 
     python worker.py MODEL
 
@@ -37,10 +37,10 @@ from pathlib import Path
 from typing import IO, Any
 
 SEED_NAMES = ("rng", "seed", "random_state")
-"""Parameters that get the seed: the first of these that there is."""
+"""Parameter names for the seed, in order of preference."""
 Values = dict[str, Any]
 FLUSH_SECONDS = 0.2
-STANDARD = str(Path(os.__file__).parent)
+STDLIB = str(Path(os.__file__).parent)
 
 
 def main(target: str) -> None:
@@ -50,35 +50,35 @@ def main(target: str) -> None:
     if child != 0:
         os.close(in_child)
         watch(child, child_ended)
-    answers, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), encoding="utf-8")
+    responses, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), encoding="utf-8")
     os.dup2(2, 1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
-    threading.Thread(target=flush, args=(answers,), daemon=True).start()
+    threading.Thread(target=flush, args=(responses,), daemon=True).start()
     model = None
     for line in requests:
         request, used = json.loads(line), cpu_seconds()
         try:
             model = model or load(target)
-            found = model.execute(request) if request else [dict(model.describe(), done=True)]
-            for answer in found:
-                if "done" in answer:
-                    answer["cpu_seconds"] = cpu_seconds() - used
-                    answer["rss_mb"] = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
-                answers.write(json.dumps(answer).encode() + b"\n")
+            results = model.execute(request) if request else [dict(model.describe(), done=True)]
+            for response in results:
+                if "done" in response:
+                    response["cpu_seconds"] = cpu_seconds() - used
+                    response["rss_mb"] = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+                responses.write(json.dumps(response).encode() + b"\n")
         except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
-            answers.write(json.dumps({"error": in_words(error)}).encode() + b"\n")
-        answers.flush()
+            responses.write(json.dumps({"error": format_error(error)}).encode() + b"\n")
+        responses.flush()
 
 
 def watch(child: int, child_ended: int) -> None:
-    """End as the child does; end it, and all that it has started, when stdin is closed.
+    """Exit with the child's status, or kill the process group when stdin is closed.
 
-    A thread could not: compiled code may keep others from running.
+    This needs a separate process, because compiled code can hold the GIL and block a thread.
     """
     os.close(1)
     closed = select.poll()
     for pipe in (0, child_ended):
-        closed.register(pipe, 0)  # reports that the other end is closed, and nothing else
+        closed.register(pipe, 0)  # hang-up events only
     if 0 in dict(closed.poll()):
         os.killpg(0, signal.SIGKILL)
     status = os.waitpid(child, 0)[1]
@@ -90,72 +90,72 @@ def watch(child: int, child_ended: int) -> None:
 
 
 def cpu_seconds() -> float:
-    """Return what this process has computed so far, with the processes that it has waited for."""
+    """Return the CPU time of this process and its finished children."""
     return sum(os.times()[:4])
 
 
-def flush(answers: IO[bytes]) -> None:
-    """Send what the model has answered so far, while it makes a long step."""
+def flush(responses: IO[bytes]) -> None:
+    """Flush buffered responses periodically, so that a long step does not delay them."""
     while True:
         time.sleep(FLUSH_SECONDS)
-        answers.flush()
+        responses.flush()
 
 
-def in_words(raised: BaseException) -> str:
-    """Return an error with the lines of the model that it comes from."""
+def format_error(raised: BaseException) -> str:
+    """Format an exception with the traceback frames that belong to the model."""
     error = raised.__cause__ if isinstance(raised.__cause__, StopIteration) else raised
     text = f"{type(error).__name__}: {error}".rstrip(": ")
     frames = [f for f in traceback.extract_tb(error.__traceback__) if f.filename != __file__]
-    own = [f for f in frames if not f.filename.startswith(("<frozen", STANDARD))]
+    own = [f for f in frames if not f.filename.startswith(("<frozen", STDLIB))]
     return "\n".join([text, *("  {}:{} in {}: {}".format(*frame) for frame in own)])
 
 
 def parts_of(target: str) -> tuple[str, str] | None:
-    """Return place and name of a model in Python; None for a command or another program.
+    """Split a Python target into location and name. Return None for commands and programs.
 
     >>> parts_of("my models/wolves.py:Wolves"), parts_of("models.wolves:Wolves"), parts_of("./wolves")
     (('my models/wolves.py', 'Wolves'), ('models.wolves', 'Wolves'), None)
     """
-    place, _, name = target.rpartition(":")
-    is_place = place.endswith(".py") or place.replace(".", "_").isidentifier()
-    return (place, name) if is_place and name.isidentifier() else None
+    location, _, name = target.rpartition(":")
+    is_module = location.endswith(".py") or location.replace(".", "_").isidentifier()
+    return (location, name) if is_module and name.isidentifier() else None
 
 
 def load(target: str) -> PythonModel | Command | Program:
     """Return the model that a target names.
 
     Raises:
-        ImportError: there is none.
+        ImportError: the model cannot be imported.
     """
     parts = parts_of(target)
     if parts is None:
         return Command(target) if "{" in target else Program(target)
-    place, name = parts
-    folder, path = Path.cwd(), Path(place).absolute()
-    if place.endswith(".py"):
-        folder, place = path.parent, path.stem
-    sys.path[0] = str(folder)  # in place of this file's own
-    module = importlib.import_module(place)
+    location, name = parts
+    folder, path = Path.cwd(), Path(location).absolute()
+    if location.endswith(".py"):
+        folder, location = path.parent, path.stem
+    sys.path[0] = str(folder)  # replaces the worker's directory
+    module = importlib.import_module(location)
     if parts[0].endswith(".py") and getattr(module, "__file__", None) != str(path):
-        raise ImportError(f"{path.name} has the name of a module that Python uses: rename it")
-    made_by = getattr(module, name, None)
-    if not callable(made_by):
-        own = [n for n, v in vars(module).items() if getattr(v, "__module__", "") == place]
-        raise ImportError("{} has no {}, but {}".format(place, name, ", ".join(own) or "nothing"))
-    return PythonModel(made_by)
+        raise ImportError(f"{path.name} has the same name as another Python module: rename it")
+    factory = getattr(module, name, None)
+    if not callable(factory):
+        own = [n for n, v in vars(module).items() if getattr(v, "__module__", "") == location]
+        raise ImportError(f"{location} has no {name}; it defines: {', '.join(own) or 'nothing'}")
+    return PythonModel(factory)
 
 
 class PythonModel:
     """A function, or a class whose objects have `step()`."""
 
-    def __init__(self, made_by: Any) -> None:
-        self.made_by = made_by
-        self.is_stepwise = inspect.isclass(made_by)
-        found = inspect.signature(made_by).parameters
-        self.is_open = any(p.kind is p.VAR_KEYWORD for p in found.values())
+    def __init__(self, factory: Any) -> None:
+        self.factory = factory
+        self.is_stepwise = inspect.isclass(factory)
+        parameters = inspect.signature(factory).parameters
+        self.has_kwargs = any(p.kind is p.VAR_KEYWORD for p in parameters.values())
         named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
-        self.known = {p.name: p.default for p in found.values() if p.kind in named}
-        self.scenario = scenario_of(made_by) if "scenario" in self.known else None
+        self.known = {p.name: p.default for p in parameters.values() if p.kind in named}
+        self.scenario = scenario_of(factory) if "scenario" in self.known else None
         if self.scenario is not None:
             self.known = dict(self.scenario._scenario_defaults, rng=None)  # noqa: SLF001
         self.has_simulator = self.known.pop("simulator", self) is not self
@@ -163,22 +163,22 @@ class PythonModel:
         self.known.pop(self.seed_name or "", None)
 
     def describe(self) -> Values:
-        """Return what is known before a run."""
+        """Return the model's parameters, capabilities and code hash."""
         empty = inspect.Parameter.empty
         return {
             "parameters": {k: v for k, v in self.known.items() if v is not empty and is_plain(v)},
             "needed": [name for name, default in self.known.items() if default is empty],
             "others": "any"
-            if self.is_open
+            if self.has_kwargs
             else [k for k, v in self.known.items() if v is not empty and not is_plain(v)],
             "is_stepwise": self.is_stepwise,
             "seed": self.seed_name,
-            "checkpoints": hasattr(self.made_by, "save") and hasattr(self.made_by, "load"),
+            "checkpoints": hasattr(self.factory, "save") and hasattr(self.factory, "load"),
             **code_of_modules(),
         }
 
     def execute(self, request: Values) -> Iterator[Values]:
-        """Yield the metrics of each step and of the run, and checkpoints where the model can be saved."""
+        """Yield per-step metrics, checkpoints if the model supports them, and the final metrics."""
         seed = request["seed"]
         random.seed(seed)
         if "numpy" in sys.modules:
@@ -192,65 +192,65 @@ class PythonModel:
             from mesa.experimental.devs import ABMSimulator
 
             arguments["simulator"] = ABMSimulator()
-        made = self.made_by(**arguments)
+        model = self.factory(**arguments)
         if not self.is_stepwise:
-            yield {"done": True, "metrics": numbers(made)}
+            yield {"done": True, "metrics": numbers(model)}
             return
         first, metrics = 0, {}
         if request["resume"] is not None:
             first = request["resume"]["step"]
-            made.load(base64.b64decode(request["resume"]["state"]))
-            metrics = metrics_of(made)
+            model.load(base64.b64decode(request["resume"]["state"]))
+            metrics = metrics_of(model)
         for step in range(first + 1, request["steps"] + 1):
-            if getattr(made, "running", True):
-                made.step()
-                metrics = metrics_of(made)
+            if getattr(model, "running", True):
+                model.step()
+                metrics = metrics_of(model)
             yield {"step": step, "metrics": metrics}
             every = request["checkpoint_every"]
             if every and (step % every == 0 or step == request["steps"]):
-                yield {"step": step, "checkpoint": base64.b64encode(made.save()).decode("ascii")}
+                yield {"step": step, "checkpoint": base64.b64encode(model.save()).decode("ascii")}
         yield {"done": True, "metrics": metrics}
 
 
-def scenario_of(made_by: Any) -> Any:
-    """Return the class of a Mesa model's scenario, which has the parameters; None if there is none."""
-    near = vars(sys.modules[made_by.__module__]).values()
-    return next((found for found in near if getattr(found, "_scenario_defaults", None)), None)
+def scenario_of(factory: Any) -> Any:
+    """Return the Mesa scenario class that defines a model's parameters, or None."""
+    candidates = vars(sys.modules[factory.__module__]).values()
+    return next((found for found in candidates if getattr(found, "_scenario_defaults", None)), None)
 
 
-def metrics_of(made: Any) -> Values:
-    """Return what a model says of itself: `metrics()`, or the newest values of Mesa's DataCollector."""
-    if hasattr(made, "metrics"):
-        return numbers(made.metrics())
-    collected = getattr(getattr(made, "datacollector", None), "model_vars", {})
+def metrics_of(model: Any) -> Values:
+    """Return the result of `metrics()`, or the latest values of Mesa's DataCollector."""
+    if hasattr(model, "metrics"):
+        return numbers(model.metrics())
+    collected = getattr(getattr(model, "datacollector", None), "model_vars", {})
     newest = {name: values[-1] for name, values in collected.items() if values}
-    if hasattr(made, "agents") and not any(number_of(v) is not None for v in newest.values()):
-        newest = {"agents": len(made.agents)}
+    if hasattr(model, "agents") and not any(number_of(v) is not None for v in newest.values()):
+        newest = {"agents": len(model.agents)}
     return numbers(newest)
 
 
 def number_of(value: Any) -> float | None:
-    """Return a value if it is one number, of NumPy or PyTorch too; else None."""
+    """Convert a Python, NumPy or PyTorch scalar to float. Return None for anything else."""
     if getattr(value, "shape", None) == ():
         value = value.item()
     return float(value) if isinstance(value, Real) else None
 
 
 def numbers(values: Any) -> Values:
-    """Return the metrics that are numbers; None for those that are not finite.
+    """Return the numeric metrics, with None for non-finite values.
 
     Raises:
-        TypeError: there are none.
+        TypeError: no value is a number.
     """
     if number_of(values) is not None:
         values = {"result": values}
     named = values.items() if hasattr(values, "items") else ()
     pairs = ((str(name), number_of(value)) for name, value in named)
-    found = {name: value for name, value in pairs if value is not None}
-    if not found:
-        message = "expected numbers by name, such as {{'sheep': 120}}, not {!r:.100}"
+    metrics = {name: value for name, value in pairs if value is not None}
+    if not metrics:
+        message = "expected a dict of numbers, such as {{'sheep': 120}}, not {!r:.100}"
         raise TypeError(message.format(values))
-    return {name: value if math.isfinite(value) else None for name, value in found.items()}
+    return {name: value if math.isfinite(value) else None for name, value in metrics.items()}
 
 
 class Command:
@@ -261,41 +261,41 @@ class Command:
         self.needed = {name for _, name, _, _ in string.Formatter().parse(text) if name} - {"seed"}
 
     def describe(self) -> Values:
-        """Return what is known before a run."""
+        """Return the command's parameters and code hash."""
         return {"needed": sorted(self.needed), **code_of_command(self.text)}
 
     def execute(self, request: Values) -> Iterator[Values]:
-        """Yield what the command prints.
+        """Run the command and yield its metrics.
 
         Raises:
-            ValueError: it failed, or printed something else.
+            ValueError: the command failed or did not print a JSON object.
         """
         values = dict(request["parameters"], seed=request["seed"])
-        words = {k: v if isinstance(v, str) else json.dumps(v) for k, v in values.items()}
-        command = self.text.format(**{name: shlex.quote(word) for name, word in words.items()})
+        texts = {k: v if isinstance(v, str) else json.dumps(v) for k, v in values.items()}
+        command = self.text.format(**{name: shlex.quote(text) for name, text in texts.items()})
         shell = ["/bin/sh", "-c", command]
         done = subprocess.run(shell, stdout=subprocess.PIPE, encoding="utf-8", check=False)  # noqa: S603
         if done.returncode != 0:
-            raise ValueError(f"exit code {done.returncode} of {command}")
+            raise ValueError(f"exit code {done.returncode} from {command}")
         yield {"done": True, "metrics": numbers(parsed(done.stdout))}
 
 
 class Program:
-    """A program that answers requests itself."""
+    """A program that implements the JSON lines protocol."""
 
     def __init__(self, text: str) -> None:
         self.text = text
         self.process: subprocess.Popen[bytes] | None = None
 
     def describe(self) -> Values:
-        """Return what is known before a run."""
+        """Return the program's capabilities and code hash."""
         return {"others": "any", "is_stepwise": True, **code_of_command(self.text)}
 
     def execute(self, request: Values) -> Iterator[Values]:
-        """Yield the answers of a process that stays for the next request, if it likes.
+        """Yield the program's responses. Its process is reused if it stays alive.
 
         Raises:
-            ValueError: it ended, or printed something else.
+            ValueError: the program exited early or sent an invalid response.
         """
         line, process = b"", self.process
         try:
@@ -310,16 +310,16 @@ class Program:
                     process.stdin.write(json.dumps(request).encode() + b"\n")
                     process.stdin.flush()
                 for line in process.stdout:
-                    found = parsed(line.decode())
-                    if found.keys().isdisjoint(("metrics", "checkpoint", "error")):
+                    response = parsed(line.decode())
+                    if response.keys().isdisjoint(("metrics", "checkpoint", "error")):
                         raise ValueError(
-                            f'expected an answer such as {{"done": true, "metrics": {{...}}}}, not {found}. Of a '
-                            "command that prints metrics alone, write parameters in braces: {seed}"
+                            f'expected an answer such as {{"done": true, "metrics": {{...}}}}, not {response}. For a '
+                            "command that only prints metrics, write parameters in braces: {seed}"
                         )
-                    if "metrics" in found:
-                        found["metrics"] = numbers(found["metrics"])
-                    yield found
-                    if "done" in found or "error" in found:
+                    if "metrics" in response:
+                        response["metrics"] = numbers(response["metrics"])
+                    yield response
+                    if "done" in response or "error" in response:
                         return
                 if line:
                     break
@@ -332,10 +332,10 @@ class Program:
 
 
 def parsed(text: str) -> Values:
-    """Return the JSON object of a text, or of its last line.
+    """Parse the text, or its last line, as a JSON object.
 
     Raises:
-        ValueError: there is none.
+        ValueError: neither is a JSON object.
     """
     for part in (text, text.strip().rpartition("\n")[2]):
         try:
@@ -357,51 +357,49 @@ def is_plain(value: Any) -> bool:
 
 
 def code_of_modules() -> Values:
-    """Return the hash of the model's own modules and the versions of its libraries, and the own files.
+    """Return a hash of the model's modules and library versions, and the modules' files.
 
-    Comments and formatting do not count. What functions import later counts too.
+    Comments and formatting are ignored. Imports inside functions are included.
     """
-    found, files = {"python": "{}.{}".format(*sys.version_info)}, {}
-    waiting = [(name, getattr(module, "__file__", None)) for name, module in sys.modules.items()]
-    while waiting:
-        name, file = waiting.pop()
-        if file is None or file == __file__ or name in found:
+    versions, files = {"python": "{}.{}".format(*sys.version_info)}, {}
+    pending = [(name, getattr(module, "__file__", None)) for name, module in sys.modules.items()]
+    while pending:
+        name, file = pending.pop()
+        if file is None or file == __file__ or name in versions:
             continue
         if is_own_file(file):
             files[file] = Path(file).stat().st_mtime_ns
-            found[name] = digest(Path(file).read_bytes().hex())
+            versions[name] = digest(Path(file).read_bytes().hex())
             if file.endswith(".py"):
                 tree = ast.parse(Path(file).read_bytes())
-                found[name] = ast.dump(tree)
-                waiting += imported_by(tree, name, is_package=Path(file).name == "__init__.py")
-        elif not file.startswith(STANDARD) or "-packages" in file:
+                versions[name] = ast.dump(tree)
+                pending += imported_by(tree, name, is_package=Path(file).name == "__init__.py")
+        elif not file.startswith(STDLIB) or "-packages" in file:
             top = name.partition(".")[0]
             version = getattr(sys.modules.get(top), "__dict__", {}).get("__version__")
             if isinstance(version, str):
-                found[top] = version
+                versions[top] = version
             else:
-                found[name] = digest(Path(file).read_bytes().hex())
-    return {"code": digest(found), "files": files}
+                versions[name] = digest(Path(file).read_bytes().hex())
+    return {"code": digest(versions), "files": files}
 
 
 def imported_by(tree: ast.AST, name: str, is_package: bool) -> Iterator[tuple[str, str | None]]:  # noqa: FBT001
-    """Yield name and file of the modules that a module imports, at once or later."""
+    """Yield the name and file of each module that a module imports, including lazy imports."""
     package = name if is_package else name.rpartition(".")[0]
     for node in ast.walk(tree):
         names = []
         if isinstance(node, ast.Import):
             names = [alias.name for alias in node.names]
         elif isinstance(node, ast.ImportFrom):
-            whole = package.rsplit(".", node.level - 1)[0] if node.level else ""
-            whole = ".".join(part for part in (whole, node.module) if part)
-            names = [whole, *(f"{whole}.{alias.name}" for alias in node.names)]
+            parent = package.rsplit(".", node.level - 1)[0] if node.level else ""
+            parent = ".".join(part for part in (parent, node.module) if part)
+            names = [parent, *(f"{parent}.{alias.name}" for alias in node.names)]
         for each in names:
-            with suppress(
-                ImportError, ValueError, AttributeError
-            ):  # no module, but something in one
+            with suppress(ImportError, ValueError, AttributeError):  # not a module
                 top = importlib.util.find_spec(each.partition(".")[0])
                 is_own = top is not None and top.has_location and is_own_file(str(top.origin))
-                spec = importlib.util.find_spec(each) if is_own else top  # imports what is above
+                spec = importlib.util.find_spec(each) if is_own else top  # imports parents
                 if spec is not None and spec.has_location:
                     yield spec.name, spec.origin
 
@@ -409,16 +407,16 @@ def imported_by(tree: ast.AST, name: str, is_package: bool) -> Iterator[tuple[st
 def is_own_file(file: str) -> bool:
     """Return whether a file belongs to the model, not to Python or a library."""
     is_library = any(part in file for part in ("site-packages", "dist-packages"))
-    return not is_library and not file.startswith(STANDARD)
+    return not is_library and not file.startswith(STDLIB)
 
 
 def code_of_command(text: str) -> Values:
-    """Return the hash of a command and of the files that it names, and these files."""
-    words = shlex.split(text)
-    paths = [path for path in (shutil.which(words[0]), *words) if path and Path(path).is_file()]
+    """Return a hash of a command and the files it mentions, and those files."""
+    argv = shlex.split(text)
+    paths = [path for path in (shutil.which(argv[0]), *argv) if path and Path(path).is_file()]
     files = {path: Path(path).stat().st_mtime_ns for path in paths}
-    found = [text, *(digest(Path(path).read_bytes().hex()) for path in files)]
-    return {"code": digest(found), "files": files}
+    parts = [text, *(digest(Path(path).read_bytes().hex()) for path in files)]
+    return {"code": digest(parts), "files": files}
 
 
 def digest(value: Any) -> str:

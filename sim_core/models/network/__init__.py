@@ -1,1 +1,1 @@
-"""What the engine needs to know about the simulated network."""
+"""Adapter between the engine and the network model."""

@@ -1,8 +1,9 @@
-# ruff: noqa: S608 - the queries are put together from the schema's own names
-"""What the ledger of a network must meet, as queries for the rows that do not.
+# ruff: noqa: S608 - the queries are built from schema names only
+"""Validation rules for the network's ledger, as SQL queries that select violations.
 
-A new check is one more entry of BROKEN. What SQL cannot say is in `comparisons`. The time of the queries
-grows with the number of rows: entries meet their proposals in one sort (`beside`), never in a join.
+To add a rule, add an entry to BROKEN. Rules that SQL cannot express are in `comparisons`. Entries
+are matched to their proposals with one sort (`with_lookup`) instead of a join, so query time scales
+with the number of rows.
 """
 
 from __future__ import annotations
@@ -37,7 +38,7 @@ KIND = {kind.name: kind for kind in ENTRIES}
 
 
 def settings_of(run: Run) -> dict[str, int | None]:
-    """Return the numbers of a run's configuration that the queries use; None where something else is."""
+    """Return the run's settings that the queries use, with None for non-integer values."""
 
     def setting(*keys: str) -> int | None:
         value: Any = run["config"]
@@ -56,7 +57,7 @@ def settings_of(run: Run) -> dict[str, int | None]:
     }
 
 
-# --- parts of queries: `r` is a run of the batch, `e` an entry of it ------------------------
+# In all queries, `r` is a run of the batch and `e` is one of its entries.
 
 COUNT = f"BETWEEN 0 AND {MAX_COUNT}"
 SCORE = "BETWEEN 0 AND 1e300 AND CAST(e.score AS TEXT) NOT IN ('Inf', 'Infinity')"
@@ -84,7 +85,7 @@ ALLOWED: dict[str, dict[str, str]] = {
         "nodes_up": "BETWEEN 0 AND r.n_nodes",
     },
 }
-"""The values of each column; NULL, where the schema has it, is an undefined one."""
+"""Allowed values of each column. NULL is accepted in nullable columns."""
 
 COUNTED: dict[str, dict[str, str]] = {
     "alert": {"alerts": "TRUE"},
@@ -101,36 +102,36 @@ COUNTED: dict[str, dict[str, str]] = {
         "expired": f"e.outcome = {Outcome.EXPIRED:d}",
     },
 }
-"""Which rows of a step each column of its metrics counts."""
+"""The entries that each metrics column counts, by entry kind."""
 
 
 DEADLINES = ("horizon", "vote_deadline", "intervention", "later_deadline")
 
 
-def beside(kind: str, other: str, *columns: str, value: str = "step", name: str) -> str:
-    """Return the source of a kind's entries, each with a value of `other`'s on the same proposal.
+def with_lookup(kind: str, other: str, *columns: str, value: str = "step", name: str) -> str:
+    """Return a subquery of `kind` entries, each with `value` from the same proposal's `other` entries.
 
-    That is the smallest one, or NULL, and is called `name`; `columns` are those that the entries
-    keep besides their keys.
+    The added column is called `name` and has the smallest matching value, or NULL. The entries keep
+    their keys and `columns`.
     """
     keys = [key for key in KIND[kind].keys if key != "step"]
     names = [*dict.fromkeys((*keys, *columns)), *DEADLINES]
-    mine = ", ".join(f"{'r' if name in DEADLINES else 'e'}.{name}" for name in names)
-    theirs = ", ".join("e.proposal" if name == "proposal" else "NULL" for name in names)
+    entry_columns = ", ".join(f"{'r' if name in DEADLINES else 'e'}.{name}" for name in names)
+    lookup_columns = ", ".join("e.proposal" if name == "proposal" else "NULL" for name in names)
     return f"""(
         SELECT * FROM (
             SELECT together.*, min(other) OVER (PARTITION BY run, proposal) AS {name} FROM (
-                SELECT e.run, e.step, {mine}, NULL AS other FROM {entries(kind)} UNION ALL
-                SELECT e.run, NULL, {theirs}, e.{value} FROM {entries(other)}
+                SELECT e.run, e.step, {entry_columns}, NULL AS other FROM {entries(kind)} UNION ALL
+                SELECT e.run, NULL, {lookup_columns}, e.{value} FROM {entries(other)}
             ) AS together
         ) AS matched WHERE step IS NOT NULL) AS e"""
 
 
 def last_step(published: str) -> str:
-    """Return the expression for the step in which a proposal is decided at the latest.
+    """Return the SQL expression for a proposal's deadline step.
 
-    From an intervention on its deadline holds, also for proposals that are under way: what is overdue by
-    it is decided at once.
+    An intervention's deadline also applies to open proposals. Those that it makes overdue are
+    decided immediately.
 
     >>> last_step("step").split(" WHEN ")[1]
     'intervention IS NULL OR step + vote_deadline < intervention THEN step + vote_deadline'
@@ -143,7 +144,7 @@ def last_step(published: str) -> str:
 
 
 def total(*columns: str) -> str:
-    """Return the sum of columns of an entry, which cannot overflow.
+    """Return an overflow-safe SQL sum of an entry's columns.
 
     >>> total("tp", "fp")
     '(CAST(e.tp AS NUMERIC) + e.fp)'
@@ -151,11 +152,8 @@ def total(*columns: str) -> str:
     return f"(CAST(e.{columns[0]} AS NUMERIC) + {' + '.join(f'e.{c}' for c in columns[1:])})"
 
 
-# --- queries ------------------------------------------------------------------------------
-
-
 def out_of_range(kind: str) -> str:
-    """Return the query for entries with a value that cannot be, with the first such value."""
+    """Return the query for entries with an out-of-range value, showing the first one."""
     wrong = {name: f"e.{name} NOT {allowed}" for name, allowed in ALLOWED[kind].items()}
     first = " ".join(f"WHEN {bad} THEN ', {name} ' || e.{name}" for name, bad in wrong.items())
     return f"""
@@ -169,7 +167,7 @@ def broken(kind: str, wrong: str, *shown: str) -> str:
 
 
 def repeated(kind: str, *keys: str) -> str:
-    """Return the query for entries that share keys which should be theirs alone."""
+    """Return the query for entries with duplicate keys."""
     columns = ", ".join(f"e.{key}" for key in keys)
     values = " || ', ' || ".join(f"'{key} ' || e.{key}" for key in keys)
     return f"""
@@ -177,35 +175,35 @@ def repeated(kind: str, *keys: str) -> str:
         FROM {entries(kind)} GROUP BY e.run, {columns} HAVING count(*) > 1"""
 
 
-def untimely(kind: str, late: str = f"step > {last_step('published')}") -> str:
-    """Return the query for entries on proposals that do not exist, or not at that time."""
+def outside_window(kind: str, late: str = f"step > {last_step('published')}") -> str:
+    """Return the query for entries whose proposal is missing or not open at that step."""
     wrong = f"published IS NULL OR step < published OR {late}"
-    return where(beside(kind, "proposal", name="published"), KIND[kind], wrong, "published")
+    return where(with_lookup(kind, "proposal", name="published"), KIND[kind], wrong, "published")
 
 
 def miscounted(source: str, counted: Mapping[str, str], condition: str = "TRUE") -> str:
-    """Return the query for steps whose metrics differ from what the entries of a source add up to.
+    """Return the query for steps whose metrics differ from the sums of their entries.
 
-    `counted` has the amount of an entry `e` for each column of metrics.
+    `counted` maps each metrics column to the SQL expression for one entry's contribution.
     """
     stored = ", ".join(f"e.{name}, 0 AS {name}_found" for name in counted)
     added = ", ".join(f"NULL, {amount}" for amount in counted.values())
     sums = ", ".join(
         f"max({name}) AS {name}, sum({name}_found) AS {name}_found" for name in counted
     )
-    together = f"""(
+    combined = f"""(
         SELECT run, step, {sums} FROM (
             SELECT e.run, e.step, {stored} FROM {entries("metrics")} WHERE {condition} UNION ALL
             SELECT e.run, e.step, {added} FROM {source}
         ) AS together GROUP BY run, step) AS e"""
     wrong = " OR ".join(f"{name} <> {name}_found" for name in counted)
-    return where(together, KIND["metrics"], wrong, *(n for c in counted for n in (c, f"{c}_found")))
+    return where(combined, KIND["metrics"], wrong, *(n for c in counted for n in (c, f"{c}_found")))
 
 
-def changed_otherwise(column: str, more: str, *less: str) -> str:
-    """Return the query for steps in which a column grew by something else than `more` minus `less`.
+def unbalanced(column: str, more: str, *less: str) -> str:
+    """Return the query for steps in which a column did not change by `more` minus `less`.
 
-    It is 0 before step 0.
+    The column is taken to be 0 before step 0.
     """
     before = f"lag(e.{column}, 1, 0) OVER (PARTITION BY e.run ORDER BY e.step) AS {column}_before"
     columns = ", ".join(f"e.{name}" for name in ("run", "step", column, more, *less))
@@ -216,7 +214,7 @@ def changed_otherwise(column: str, more: str, *less: str) -> str:
 
 
 def when(condition: str) -> str:
-    """Return the amount of an entry that counts where a condition is met."""
+    """Return an SQL expression that is 1 if the condition is true, otherwise 0."""
     return f"CASE WHEN {condition} THEN 1 ELSE 0 END"
 
 
@@ -229,14 +227,14 @@ BROKEN = {
     "one proposal per number": repeated("proposal", "proposal"),
     "one decision per proposal": repeated("decision", "proposal"),
     "one vote per node and proposal": repeated("vote", "proposal", "node"),
-    "supports of published proposals only": untimely("support", "FALSE"),
-    "votes on published proposals, by the deadline": untimely("vote"),
-    "decisions on published proposals, by the deadline": untimely("decision"),
+    "supports of published proposals only": outside_window("support", "FALSE"),
+    "votes on published proposals, by the deadline": outside_window("vote"),
+    "decisions on published proposals, by the deadline": outside_window("decision"),
     "no vote after the decision": where(
-        beside("vote", "decision", name="decided"), KIND["vote"], "step > decided", "decided"
+        with_lookup("vote", "decision", name="decided"), KIND["vote"], "step > decided", "decided"
     ),
     "a decision by the deadline": where(
-        beside("proposal", "decision", name="decided"),
+        with_lookup("proposal", "decision", name="decided"),
         KIND["proposal"],
         f"decided IS NULL AND {last_step('step')} < horizon",
         "decided",
@@ -253,14 +251,14 @@ BROKEN = {
         for kind, counted in COUNTED.items()
     },
     "metrics count true and false confirmations": miscounted(
-        beside("decision", "proposal", "outcome", value="is_true", name="truth"),
+        with_lookup("decision", "proposal", "outcome", value="is_true", name="truth"),
         {
             name: when(f"e.outcome = {Outcome.CONFIRMED:d} AND e.truth = {truth}")
             for name, truth in (("true_confirmations", 1), ("false_confirmations", 0))
         },
     ),
     "metrics sum the steps to decisions": miscounted(
-        beside("decision", "proposal", name="published"),
+        with_lookup("decision", "proposal", name="published"),
         {
             "decision_steps": f"CASE WHEN step BETWEEN published AND {last_step('published')} "
             "THEN step - published ELSE 0 END"
@@ -283,13 +281,13 @@ BROKEN = {
         *HONEST,
         "benign_blocked",
     ),
-    "pending proposals add up": changed_otherwise(
+    "pending proposals add up": unbalanced(
         "pending", "proposals", "confirmed", "rejected", "expired"
     ),
-    "messages add up": changed_otherwise(
+    "messages add up": unbalanced(
         "messages_in_flight", "messages_sent", "messages_delivered", "messages_lost"
     ),
 }
-"""The query for what breaks each rule."""
+"""The query for each rule's violations, by rule name."""
 QUERIES = tuple(Query(name, query) for name, query in BROKEN.items())
 EXPECTATIONS = Rules(QUERIES, settings_of, COMPARISONS, compare_run)

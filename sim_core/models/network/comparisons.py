@@ -1,7 +1,6 @@
-"""What must equal something that is recomputed: ballots, outcomes, summary, hashes.
+"""Validation rules that recompute ballots, outcomes and summaries and compare them with the ledger.
 
-These are the rules that SQL cannot express; each compares what a run has stored with what it should
-be. The name of a rule is its identity in reports.
+SQL cannot express these rules. Reports identify a rule by its name.
 """
 
 from __future__ import annotations
@@ -15,7 +14,7 @@ from sqlalchemy import Connection, text
 from quorumlab.sim_core.ledger.expectations import Compared, Run
 from quorumlab.sim_core.models.network.decisions import (
     Decisions,
-    Reading,
+    RunReader,
     ballots_of_votes,
     read_decisions,
 )
@@ -31,44 +30,44 @@ _SUMS = ", ".join(
     for name in METRIC_COUNTS
 )
 SUMS = text(f"SELECT {_SUMS} FROM metrics WHERE run = :run AND step >= :first AND step < :horizon")  # noqa: S608 - columns of the schema
-"""The sums of a run's metrics; what is out of range, and more than a sum can hold, is left out."""
+"""Sums of a run's metrics. Out-of-range values are skipped, because they could overflow the sum."""
 
 UNREADABLE = (ValueError, TypeError, OverflowError, KeyError)
 
 
 Rule = Callable[[Decisions], tuple[str, Array, Array]]
-"""Returns what is expected and what is found of each decision `[n, k]`, and the text for these k numbers."""
+"""Returns a format string for k numbers, and the expected and found values per decision `[n, k]`."""
 
 
 def compare_run(connection: Connection, run: Run) -> dict[str, list[Compared]]:
-    """Return the places where a run's rows differ from what they should be, by rule of COMPARISONS.
+    """Return a run's mismatches for each rule in COMPARISONS.
 
-    Where rows cannot be read, the reason is the one such place.
+    Unreadable rows are reported as a single mismatch.
     """
-    places = compare_decisions(connection, run)
+    mismatches = compare_decisions(connection, run)
     try:
-        places[SUMMARY] = list(summary(connection, run))
+        mismatches[SUMMARY] = list(summary(connection, run))
     except UNREADABLE as error:
-        places[SUMMARY] = [_unreadable(error)]
-    return places
+        mismatches[SUMMARY] = [_unreadable(error)]
+    return mismatches
 
 
 def compare_decisions(connection: Connection, run: Run) -> dict[str, list[Compared]]:
-    """Return the places where a run's decisions differ from what their ballots give, by rule."""
-    places: dict[str, list[Compared]] = {name: [] for name in OF_DECISIONS}
+    """Return the mismatches between a run's decisions and their ballots, by rule."""
+    mismatches: dict[str, list[Compared]] = {name: [] for name in DECISION_RULES}
     try:
-        reading = Reading(connection, run)
-        rules = {name: begin(reading) for name, begin in OF_DECISIONS.items()}
-        for part in read_decisions(reading):
+        reader = RunReader(connection, run)
+        rules = {name: make_rule(reader) for name, make_rule in DECISION_RULES.items()}
+        for part in read_decisions(reader):
             for name, rule in rules.items():
                 text, expected, found = rule(part)
                 for row in np.flatnonzero((expected != found).any(axis=1)):
                     at = f"step {part.step[row]}, proposal {part.proposal[row]}"
-                    told = (text.format(*numbers[row]) for numbers in (expected, found))
-                    places[name].append(Compared(at, *told))
+                    texts = (text.format(*numbers[row]) for numbers in (expected, found))
+                    mismatches[name].append(Compared(at, *texts))
     except UNREADABLE as error:
-        return {name: [_unreadable(error)] for name in OF_DECISIONS}
-    return places
+        return {name: [_unreadable(error)] for name in DECISION_RULES}
+    return mismatches
 
 
 def _unreadable(error: Exception) -> Compared:
@@ -76,7 +75,7 @@ def _unreadable(error: Exception) -> Compared:
 
 
 def tallies(part: Decisions) -> tuple[str, Array, Array]:
-    """Compare what the packed ballots count with what is stored as counted."""
+    """Compare the counts of the packed ballots with the stored tallies."""
     kinds = (Ballot.ACCEPT, Ballot.REJECT, Ballot.ABSTAIN)
     counted = np.column_stack([(part.ballots == kind).sum(axis=1) for kind in kinds])
     stored = np.column_stack([part.accept, part.reject, part.abstain])
@@ -84,7 +83,7 @@ def tallies(part: Decisions) -> tuple[str, Array, Array]:
 
 
 def electorates(part: Decisions) -> tuple[str, Array, Array]:
-    """Compare who had a seat by lot or right with who was registered or voted without one."""
+    """Compare the redrawn committee with the registered count, and find votes in empty seats."""
     is_seat = part.seats >= 0
     outside = part.ballots != Ballot.NONE
     outside[:, : is_seat.shape[1]] &= ~is_seat
@@ -93,42 +92,43 @@ def electorates(part: Decisions) -> tuple[str, Array, Array]:
     return "{} registered, {} votes in empty seats", expected, found
 
 
-def outcomes(reading: Reading) -> Rule:
-    """Compare outcomes with what the consensus rule makes of the ballots.
+def outcomes(reader: RunReader) -> Rule:
+    """Return a rule that compares stored outcomes with the consensus rule applied to the ballots.
 
-    The rule is that of the decision's step. Where votes weigh, it replays reputations. All decisions of
-    a step fall before any reputation moves, also where they are in two parts.
+    Each decision uses the consensus rule in effect at its step. Weighted voting replays the
+    reputations. All decisions of a step use the same reputations, even if they span two chunks.
     """
-    policies = reading.policies
-    weighing = any(config.consensus.kind == "weighted" for _, config in policies)
-    reputation = np.ones((reading.config.simulation.nodes, 2), dtype=np.float64)
-    weight, weighed = vote_weights(reputation), -1
+    policies = reader.policies
+    is_weighted = any(config.consensus.kind == "weighted" for _, config in policies)
+    reputation = np.ones((reader.config.simulation.nodes, 2), dtype=np.float64)
+    weight, weight_step = vote_weights(reputation), -1
 
     def weights_of(part: Decisions) -> Tally:
-        """Return the votes weighed by the reputations before each step, and let those move."""
-        nonlocal weight, weighed
+        """Tally votes with the reputations from before each step, then update the reputations."""
+        nonlocal weight, weight_step
         voters = part.seats
         ballots = np.ascontiguousarray(part.ballots[:, : voters.shape[1]])
         found = []
         for rows in np.split(np.arange(len(part.step)), np.flatnonzero(np.diff(part.step)) + 1):
-            if part.step[rows[0]] != weighed:
-                weight, weighed = vote_weights(reputation), int(part.step[rows[0]])
+            if part.step[rows[0]] != weight_step:
+                weight, weight_step = vote_weights(reputation), int(part.step[rows[0]])
             found.append(tally_ballots(ballots[rows], voters[rows], weight))
             move_reputations(reputation, rows, part.outcome, part.proposer, voters, ballots)
         return found[0].append(*found[1:])
 
     def compare(part: Decisions) -> tuple[str, Array, Array]:
         heads = part.heads()
-        weights = weights_of(part) if weighing else heads
+        weights = weights_of(part) if is_weighted else heads
         expected = np.empty_like(part.outcome)
-        for first, config in policies:  # a later one replaces what the one before made of its steps
+        for first, config in policies:  # later policies overwrite earlier ones
             rows = np.flatnonzero(part.step >= first)
             due = part.step[rows] - part.published[rows] >= config.consensus.vote_deadline
-            by = weights if config.consensus.kind == "weighted" else heads
-            expected[rows] = decide(config.consensus, heads.take(rows), by.take(rows), due)
+            tally = weights if config.consensus.kind == "weighted" else heads
+            expected[rows] = decide(config.consensus, heads.take(rows), tally.take(rows), due)
         counts = part.accept, part.reject, part.abstain, part.registered
         wanted, found = (
-            np.column_stack([_named(outcome), *counts]) for outcome in (expected, part.outcome)
+            np.column_stack([_outcome_names(outcome), *counts])
+            for outcome in (expected, part.outcome)
         )
         return "{} by {} accept, {} reject, {} abstain of {}", wanted, found
 
@@ -138,14 +138,14 @@ def outcomes(reading: Reading) -> Rule:
 OUTCOMES = {int(outcome): outcome.name.lower() for outcome in Outcome}
 
 
-def _named(outcomes: Array) -> Array:
+def _outcome_names(outcomes: Array) -> Array:
     return np.array([OUTCOMES.get(n, f"outcome {n}") for n in outcomes.tolist()], dtype=object)
 
 
 def votes(part: Decisions) -> tuple[str, Array, Array]:
-    """Compare the ballots of kept votes with the packed ones, each at the first that differs."""
+    """Compare stored votes with the packed ballots, at the first seat that differs."""
     voted = part.ballots
-    if "vote" in KEPT[part.reading.run["detail"]]:
+    if "vote" in KEPT[part.reader.run["detail"]]:
         voted = ballots_of_votes(part)
     seat = (voted != part.ballots).argmax(axis=1)
     row = np.arange(len(seat))
@@ -166,12 +166,12 @@ def summary(connection: Connection, run: Run) -> Iterator[Compared]:
             yield Compared(f"summary {name}", json.dumps(value), json.dumps(stored))
 
 
-OF_DECISIONS: dict[str, Callable[[Reading], Rule]] = {
+DECISION_RULES: dict[str, Callable[[RunReader], Rule]] = {
     "ballots give the tallies": lambda _: tallies,
     "votes of registered nodes only": lambda _: electorates,
     "outcomes follow the consensus rule": outcomes,
     "vote entries are the ballots": lambda _: votes,
 }
-"""Rules for decisions: each begins a run, whose decisions are then given in order."""
+"""Rule factories, called once per run. The rule then receives the run's decisions in order."""
 SUMMARY = "the summary follows from the steps"
-COMPARISONS = (*OF_DECISIONS, SUMMARY)
+COMPARISONS = (*DECISION_RULES, SUMMARY)

@@ -1,4 +1,4 @@
-"""A run's decisions with their proposals, as the ledger has them: what most comparisons judge."""
+"""Read a run's decisions and their proposals from the ledger, for validation."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ COLUMNS = ("step", "proposal", "outcome", "accept", "reject", "abstain", "regist
 def stored_config(run: Run) -> NetworkConfig:
     """Return the configuration of a run from its row.
 
-    What is stored leaves out the horizon and names data by content: the rest is as it was. Kinds of
-    plug-ins, which need not be installed to read a ledger, are not there.
+    The stored configuration has no horizon and identifies data files by hash. Plug-in sections are
+    removed, so that a ledger can be read without its plug-ins.
 
     Raises:
-        ValidationError: it is no configuration (any more).
+        ValidationError: the stored configuration is invalid.
     """
     stored = without_plugins(run["config"])
     config = {key: part for key, part in stored.items() if key != "data"}
@@ -45,14 +45,14 @@ def stored_config(run: Run) -> NetworkConfig:
 
 @lru_cache(maxsize=16)
 def _configuration(text: str) -> NetworkConfig:
-    """Return a configuration; runs of one point share theirs, and they are read together."""
+    """Parse a configuration. Cached, because the runs of a point share one."""
     return NetworkConfig.model_validate(json.loads(text))
 
 
 def without_plugins(config: Mapping[str, Any]) -> dict[str, Any]:
     """Return a run's stored configuration so that its ledger can be verified without its plug-ins.
 
-    Detectors and traffic do not affect how votes are counted. The share of liars does.
+    Detectors and traffic do not affect how votes are counted. The share of malicious nodes does.
     """
     if PLUGINS not in config:
         return dict(config)
@@ -70,8 +70,8 @@ def without_plugins(config: Mapping[str, Any]) -> dict[str, Any]:
 
 
 @dataclass(frozen=True)
-class Reading:
-    """One run, whose rows are read in one transaction."""
+class RunReader:
+    """Reads the rows of one run within one transaction."""
 
     connection: Connection
     run: Run
@@ -83,12 +83,12 @@ class Reading:
 
     @cached_property
     def policies(self) -> list[tuple[int, NetworkConfig]]:
-        """The first step of each configuration that holds, with it, in order."""
+        """The first step and configuration of each policy, in order."""
         starts = {0, self.config.intervention.step or 0}
         return [(step, self.config.at_step(step)) for step in sorted(starts)]
 
     def last_steps(self, published: Counts) -> Counts:
-        """Return in which steps proposals are decided at the latest, as `checks.last_step` does."""
+        """Return the deadline step of each proposal. Equivalent to `checks.last_step`."""
         last: Counts = published + self.policies[0][1].consensus.vote_deadline
         for first, config in self.policies[1:]:
             later = np.maximum(first, published + config.consensus.vote_deadline)
@@ -102,7 +102,7 @@ class Reading:
         return chosen.where(table.run == self.run["id"], table.step <= last)
 
     def numbers(self, statement: Select[Any]) -> Counts:
-        """Return the rows of three whole numbers that a statement selects `[n, 3]`, after one of no proposal."""
+        """Return the selected integer rows `[n, 3]`, preceded by a sentinel row for proposal -1."""
         chunked = statement.execution_options(yield_per=ROWS_AT_ONCE)
         with self.connection.execute(chunked) as rows:
             numbers = chain((-1, -1, 0), chain.from_iterable(rows))
@@ -115,17 +115,17 @@ class Reading:
 
     @cached_property
     def malicious(self) -> NDArray[np.bool_]:
-        """Which nodes lie `[n_nodes]`."""
+        """Mask of malicious nodes `[n_nodes]`."""
         return choose_malicious(self.config, self.streams)
 
 
 @dataclass(frozen=True)
 class Decisions:
-    """Some decisions of a run with their proposals; arrays `[n]`."""
+    """A chunk of a run's decisions with their proposals. Arrays have shape `[n]`."""
 
-    reading: Reading
+    reader: RunReader
     ballots: NDArray[np.uint8]
-    """A `Ballot` per seat, as packed; in whole bytes, so more than seats `[n, >= n_voters]`."""
+    """A `Ballot` per seat, padded to whole packed bytes `[n, >= n_voters]`."""
     step: Counts
     proposal: Counts
     outcome: Counts
@@ -138,44 +138,44 @@ class Decisions:
     proposer: Counts
 
     def heads(self) -> Tally:
-        """Return the stored tallies, those who did not vote being outstanding."""
+        """Return the stored unweighted tallies. Voters without a ballot count as outstanding."""
         outstanding = self.registered - self.accept - self.reject - self.abstain
         return Tally(self.accept, self.reject, self.registered, outstanding)
 
     @cached_property
     def seats(self) -> NDArray[np.int32]:
         """The voters of each decision's proposal, drawn again `[n, n_voters]`."""
-        config = self.reading.config
+        config = self.reader.config
         voters = np.empty((len(self.step), config.n_voters), dtype=np.int32)
         late = self.published >= getattr(config.adversary, "join_step", 0)
         for rows in (np.flatnonzero(late), np.flatnonzero(~late)):
             if rows.size:
                 first = int(self.published[rows[0]])
-                joined = joined_nodes(config, self.reading.malicious, first)
+                joined = joined_nodes(config, self.reader.malicious, first)
                 voters[rows] = draw_voters(
-                    config, self.reading.streams, self.proposal[rows], self.proposer[rows], joined
+                    config, self.reader.streams, self.proposal[rows], self.proposer[rows], joined
                 )
         return voters
 
 
-def read_decisions(reading: Reading) -> Iterator[Decisions]:
-    """Yield the decisions on published proposals in order, in parts.
+def read_decisions(reader: RunReader) -> Iterator[Decisions]:
+    """Yield the decisions on published proposals in order, in chunks.
 
     Raises:
         ValueError: a value is not a whole number, the ballots do not have 2 bits a seat, or a
-            proposer is no node.
+            proposer is out of range.
     """
-    horizon, n_nodes = reading.run["horizon"], reading.config.simulation.nodes
-    proposals = reading.numbers(
-        reading.select("proposal", ("proposal", "step", "proposer"), horizon - 1)
+    horizon, n_nodes = reader.run["horizon"], reader.config.simulation.nodes
+    proposals = reader.numbers(
+        reader.select("proposal", ("proposal", "step", "proposer"), horizon - 1)
     )
     number, published, proposer = proposals[np.argsort(proposals[:, 0], kind="stable")].T
     if proposer.min() < 0 or proposer.max() >= n_nodes:
-        raise ValueError("a proposer is none of the nodes")  # compiled code would not notice
-    width = -(-reading.config.n_voters // 4)
-    last = reading.last_steps(published)
-    decisions = reading.select("decision", COLUMNS, horizon - 1).order_by("step", "proposal")
-    with reading.connection.execute(decisions.execution_options(yield_per=256)) as found:
+        raise ValueError("a proposer is not a valid node")  # compiled code has no bounds checks
+    width = -(-reader.config.n_voters // 4)
+    last = reader.last_steps(published)
+    decisions = reader.select("decision", COLUMNS, horizon - 1).order_by("step", "proposal")
+    with reader.connection.execute(decisions.execution_options(yield_per=256)) as found:
         for rows in found.partitions():
             *numbers, blobs = zip(*rows, strict=True)
             if any(len(blob) != width for blob in blobs):
@@ -183,30 +183,30 @@ def read_decisions(reading: Reading) -> Iterator[Decisions]:
             packed = np.frombuffer(b"".join(blobs), dtype=np.uint8)
             columns = [np.array(column, dtype=np.int64) for column in numbers]
             step, proposal = columns[:2]
-            place = np.minimum(np.searchsorted(number, proposal), len(number) - 1)
-            known = (number[place] == proposal) & (step >= published[place]) & (step <= last[place])
+            index = np.minimum(np.searchsorted(number, proposal), len(number) - 1)
+            known = (number[index] == proposal) & (step >= published[index]) & (step <= last[index])
             if known.any():
                 yield Decisions(
-                    reading,
+                    reader,
                     unpack_ballots(packed.reshape(len(rows), width), 4 * width)[known],
-                    *(column[known] for column in (*columns, published[place], proposer[place])),
+                    *(column[known] for column in (*columns, published[index], proposer[index])),
                 )
 
 
 def ballots_of_votes(part: Decisions) -> NDArray[np.uint8]:
-    """Return the ballots of the kept votes, as `Decisions.ballots` has the packed ones.
+    """Return the ballots of the stored votes, in the layout of `Decisions.ballots`.
 
     Raises:
         ValueError: a value is not a whole number.
     """
-    n_nodes, seats = part.reading.config.simulation.nodes, part.seats
-    votes = part.reading.select("vote", ("proposal", "node", "ballot"), int(part.step.max()))
-    cast = part.reading.numbers(votes.where(VOTES.c.step >= int(part.published.min())))
+    n_nodes, seats = part.reader.config.simulation.nodes, part.seats
+    votes = part.reader.select("vote", ("proposal", "node", "ballot"), int(part.step.max()))
+    cast = part.reader.numbers(votes.where(VOTES.c.step >= int(part.published.min())))
     voter = cast[:, 0] * n_nodes + cast[:, 1]  # proposal and node as one number
     order = np.argsort(voter, kind="stable")
     wanted = part.proposal[:, None] * n_nodes + seats
-    place = order[np.minimum(np.searchsorted(voter[order], wanted), len(order) - 1)]
-    has_voted = (voter[place] == wanted) & (seats >= 0)
+    index = order[np.minimum(np.searchsorted(voter[order], wanted), len(order) - 1)]
+    has_voted = (voter[index] == wanted) & (seats >= 0)
     ballots = np.zeros_like(part.ballots)
-    ballots[:, : seats.shape[1]] = np.where(has_voted, cast[place, 2], 0)
+    ballots[:, : seats.shape[1]] = np.where(has_voted, cast[index, 2], 0)
     return ballots

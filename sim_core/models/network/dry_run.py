@@ -1,4 +1,4 @@
-"""What a dry run says of a network: the memory that it needs, and its traffic."""
+"""Memory estimate and traffic description for dry runs."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ from quorumlab.sim_core.network.traffic.features import describe_left_out
 from quorumlab.sim_core.network.traffic.replay import Replay
 
 MAX_SMALL_NODES = 1_000
-"""Networks up to this size fit wherever this program does."""
+"""The memory of networks up to this size is not estimated."""
 MEASURED_NODES = (16, 32)
 COPIES = 2
 BYTES_PER_EDGE = 100
-"""Memory that NetworkX takes at least for an edge while it makes a graph."""
+"""Lower bound on NetworkX's memory per edge while it builds a graph."""
 MIB = 1 << 20
 
 
 def estimated_mb(config: NetworkConfig) -> float:
-    """Return about how many MiB a run takes beyond the program itself."""
+    """Return the estimated memory of a run in MiB, excluding the program itself."""
     if config.simulation.nodes <= MAX_SMALL_NODES:
         return 0.0
     few, more = MEASURED_NODES
@@ -37,13 +37,13 @@ def estimated_mb(config: NetworkConfig) -> float:
 
 
 def _state_bytes(config: NetworkConfig, n_nodes: int) -> int:
-    """Return the bytes of the arrays of such a network with so many nodes."""
-    beside = {"topology", "adversary", "metrics", "intervention"}
-    part = config.model_dump(mode="json", exclude=beside)
+    """Return the size of the state arrays for a network of `n_nodes` nodes."""
+    excluded = {"topology", "adversary", "metrics", "intervention"}
+    part = config.model_dump(mode="json", exclude=excluded)
     part["simulation"] |= {"nodes": n_nodes, "steps": 1}
     try:
         state = SimulatedNetwork(NetworkConfig.model_validate(part)).state
-    except UserError:  # a mistake in the data: the plan of the real network reports it
+    except UserError:  # data errors are reported when the real network is planned
         return 0
     return sum(array.nbytes for array in state.to_arrays().values())
 
@@ -62,7 +62,7 @@ def _edges(config: NetworkConfig) -> float:
 
 
 def describe_traffic(config: NetworkConfig) -> Iterator[tuple[str, str]]:
-    """Yield what is replayed of a recording, and which columns are features."""
+    """Yield a description of the replayed rows and feature columns."""
     traffic = make_traffic(config, Streams(0, 0))
     if not isinstance(traffic, Replay):
         return
@@ -75,7 +75,7 @@ def describe_traffic(config: NetworkConfig) -> Iterator[tuple[str, str]]:
         yield "", note
     n_pools, n_rows, _ = recording.pool.shape
     each = f" for each of {n_pools} groups of nodes" if n_pools > 1 else ""
-    yield "warm-up", f"{n_rows:,} benign rows besides{each}"
+    yield "warm-up", f"{n_rows:,} additional benign rows{each}"
     names = recording.feature_names
     scale = " on a log scale" if getattr(config.traffic, "transform", "") == "log1p" else ""
     yield "features", f"{len(names)}{scale}: {', '.join(names)}"
@@ -86,5 +86,5 @@ def describe_traffic(config: NetworkConfig) -> Iterator[tuple[str, str]]:
         yield "nodes", f"{config.simulation.nodes:,}, for {len(owners):,} values of the id column"
         benign = np.unique(recording.owner[recording.label == 0])
         if (n_hostile := len(owners) - len(benign)) > 0:
-            hint = "A node is a machine that sees traffic: do they name the attackers?"
+            hint = "The column should identify the monitored machines, not the attackers."
             yield "", f"WARNING: {n_hostile:,} of these values have attacks only. {hint}"

@@ -1,4 +1,4 @@
-"""What the results of a network depend on: its settings, data files, plug-ins, and the code of `network/`."""
+"""Inputs to a network's run key: settings, data files, plug-ins and the code in `network/`."""
 
 from __future__ import annotations
 
@@ -23,9 +23,9 @@ FOLDER = Path(__file__).parents[2] / "network"
 
 @cache
 def model_version() -> str:
-    """Return what results depend on besides settings: the code of `network/`, NumPy and Numba.
+    """Return a hash of the code in `network/` and the NumPy and Numba versions.
 
-    Comments, formatting and texts for people do not count.
+    Comments, formatting, docstrings and error messages are ignored.
     """
     libraries = {"numpy": np.__version__, "numba": numba.__version__}
     return content_hash({"code": code_hash(FOLDER), **libraries})
@@ -34,8 +34,8 @@ def model_version() -> str:
 def identity(config: NetworkConfig) -> dict[str, Any]:
     """Return the part of a configuration that a run's rows depend on.
 
-    Without steps (a longer run has the rows of a shorter one, and more), with the content of
-    data files in place of their folder, and with the code of the plug-ins that it uses.
+    The horizon is omitted, because a longer run extends a shorter one. Data paths are replaced by
+    content hashes, and the code hashes of plug-ins are added.
     """
     relevant = config.model_dump(mode="json", include=set(NetworkConfig.model_fields))
     del relevant["simulation"]["steps"]
@@ -56,33 +56,33 @@ def data_hashes(config: NetworkConfig) -> list[list[str]]:
     """Return name and SHA-256 of each data file that a configuration reads.
 
     Raises:
-        DataError: a file is missing, or what is named is no file.
+        DataError: a path is missing or is not a regular file.
     """
     keys = (config.traffic, "traffic.path"), (config.traffic, "traffic.warmup_path")
-    named = {
+    paths = {
         key: str(path)
         for group, key in (*keys, (config.topology, "topology.path"))
         if (path := getattr(group, key.split(".")[1], None)) is not None
     }
-    for key, name in named.items():
+    for key, name in paths.items():
         if not name.isprintable():
-            raise DataError(f"{key}={shown(name)} holds a control character: name a file or folder")
+            raise DataError(f"{key}={shown(name)} contains a control character. Check the path")
     try:
-        edges = [Path(named[key]) for key in ("topology.path",) if key in named]
+        edges = [Path(paths[key]) for key in ("topology.path",) if key in paths]
         return [_data_hash(path) for path in (*data_files(config), *edges)]
-    except (OSError, ValueError, RuntimeError) as error:  # no such user's home, a name too long
-        places = " or ".join(f"{key}={shown(name)}" for key, name in named.items())
+    except (OSError, ValueError, RuntimeError) as error:  # unknown ~user, name too long
+        settings = " or ".join(f"{key}={shown(name)}" for key, name in paths.items())
         reason = getattr(error, "strerror", None) or error
         raise DataError(
-            f"{places or 'QUORUMLAB_DATA'} cannot be read: {reason}. Name a file that can"
+            f"{settings or 'QUORUMLAB_DATA'} cannot be read: {reason}. Check the path and its permissions"
         ) from error
 
 
 def _data_hash(path: Path) -> list[str]:
-    """Return name and SHA-256 of a file; devices, which may never end, are refused."""
+    """Return a file's name and SHA-256. Rejects devices, since reading them may never end."""
     status = path.stat()
     if not stat.S_ISREG(status.st_mode):
-        raise OSError(0, "it is no file")
+        raise OSError(0, "not a regular file")
     return [path.name, file_hash(path.absolute(), status.st_mtime_ns, status.st_size)]
 
 
@@ -90,7 +90,7 @@ def plugins_of(config: NetworkConfig) -> dict[str, dict[str, Any]]:
     """Return the identity of each plug-in that a configuration uses, by `GROUP=KIND`.
 
     Raises:
-        ConfigurationError: one cannot be used, or its sources cannot be read.
+        ConfigurationError: a plug-in cannot be used, or its sources cannot be read.
     """
     change = config.intervention.adversary
     kinds: dict[str, Any] = {g: {"kind": getattr(config, g).kind} for g in ENTRY_POINTS}
@@ -111,8 +111,8 @@ def identity_of(group: str, kind: str) -> dict[str, Any]:
         code = code_hash(package_folder(entry.module))
     except (OSError, SyntaxError, UnicodeError) as error:
         raise ConfigurationError(
-            f"plug-in {group}={kind} of package {package_of(entry)}: its sources cannot be read, which "
-            f"are part of run keys: {error}. Install it as files, not as an archive"
+            f"plug-in {group}={kind} of package {package_of(entry)}: its sources cannot be read "
+            f"to compute run keys: {error}. Install it as files, not as an archive"
         ) from error
     return {
         "distribution": package_of(entry),
@@ -123,7 +123,7 @@ def identity_of(group: str, kind: str) -> dict[str, Any]:
 
 
 def package_folder(module: str) -> Path:
-    """Return the folder or file of the topmost package of a loaded module, namespaces aside.
+    """Return the path of a loaded module's top-level package, skipping namespace packages.
 
     Raises:
         OSError: it has no file.
@@ -134,4 +134,4 @@ def package_folder(module: str) -> Path:
         if file is not None:
             path = Path(file)
             return path.parent if path.name == "__init__.py" else path
-    raise OSError(f"no file of module {module}")
+    raise OSError(f"module {module} has no file")

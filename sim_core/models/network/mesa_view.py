@@ -1,4 +1,4 @@
-"""The simulated network as a Mesa model, for Mesa's tools; runs themselves do not need it."""
+"""The network as a Mesa model, for use with Mesa's tools. The engine does not need it."""
 
 from __future__ import annotations
 
@@ -16,22 +16,22 @@ from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 class NetworkModel(SimulatedNetwork, mesa.Model):  # type: ignore[misc]  # mesa has no types
     """A simulated network that Mesa's tools can step, watch and collect from.
 
-    `agents` are views on the rows of its arrays, made when first asked for; its steps give the
-    same bits as those of the plain network.
+    `agents` are lazily created views of the state arrays. Results are bit-identical to those of
+    `SimulatedNetwork`.
     """
 
-    def __init__(self, config: NetworkConfig, *, seed: int = 0, **others: Any) -> None:
-        """Start as `SimulatedNetwork` does, which knows the other arguments.
+    def __init__(self, config: NetworkConfig, *, seed: int = 0, **kwargs: Any) -> None:
+        """Create the model. Takes the same arguments as `SimulatedNetwork`.
 
         Raises:
             DataError: a data file of the traffic or topology is missing or damaged.
         """
         mesa.Model.__init__(self, rng=seed)
-        SimulatedNetwork.__init__(self, config, seed=seed, **others)
+        SimulatedNetwork.__init__(self, config, seed=seed, **kwargs)
 
     @property
     def agents(self) -> AgentSet:
-        """The nodes as Mesa agents, made when first asked for."""
+        """The nodes as Mesa agents, created on first access."""
         agents = super().agents
         if not agents:
             for node in range(self.config.simulation.nodes):
@@ -41,20 +41,20 @@ class NetworkModel(SimulatedNetwork, mesa.Model):  # type: ignore[misc]  # mesa 
 
 @dataclass(frozen=True)
 class Message:
-    """Something that has reached a node."""
+    """A proposal or decision that a node received."""
 
     kind: Literal["proposal", "decision"]
     proposal: int
     """Number of the proposal."""
     sender: int
-    """Node that made the proposal; who handed it over is not kept."""
+    """The proposer. Relaying nodes are not recorded."""
 
 
 class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
-    """One node; every attribute is read from the model's arrays when it is asked for."""
+    """A live view of one node in the model's arrays."""
 
     def __init__(self, model: NetworkModel, node: int) -> None:
-        """Register a node, which is a row of the model's arrays, from 0."""
+        """Register the node with zero-based index `node`."""
         # Not `super().__init__`: Mesa 3.3 would keep every model alive in a table of agent numbers.
         self.model, self.node, self.pos = model, node, None
         self.unique_id = node + 1
@@ -62,12 +62,12 @@ class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
 
     @property
     def is_honest(self) -> bool:
-        """Whether it follows the protocol."""
+        """Whether the node follows the protocol."""
         return not bool(self.model.malicious[self.node])
 
     @property
     def is_up(self) -> bool:
-        """Whether it is running."""
+        """Whether the node is running."""
         return bool(self.model.state.up[self.node])
 
     @property
@@ -83,13 +83,13 @@ class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
 
     @property
     def blacklist(self) -> tuple[int, ...]:
-        """Numbers of the signatures that it holds."""
-        held = self.model.state.blacklist[self.node]
-        return tuple(held[held >= 0].tolist())
+        """Numbers of the signatures in the node's blacklist."""
+        slots = self.model.state.blacklist[self.node]
+        return tuple(slots[slots >= 0].tolist())
 
     @property
     def position(self) -> tuple[int, int] | None:
-        """Cell on the torus, None where the topology has no space."""
+        """Cell on the torus, or None if the topology is not spatial."""
         cells = self.model.state.position
         return (int(cells[self.node, 0]), int(cells[self.node, 1])) if len(cells) else None
 
@@ -117,14 +117,14 @@ class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
 
     @property
     def inbox(self) -> tuple[Message, ...]:
-        """What reached it in the last step, in order of proposal, proposals before decisions."""
+        """Messages received in the last step: proposals, then decisions, each by proposal number."""
         arrived, proposals = self.model.arrived, self.model.travelled
         if arrived is None or proposals is None or not arrived.gained.size:
             return ()
-        found: list[Message] = []
+        messages: list[Message] = []
         kinds: tuple[Literal["proposal", "decision"], ...] = ("proposal", "decision")
         for kind, gained in zip(kinds, arrived.gained[:, :, self.node].T, strict=True):
             for row in np.flatnonzero(gained):
                 number, sender = int(proposals.number[row]), int(proposals.proposer[row])
-                found.append(Message(kind, number, sender))
-        return tuple(found)
+                messages.append(Message(kind, number, sender))
+        return tuple(messages)

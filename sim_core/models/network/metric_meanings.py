@@ -1,4 +1,4 @@
-"""What the metrics of a network mean, the main ones first; `sim_core/network/metrics.py` computes them."""
+"""Descriptions of the network's metrics, main ones first. `network/metrics.py` computes them."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ METRICS = {
     "immunity_share": main_share(
         HIGHER, "{} of honest nodes are immune", title="Immunity", axis="share of immune nodes"
     ),
-    # isolated nodes confirm each their own
+    # More is not better: isolated nodes each confirm their own signatures.
     "true_confirmations": main_count(
         NEITHER,
         "{} true signatures are confirmed",
@@ -72,6 +72,6 @@ METRICS = {
     "mcc": Metric(HIGHER, title="Matthews correlation", axis="MCC of honest nodes"),
     "messages_lost": Metric(LOWER),
     "missed": Metric(LOWER),
-    "rejections": Metric(NEITHER),  # right or wrong with the signature
-    "run_length_steps": Metric(NEITHER),  # a first alarm is late or, without attacks, early
+    "rejections": Metric(NEITHER),  # good for false signatures, bad for true ones
+    "run_length_steps": Metric(NEITHER),  # short is good under attack, bad otherwise
 }

@@ -1,4 +1,4 @@
-"""The simulated network as a model of the engine."""
+"""The network's implementation of `Model`."""
 
 from __future__ import annotations
 
@@ -37,11 +37,11 @@ class NetworkExperiment(NetworkConfig, ExperimentConfig):
 
     @model_validator(mode="after")
     def _check_intervention_complete(self) -> NetworkExperiment:
-        return self  # points may complete the base; `model_part` looks at each of them
+        return self  # points may complete the base; `model_part` checks each point
 
 
 class Network(Model):
-    """Nodes watch traffic, publish signatures of attacks, vote, and learn from what was confirmed."""
+    """Nodes monitor traffic, propose attack signatures, vote on them and block confirmed attacks."""
 
     name = "network"
     metrics = METRICS
@@ -67,7 +67,7 @@ class Network(Model):
 
         Raises:
             DataError: a data file of the traffic or topology is missing or damaged.
-            CheckpointMismatch: a state is that of a network of another size.
+            CheckpointMismatch: a state belongs to a network of a different size.
         """
         return Networks(settings, replicates, options)
 
@@ -80,7 +80,7 @@ class Network(Model):
             SimulatedNetwork(settings)
 
     def check_state(self, state: Arrays, step: int) -> None:
-        """Check the arrays of a checkpoint: compiled code looks at no bounds."""
+        """Check a checkpoint's arrays, because compiled code has no bounds checks."""
         from quorumlab.sim_core.network.state_layout import check_state
 
         check_state(state, step)
@@ -110,7 +110,7 @@ class Network(Model):
         return KEPT[detail]
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
-        """Return the digest of entries; that of alerts is one of the digests of 64 nodes each."""
+        """Return the digest of entries. Alerts are hashed per block of 64 nodes first."""
         return digest(kind, n, records)
 
     def expectations(self) -> Rules:
@@ -126,19 +126,18 @@ class Network(Model):
         return step_metrics(ledger, runs)
 
     def describe(self, settings: NetworkConfig) -> Iterator[tuple[str, str]]:
-        """Yield what is replayed of a recording."""
+        """Yield a description of the replayed traffic."""
         from quorumlab.sim_core.models.network.dry_run import describe_traffic
 
         return describe_traffic(settings)
 
 
 class Networks:
-    """Replicates of a network, side by side in the same arrays."""
+    """A batch of network replicates that share the same arrays."""
 
     def __init__(
         self, settings: NetworkConfig, replicates: Sequence[Replicate], options: ExecutionOptions
     ) -> None:
-        """Start before step 0, or where the replicates were; see `Network.start`."""
         from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
         from quorumlab.sim_core.network.state import Proposals, State
 
@@ -181,12 +180,12 @@ class Networks:
         metrics = summarise(state, network.traffic.targets, to_step)
         return [
             Progress(
-                results=metrics[place],
+                results=metrics[index],
                 state=arrays,
-                entries={kind: parts[place] for kind, parts in entries.items()},
-                digests=[step[place] for step in digests],
+                entries={kind: parts[index] for kind, parts in entries.items()},
+                digests=[step[index] for step in digests],
             )
-            for place, arrays in enumerate(state.split())
+            for index, arrays in enumerate(state.split())
         ]
 
 
@@ -194,7 +193,7 @@ def by_replicate(steps: Sequence[tuple[Entries, Ints]]) -> list[Entries]:
     """Return the entries of each replicate over some steps.
 
     Args:
-        steps: Entries of all replicates in a step, and where those of each begin, with their number.
+        steps: For each step, the entries of all replicates and their offsets `[n_replicates + 1]`.
     """
     counts = np.array([np.diff(edges) for _, edges in steps])  # [n_steps, n_replicates]
     ends = np.cumsum(counts.sum(axis=0))

@@ -15,9 +15,8 @@ from quorumlab.sim_core.models.network.model import NETWORK
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 
 MAX_SOURCES = 100
-"""Sources that are returned."""
 MIN_ALERTS = 10
-"""Alerts that a source has to have."""
+"""Sources with fewer alerts are omitted."""
 
 
 class Source(NamedTuple):
@@ -40,7 +39,7 @@ def top_sources(
     """Return the sources with the most alerts from `first_step` to `last_step` (None: the last) of a run.
 
     Raises:
-        UserError: there is no such run, or it keeps no alerts.
+        UserError: the run is unknown or did not store alerts.
     """
     alert, count = ENTRY_TABLES["alert"].c, func.count()
     sums = func.sum(alert.bytes_transferred), func.avg(alert.score), func.max(alert.step)
@@ -51,8 +50,8 @@ def top_sources(
             raise UserError(f"no run {run_key[:12]} in this ledger")
         if "alert" not in kept_kinds(NETWORK, run_key, run.detail):
             raise UserError(
-                f"run {run_key[:12]} keeps no alerts (its detail is {run.detail}): run the "
-                "experiment again with ledger.detail=alerts; the heads stay the same"
+                f"run {run_key[:12]} stored no alerts (ledger.detail={run.detail}). Run the "
+                "experiment again with ledger.detail=alerts; results stay the same"
             )
         window = [alert.run == run.id, alert.step >= first_step]
         if last_step is not None:

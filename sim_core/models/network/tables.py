@@ -17,11 +17,10 @@ if TYPE_CHECKING:
     import pandas as pd
 
 ENTRY_TABLES = {kind.name: entry_table(kind) for kind in ENTRIES}
-"""The table of each kind."""
 
 
 def step_metrics(ledger: Ledger, runs: Sequence[int]) -> pd.DataFrame:
-    """Return all columns of table `metrics` of some runs, and the ratios."""
+    """Return the `metrics` rows of the given runs, with derived ratios."""
     steps = read_table(ledger, ENTRY_TABLES["metrics"], runs)
     ratios = derived_ratios(steps)
     has_no_attacks = steps["honest_tp"] + steps["honest_fn"] == 0
