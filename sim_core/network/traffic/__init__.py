@@ -1,4 +1,4 @@
-"""Sources of flows: one module per kind, one registry."""
+"""Traffic sources and their registry."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ DATA_FILES: dict[str, Callable[[Any], tuple[Path, ...]]] = {
 
 
 def make_traffic(config: NetworkConfig, *streams: Streams) -> Traffic:
-    """Return the traffic source that `config.traffic.kind` names, of replicates with these streams.
+    """Return the configured traffic source for the replicates with these random streams.
 
     Raises:
         DataError: a data file is missing or damaged.
@@ -50,7 +50,7 @@ def data_files(config: NetworkConfig) -> tuple[Path, ...]:
     """Return the data files that a configuration reads (none for synthetic traffic).
 
     Raises:
-        DataError: a file is missing, or none is named.
+        DataError: a file is missing, or no path is set.
     """
     kind = config.traffic.kind
     find = DATA_FILES.get(kind) if kind in TRAFFIC else load("traffic", kind).data_files

@@ -1,4 +1,4 @@
-"""What every traffic source offers."""
+"""The interface of traffic sources."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ REFERENCE_FLOWS = 64
 
 @dataclass(frozen=True)
 class Flows:
-    """The flows of some nodes, from `first` on, in one step."""
+    """One step's flows for a range of nodes starting at `first`."""
 
     x: NDArray[np.float32]
     """Features `[n_nodes, n_flows, n_features]`, in standard deviations of benign traffic."""
     y: NDArray[np.int16]
-    """Truth `[n_nodes, n_flows]`: 0 benign, k >= 1 attack family k."""
+    """Ground truth `[n_nodes, n_flows]`: 0 benign, k >= 1 attack family k."""
     origin: NDArray[np.int32]
     """Row of the source's own table that each flow was made from `[n_nodes, n_flows]`."""
     first: int = 0
@@ -30,23 +30,23 @@ class Flows:
 
     @classmethod
     def empty(cls, n_nodes: int, n_flows: int, n_features: int) -> Flows:
-        """Return unset flows for a source to draw into, features stored by feature."""
+        """Allocate an uninitialised buffer of flows, in feature-major memory order."""
         x = np.empty((n_nodes, n_features, n_flows), dtype=np.float32).transpose(0, 2, 1)
         shape = n_nodes, n_flows
         return cls(x, np.zeros(shape, dtype=np.int16), np.zeros(shape, dtype=np.int32))
 
     def of(self, first: int, last: int) -> Flows:
-        """Return this room for the flows of the nodes from `first` to before `last`."""
+        """Return a view of this buffer for nodes `first` to `last - 1`."""
         n_nodes = last - first
         return Flows(self.x[:n_nodes], self.y[:n_nodes], self.origin[:n_nodes], first)
 
 
 @dataclass(frozen=True)
 class FlowRecords:
-    """Flows as a monitor would log them, one entry per flow asked for."""
+    """Selected flows as a network monitor would log them."""
 
     timestamp: NDArray[np.int64]
-    """Milliseconds since the run began, a step being a minute; since 1970 where a file has times."""
+    """Milliseconds since the run began (one step is a minute), or since 1970 if the file has dates."""
     source_ip: NDArray[np.uint32]
     destination_ip: NDArray[np.uint32]
     bytes_transferred: NDArray[np.int64]
@@ -56,13 +56,13 @@ class FlowRecords:
 
 @dataclass(frozen=True)
 class Target:
-    """An attack that the network should notice: a campaign, or a family of a replayed file."""
+    """An attack to detect: a campaign, or an attack family in a replayed file."""
 
     name: str
     family: int
     start: int
     duration: int | None
-    """Steps; None is until the horizon."""
+    """Length in steps. None means until the end of the run."""
 
 
 class Traffic(Protocol):
@@ -78,7 +78,7 @@ class Traffic(Protocol):
 
     @property
     def targets(self) -> tuple[Target, ...]:
-        """What should be noticed."""
+        """The attacks to detect."""
 
     @property
     def protocols(self) -> NDArray[np.uint8]:
@@ -87,7 +87,7 @@ class Traffic(Protocol):
     def warmup(self, first: int = 0, last: int | None = None) -> NDArray[np.float32]:
         """Return benign flows `[n_nodes or 1, n_warmup, n_features]` for detector and threshold.
 
-        Of the nodes from `first` to before `last` (all); one row is a pool that all nodes share.
+        Covers nodes `first` to `last - 1`, by default all. A single row is shared by all nodes.
         """
 
     def draw(
@@ -99,20 +99,20 @@ class Traffic(Protocol):
         infected: NDArray[np.bool_] | None = None,
         into: Flows | None = None,
     ) -> Flows:
-        """Return the flows of the nodes from `first` to before `last` (all) in one step.
+        """Return one step's flows for nodes `first` to `last - 1`.
 
         Args:
             step: The step, from 0.
             first: First node.
-            last: Node after the last one; without it the last node is the last of the network.
+            last: End of the node range (exclusive). Defaults to the number of nodes.
             infected: Which of these nodes each campaign has infected `[n_campaigns, n_nodes]`, read
                 for campaigns that spread as worms only.
-            into: Flows of at least as many nodes whose arrays are overwritten and returned (as
-                views); without it new arrays are made.
+            into: Optional buffer for at least as many nodes. It is overwritten, and the result is a
+                view of it.
         """
 
     def references(self) -> NDArray[np.float32]:
-        """Return flows of each target, `[n_targets, 64, n_features]`, to measure immunity with."""
+        """Return reference flows for measuring immunity `[n_targets, 64, n_features]`."""
 
     def describe(
         self, step: int, flows: Flows, rows: NDArray[Any], columns: NDArray[Any]
@@ -122,7 +122,7 @@ class Traffic(Protocol):
 
 @njit(inline="always")
 def mix(state: Any, part: Any) -> Any:
-    """Return 64 bits that depend on all bits of both (SplitMix64, Steele, Lea and Flood 2014)."""
+    """Mix `part` into a 64-bit hash state (SplitMix64, Steele, Lea and Flood 2014)."""
     state = state + part + np.uint64(0x9E3779B97F4A7C15)
     state = (state ^ (state >> np.uint64(30))) * np.uint64(0xBF58476D1CE4E5B9)
     state = (state ^ (state >> np.uint64(27))) * np.uint64(0x94D049BB133111EB)

@@ -1,4 +1,4 @@
-"""What is known of public data sets, and what can be guessed of other tables: label and benign values."""
+"""Recognise known data sets, and guess the label column of other tables."""
 
 from __future__ import annotations
 
@@ -19,43 +19,45 @@ from quorumlab.sim_core.schema import Frozen, Texts
 
 BUILT_IN = Path(__file__).with_name("catalogue.yaml")
 LABELS = ("label", "class", "attack_cat", "category", "attack", "type", "target", "y", "is_attack")
-"""Names that a column of labels may have, the most likely first."""
+"""Common names of label columns, most likely first."""
 
 
 class DataSet(Frozen):
-    """An entry of a catalogue: what is known of the tables that have some columns."""
+    """A catalogue entry: default settings for tables that have certain columns."""
 
     title: str
     columns: Texts
-    """Columns by which a table is recognised; case does not count."""
+    """Columns that identify the data set (case-insensitive)."""
     label: str
     benign: Texts
     ignore: Texts = ()
     missing: Missing | None = None
-    """These as in `TableColumns` and `TableTraffic`, whose settings come first."""
+    """Like `label`, `benign` and `ignore`, a default that the user's `traffic` settings override."""
     names: Annotated[Texts, BeforeValidator(lambda n: n.split() if isinstance(n, str) else n)] = ()
     """Names of all columns, for files without a header."""
     also: str | None = None
-    """Another last column that some of these files have."""
+    """Name of an optional extra last column."""
 
 
 Catalogue = tuple[DataSet, ...]
 
 
 def read_catalogue(path: Path | None = None) -> Catalogue:
-    """Return the data sets of a user's file, if there is one, and those that are known here.
+    """Return the entries of the user's catalogue, if any, followed by the built-in ones.
 
     Raises:
-        DataError: the file is no catalogue.
+        DataError: the file is not a valid catalogue.
     """
-    own = path or BUILT_IN
+    file = path or BUILT_IN
     try:
-        found = _data_sets(own.read_text("utf-8"))
+        entries = _data_sets(file.read_text("utf-8"))
     except ValidationError as error:
-        raise DataError(f"{own}: {describe_validation(error)}") from error
+        raise DataError(f"{file}: {describe_validation(error)}") from error
     except (OSError, ValueError, yaml.YAMLError) as error:
-        raise DataError(f"{own} is no catalogue in YAML: {' '.join(str(error).split())}") from error
-    return found if path is None else (*found, *read_catalogue())
+        raise DataError(
+            f"{file} is not a valid YAML catalogue: {' '.join(str(error).split())}"
+        ) from error
+    return entries if path is None else (*entries, *read_catalogue())
 
 
 @cache
@@ -64,7 +66,7 @@ def _data_sets(text: str) -> Catalogue:
 
 
 def known_names(catalogue: Catalogue) -> Mapping[int, Sequence[str]]:
-    """Return the names of columns of known files without a header, by their number."""
+    """Return the column names of known headerless files, by column count."""
     named = [(entry.names, entry.also) for entry in reversed(catalogue) if entry.names]
     longer = {len(names) + 1: (*names, last) for names, last in named if last}
     return longer | {len(names): names for names, _ in named}
@@ -73,7 +75,7 @@ def known_names(catalogue: Catalogue) -> Mapping[int, Sequence[str]]:
 def recognised(
     table: Table, columns: TableColumns, missing: Missing | None, catalogue: Catalogue
 ) -> tuple[TableColumns, Missing, list[str]]:
-    """Return what columns mean and what becomes of gaps, with what was chosen in words.
+    """Return the column roles, the missing-value policy, and notes on what was detected.
 
     Raises:
         DataError: no column looks like labels.
@@ -83,12 +85,12 @@ def recognised(
     label = columns.label
     ignore = columns.ignore
     for entry in catalogue:
-        own = by_key.get(entry.label.casefold())
-        is_such = by_key.keys() >= {name.casefold() for name in entry.columns}
-        if own is None or not is_such or label not in (None, own):
+        entry_label = by_key.get(entry.label.casefold())
+        has_columns = by_key.keys() >= {name.casefold() for name in entry.columns}
+        if entry_label is None or not has_columns or label not in (None, entry_label):
             continue
-        if _has_benign(table, own, benign or entry.benign):
-            label, benign, missing = own, benign or entry.benign, missing or entry.missing
+        if _has_benign(table, entry_label, benign or entry.benign):
+            label, benign, missing = entry_label, benign or entry.benign, missing or entry.missing
             ignore = ignore or tuple(
                 by_key[k] for k in map(str.casefold, entry.ignore) if k in by_key
             )
@@ -98,15 +100,15 @@ def recognised(
     if label is None:
         likely = [by_key[name] for name in LABELS if name in by_key]
         texts = [name for name in table.names if table.types[name] == "VARCHAR"]
-        words = [name for name in benign if not name.isdecimal()]  # a 0 says nothing elsewhere
-        found = [name for name in likely if _has_benign(table, name, benign)]
-        found += [name for name in texts[::-1] if _has_benign(table, name, words)]
-        label = next(iter([*found, *likely]), None)
+        text_labels = [name for name in benign if not name.isdecimal()]  # any column can contain 0
+        candidates = [name for name in likely if _has_benign(table, name, benign)]
+        candidates += [name for name in texts[::-1] if _has_benign(table, name, text_labels)]
+        label = next(iter([*candidates, *likely]), None)
         if label is None:
             known = ", ".join(table.names[:12])
             raise DataError(
-                f"{table.path}: which column has the labels? Set traffic.columns.label, and "
-                f"traffic.columns.benign to the labels of benign flows; the columns: {known}"
+                f"{table.path}: no label column found. Set traffic.columns.label, and "
+                f"traffic.columns.benign to the labels of benign flows. Columns: {known}"
             )
     if columns.label is None:
         notes.append(f"labels: {label}; benign: {', '.join(name or '(empty)' for name in benign)}")
@@ -123,12 +125,12 @@ def _has_benign(table: Table, name: str, benign: Sequence[str]) -> bool:
 
 
 def label_key(label: str) -> str:
-    """Return a label as it is compared: in lower case, without outer blanks."""
+    """Normalise a label for comparison: case-folded and stripped."""
     return label.strip().casefold()
 
 
 def is_among(key: str, patterns: Sequence[str]) -> bool:
-    """Return whether a label is one of some, in which * stands for anything.
+    """Return whether a label matches any of the glob patterns.
 
     >>> is_among("flow=background-udp", ["normal", "flow=background*"])
     True

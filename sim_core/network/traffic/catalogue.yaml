@@ -1,7 +1,7 @@
-# Public data sets, recognised by their columns: the first entry whose `columns` a table has. Files without
-# a header get the names of the entry with as many. Keys of traffic.columns come before what is said here.
-#   label: column of the labels; benign: labels of benign flows, * stands for anything
-#   missing: what becomes of gaps, see traffic.missing
+# Public data sets. A table matches the first entry whose `columns` it has. A headerless file gets the
+# `names` of the entry with the same column count. Settings in traffic.columns take precedence.
+#   label: label column; benign: benign labels, * is a wildcard
+#   missing: handling of missing values, see traffic.missing
 - title: CIC-IDS2017, CSE-CIC-IDS2018
   columns: [Flow Duration, Label]
   label: Label
@@ -55,7 +55,7 @@
     srv_rerror_rate same_srv_rate diff_srv_rate srv_diff_host_rate dst_host_count dst_host_srv_count
     dst_host_same_srv_rate dst_host_diff_srv_rate dst_host_same_src_port_rate dst_host_srv_diff_host_rate
     dst_host_serror_rate dst_host_srv_serror_rate dst_host_rerror_rate dst_host_srv_rerror_rate label
-  also: difficulty # a last column of NSL-KDD
+  also: difficulty # NSL-KDD's extra last column
   columns: [protocol_type, srv_count, label]
   label: label
   benign: [normal, normal.]

@@ -1,4 +1,4 @@
-"""Known data sets: where from, under which licence, and what their files must hash to."""
+"""Built-in data sets with their sources, licences and checksums."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ STREAMS = {
     "iio_us-east-1_i-a2eb1cd9_NetworkIn": "realAWSCloudwatch/iio_us-east-1_i-a2eb1cd9_NetworkIn.csv",
     "ec2_request_latency_system_failure": "realKnownCause/ec2_request_latency_system_failure.csv",
 }
-"""Streams of the Numenta Anomaly Benchmark that are known here, and their files below `data`."""
+"""Supported streams of the Numenta Anomaly Benchmark, and their paths in `data`."""
 
 LABELS = "labels/combined_windows.json"
-"""Label file of the benchmark; here it has the known streams only."""
+"""NAB's label file. Its checksum covers the supported streams only."""
 
 
 @dataclass(frozen=True)
@@ -32,15 +32,15 @@ class Dataset:
     name: str
     title: str
     folder: str
-    """Below the folder that QUORUMLAB_DATA names."""
+    """Subfolder of QUORUMLAB_DATA."""
     repository: str
     commit: str
     licence: str
     citation: str
     files: dict[str, str]
-    """From paths below the folder to SHA-256."""
+    """SHA-256 of each file, by relative path."""
     upstream: str = ""
-    """Folder of the files in the repository, with a slash at its end."""
+    """Folder of the files in the repository, with a trailing slash."""
 
 
 NSL_KDD = Dataset(
@@ -91,16 +91,16 @@ DATASETS = {dataset.name: dataset for dataset in (NSL_KDD, SMTP, NAB)}
 
 
 def find_files(dataset: Dataset, path: str | None, files: Sequence[str]) -> tuple[Path, ...]:
-    """Return where files of a data set are: below `path`, or below QUORUMLAB_DATA.
+    """Return the paths of a data set's files in `path`, or else in QUORUMLAB_DATA.
 
-    A data set of one file may be named by that file.
+    For a single-file data set, `path` may be the file itself.
 
     Raises:
-        DataError: no folder is named, or a file is not there.
+        DataError: no folder is set, or a file is missing.
     """
     root = os.environ.get("QUORUMLAB_DATA")
     wanted = " and ".join(dict.fromkeys(files))
-    fetch = f"quorumlab data fetch {dataset.name} gets the files"
+    fetch = f"download with: quorumlab data fetch {dataset.name}"
     if path is not None:
         folder = Path(path).expanduser()
         if folder.is_file() and len(dataset.files) == 1:
@@ -110,7 +110,7 @@ def find_files(dataset: Dataset, path: str | None, files: Sequence[str]) -> tupl
     else:
         raise DataError(
             f"traffic={dataset.name} needs the folder with {wanted}: set traffic.path=FOLDER, or "
-            f"QUORUMLAB_DATA to the folder above {dataset.folder} ({fetch})"
+            f"QUORUMLAB_DATA to the folder that contains {dataset.folder} ({fetch})"
         )
     paths = tuple(folder / name for name in files)
     for found in paths:
@@ -123,7 +123,7 @@ def find_files(dataset: Dataset, path: str | None, files: Sequence[str]) -> tupl
 
 
 def require_published(path: Path, sha256: str, content: bytes | None = None) -> None:
-    """Check that a file, or what is used of its content, is the published one.
+    """Check the SHA-256 of a file, or of `content` if given, against the published one.
 
     Raises:
         DataError: its SHA-256 differs, or it cannot be read.
@@ -160,7 +160,7 @@ def sha256_of(path: Path) -> str:
 
 @cache
 def _sha256(path: Path, modified: int, size: int) -> str:
-    """Hash a file; modification time and size tell the cache of changes."""
+    """Hash a file. `modified` and `size` only serve as part of the cache key."""
     del modified, size
     with path.open("rb") as file:
         return hashlib.file_digest(file, "sha256").hexdigest()

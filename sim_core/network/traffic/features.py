@@ -1,4 +1,4 @@
-"""Choice of a table's features: row numbers, times and identifiers are left out."""
+"""Select a table's feature columns, excluding row numbers, times and identifiers."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ REASONS = {
         r"|(s|d|ds)(addr|mac|port)|id(orig|resp)[hp]"
     ),
 }
-"""Patterns of column names, in lower case without punctuation, and why such columns are left out."""
-WORDS = "not numeric"
-HINT_OF_TIME = re.compile("time|date|start|end|seen")
+"""Name patterns of excluded columns, by reason. Names are lowercased and stripped of punctuation."""
+NOT_NUMERIC = "not numeric"
+TIME_HINT = re.compile("time|date|start|end|seen")
 EPOCH = 6.3e8, 4.1e9
-"""Seconds since 1970 in 1990 and in 2099."""
-MIN_ROWS, FIRST = 10, 10_000
+"""Plausible range of Unix times: the years 1990 to 2099."""
+MIN_ROWS, SAMPLE_ROWS = 10, 10_000
 MIN_EXPECTED_REPEATS = 30
 """Distinct whole numbers are identifiers if random ones would repeat at least this often."""
 
@@ -36,17 +36,17 @@ MIN_EXPECTED_REPEATS = 30
 def choose_features(
     table: Table, columns: TableColumns
 ) -> tuple[dict[str, Doubles], dict[str, str]]:
-    """Return the columns that are features, and why each other column without a role is not.
+    """Return the feature columns, and the reason for excluding each other column without a role.
 
     Raises:
-        DataError: a column that is asked for has no numbers.
+        DataError: a requested column has no numbers.
     """
     if columns.numeric is not None:
-        asked = {name: table.numbers(name) for name in columns.numeric}
-        for name, values in asked.items():
+        requested = {name: table.numbers(name) for name in columns.numeric}
+        for name, values in requested.items():
             if np.isnan(values).all():
                 raise DataError(f"{table.path}, column {name}: it has no numbers")
-        return asked, {}
+        return requested, {}
     roles = {columns.label, columns.node, columns.time, *columns.symbolic}
     features, left_out = dict[str, Doubles](), dict[str, str]()
     for name in table.names:
@@ -80,7 +80,7 @@ def _key(name: str) -> str:
 
 
 def _named_reason(table: Table, columns: TableColumns, name: str) -> str | None:
-    """Return why a column is not a feature by its name and type; None if its values decide."""
+    """Return the reason to exclude a column based on its name and type, or None."""
     if name in columns.ignore:
         return "traffic.columns.ignore"
     if name == columns.bytes_transferred:
@@ -88,26 +88,26 @@ def _named_reason(table: Table, columns: TableColumns, name: str) -> str | None:
     for reason, pattern in REASONS.items():
         if re.fullmatch(pattern, _key(name)):
             return reason
-    return None if table.is_numeric(name) else WORDS
+    return None if table.is_numeric(name) else NOT_NUMERIC
 
 
 def _reason(name: str, values: Doubles) -> str | None:
-    """Return why a column is not a feature by its values; None if it is one."""
+    """Return the reason to exclude a column based on its values, or None."""
     key = _key(name)
     if np.isnan(values.sum()):
-        is_there = ~np.isnan(values)
-        if 2 * is_there.sum() < values.size:
+        is_present = ~np.isnan(values)
+        if 2 * is_present.sum() < values.size:
             return "mostly empty"
-        values = values[is_there]
+        values = values[is_present]
     if values.size < MIN_ROWS:
         return None
-    if _is_time(values, has_hint=HINT_OF_TIME.search(key) is not None):
+    if _is_time(values, has_hint=TIME_HINT.search(key) is not None):
         return "time"
     return "row number or identifier" if _is_identifier(values) else None
 
 
 def _is_time(values: NDArray[np.float64], *, has_hint: bool) -> bool:
-    """Return whether all values are times since 1970, in order unless the name hints at a time.
+    """Return whether values look like Unix times. Without a hint in the name, they must be sorted.
 
     >>> times = np.array([1.5e9, 1.6e9, 1.4e9])
     >>> _is_time(times, has_hint=False), _is_time(np.sort(times) * 1000, has_hint=False)
@@ -122,14 +122,18 @@ def _is_time(values: NDArray[np.float64], *, has_hint: bool) -> bool:
 
 
 def _is_identifier(values: NDArray[np.float64]) -> bool:
-    """Return whether whole numbers count the rows, or never repeat although random ones would.
+    """Return whether integers are evenly spaced, or unique although random ones would repeat.
 
     >>> count = np.arange(1000)
     >>> _is_identifier(count * 5.0), _is_identifier(count * 7 % 1000.0), _is_identifier(count**2.0)
     (True, True, False)
     """
     n_rows, span = values.size, values.max() - values.min() + 1
-    if span < n_rows or np.any(values % 1) or np.unique(values[:FIRST]).size < min(n_rows, FIRST):
+    if (
+        span < n_rows
+        or np.any(values % 1)
+        or np.unique(values[:SAMPLE_ROWS]).size < min(n_rows, SAMPLE_ROWS)
+    ):
         return False
     steps: NDArray[Any] = np.diff(values)
     if (steps == steps[0]).all():

@@ -1,8 +1,8 @@
 """Replay of telemetry of the Numenta Anomaly Benchmark (Ahmad et al., Neurocomputing 2017).
 
-A stream per node, a flow per row in order of time: its features are the value and the `lags - 1` values
-before it, in standard deviations of the stream's probationary period, which starts the detector and is
-not replayed (numenta/NAB, "Numenta Anomaly Benchmark" scoring: the first 15 % of the rows, at most 750).
+Each node replays one stream in time order, one flow per row. The features are the value and the
+`lags - 1` previous values, standardised on the probationary period. That period fits the detector
+and is not replayed (numenta/NAB scoring: the first 15 % of the rows, at most 750).
 """
 
 from __future__ import annotations
@@ -44,18 +44,18 @@ FAMILY = "anomaly"
 
 @dataclass(frozen=True)
 class Stream:
-    """One file."""
+    """One NAB time series."""
 
     path: Path
     timestamp: Ints
     """Milliseconds since 1970 `[n_rows]`."""
     value: Doubles
     window: Ints
-    """Number of the anomaly window that a row lies in, -1 in none `[n_rows]`."""
+    """Index of each row's anomaly window, or -1 `[n_rows]`."""
 
 
 def replay_nab(config: NetworkConfig, streams: Streams) -> Replay:
-    """Return the replay of the streams, number i modulo their count at node i.
+    """Return a replay of the streams, assigned to nodes round-robin.
 
     Raises:
         DataError: a file is missing or damaged, or a stream is too short for the steps.
@@ -78,10 +78,10 @@ def replay_nab(config: NetworkConfig, streams: Streams) -> Replay:
 
 
 def nab_files(settings: NabTraffic) -> tuple[Path, ...]:
-    """Return the paths of the streams, and that of the windows.
+    """Return the paths of the streams, followed by the label file.
 
     Raises:
-        DataError: no folder is named, or a file is not there.
+        DataError: no folder is set, or a file is missing.
     """
     names = [f"data/{STREAMS[name]}" for name in settings.files]
     return find_files(NAB, settings.path, [*names, LABELS])
@@ -100,7 +100,7 @@ def read_stream(path: Path, windows: Path) -> Stream:
     """Return a stream with its windows.
 
     Raises:
-        DataError: naming file, column and row of the first thing that is wrong.
+        DataError: the file is invalid. The message gives the row and column.
     """
     with open_table(path, {}) as table:
         moment, is_date = table.times("timestamp")
@@ -109,7 +109,7 @@ def read_stream(path: Path, windows: Path) -> Stream:
         if not is_date or np.isnan(column).any():
             row = int(np.isnan(column).argmax()) + FIRST_ROW
             raise DataError(
-                f"{path}, row {row}, column {name}: expected a date and a number: damaged?"
+                f"{path}, row {row}, column {name}: expected a date and a number. The file may be damaged"
             )
     timestamp = moment.astype(np.int64)
     key = "/".join(path.parts[-2:])
@@ -133,9 +133,9 @@ def record_stream(stream: Stream, settings: NabTraffic) -> Recording:
     pool = number[(number < n_first) & (stream.window[number] < 0)]
     if pool.size < MIN_POOL or scale == 0:
         raise DataError(
-            f"{stream.path}: the first {n_first} rows start detector and threshold; "
-            f"traffic.lags={lags} leaves {pool.size} of them, at least {MIN_POOL} that are not "
-            "all alike are needed: set fewer lags or a larger traffic.warmup_share"
+            f"{stream.path}: the first {n_first} rows are the warm-up, and "
+            f"traffic.lags={lags} leaves {pool.size} of them. At least {MIN_POOL} are needed, not "
+            "all equal. Lower traffic.lags or raise traffic.warmup_share"
         )
     rest = np.arange(n_first, n_rows)
     standard = ((stream.value - location) / scale).astype(np.float32)
@@ -158,7 +158,7 @@ def record_stream(stream: Stream, settings: NabTraffic) -> Recording:
 
 
 def _joined(parts: Sequence[Recording]) -> Recording:
-    """Return several streams one after the other; short pools repeat rows, as evenly as can be."""
+    """Concatenate streams. Shorter warm-up pools are padded by repeating rows evenly."""
     n_pool = max(part.pool.shape[1] for part in parts)
     pools = [p.pool[:, np.arange(n_pool) * p.pool.shape[1] // n_pool] for p in parts]
     joined: dict[str, Any] = {
@@ -172,21 +172,21 @@ def _joined(parts: Sequence[Recording]) -> Recording:
 def _windows(stream: Stream, part: Recording, start: int, n_flows: int) -> list[Reference]:
     """Return the windows that are replayed as targets, with their rows (counted from `start`)."""
     window = stream.window[part.number - FIRST_ROW]
-    found = []
+    references = []
     for k in np.unique(window[window >= 0]).tolist():
         rows = np.flatnonzero(window == k)
         first, last = int(rows[0]) // n_flows, int(rows[-1]) // n_flows
         target = Target(f"{stream.path.stem}_{k}", 1, first, last - first + 1)
-        found.append((target, rows + start))
-    return found
+        references.append((target, rows + start))
+    return references
 
 
 def _read_windows(path: Path, key: str) -> list[tuple[int, int]]:
     """Return start and end of each window of a stream, milliseconds since 1970.
 
-    The file may hold more streams than are known here, as the one of the benchmark does.
+    The file may also contain unsupported streams, as the original does.
     """
-    import pandas as pd  # half a second and 60 MB that no other traffic needs
+    import pandas as pd  # slow to import, and only NAB needs it
 
     try:
         content = known_labels(path.read_bytes())
@@ -195,7 +195,9 @@ def _read_windows(path: Path, key: str) -> list[tuple[int, int]]:
     except OSError as error:
         raise DataError(f"data file {path} cannot be read: {error.strerror}") from error
     except (ValueError, KeyError, TypeError) as error:
-        raise DataError(f"{path} has no anomaly windows of {key}: damaged? ({error})") from error
+        raise DataError(
+            f"{path} has no anomaly windows for {key} and may be damaged ({error})"
+        ) from error
     require_published(path, NAB.files[LABELS], content)
     times = dates.as_unit("ms").astype("int64").to_numpy().reshape(-1, 2).tolist()
     return [(start, end) for start, end in times]

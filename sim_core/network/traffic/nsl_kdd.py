@@ -30,7 +30,7 @@ FAMILY_OF = {attack: family for family, names in ATTACKS.items() for attack in n
 
 
 def replay_nsl_kdd(config: NetworkConfig, streams: Streams) -> Replay:
-    """Return the replay of one file; another one's benign rows, or a share of its own, start it.
+    """Return a replay of one file, warmed up on benign rows of the same or the other file.
 
     Raises:
         DataError: a file is missing, damaged or has the wrong columns.
@@ -47,7 +47,7 @@ def nsl_kdd_files(settings: NslKddTraffic) -> tuple[Path, Path]:
     """Return the paths of the replayed file and of the warm-up file.
 
     Raises:
-        DataError: no folder is named, or a file is not there.
+        DataError: no folder is set, or a file is missing.
     """
     names = settings.file, settings.warmup_file
     path, warmup_path = find_files(NSL_KDD, settings.path, names)
@@ -55,10 +55,10 @@ def nsl_kdd_files(settings: NslKddTraffic) -> tuple[Path, Path]:
 
 
 def read_nsl_kdd(path: Path, split_column: str = "service") -> Rows:
-    """Return a file's rows; `split_column` is the id of split `column`.
+    """Return a file's rows. `split_column` assigns them to nodes with `split=column`.
 
     Raises:
-        DataError: naming file, column and row of the first thing that is wrong.
+        DataError: the file is invalid. The message gives the row and column.
     """
     columns = TableColumns(
         label="label",

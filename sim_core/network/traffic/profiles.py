@@ -1,4 +1,4 @@
-"""Service profiles and attack families: the tables that synthetic flows are made of."""
+"""Feature distributions of the services and attack families in synthetic traffic."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ SERVICE_SD = np.array(
         [0.20, 0.20, 0.15, 0.30, 0.03, 0.05, 0.03, 0.06],
     ]
 )
-# Each family rides on the service that it looks like and shifts some of its features.
+# Each attack family is based on the service it resembles, with some features shifted.
 FAMILY_CARRIER = {
     "port_scan": "web",
     "ddos": "web",
@@ -62,14 +62,14 @@ FAMILY_SHIFT = {
 }
 VOLUMES = ("log10_bytes_out", "log10_bytes_in", "log10_packets")
 RATIOS = [FEATURES.index("syn_ratio"), FEATURES.index("failed_ratio")]
-# Location and scale of an even mixture of the services: the unit that all features are given in.
+# Features are standardised by the mean and standard deviation of an even mixture of services.
 LOCATION = SERVICE_MEAN.mean(axis=0)
 SCALE = np.sqrt((SERVICE_SD**2 + (SERVICE_MEAN - LOCATION) ** 2).mean(axis=0))
 
 
 @dataclass(frozen=True)
 class Profiles:
-    """What flows are made of: a row per service, then one per campaign; features standardised."""
+    """Standardised feature distributions: one row per service, then one per campaign."""
 
     features: tuple[str, ...]
     n_services: int
@@ -89,7 +89,7 @@ class Profiles:
 
 
 def service_profiles(campaigns: Sequence[Campaign]) -> Profiles:
-    """Return the five services, and each campaign on the service that it looks like."""
+    """Return the profiles of the five services and of the campaigns."""
     mean, sd, protocol = [*SERVICE_MEAN], [*SERVICE_SD], [*SERVICE_PROTOCOLS]
     for campaign in campaigns:
         carrier = SERVICES.index(FAMILY_CARRIER[campaign.family])

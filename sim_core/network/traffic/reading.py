@@ -1,6 +1,7 @@
-"""Reading labelled rows. Large tables are read once per experiment: the first process leaves the columns for others.
+"""Read labelled rows, with caching within and across processes.
 
-They are files that all processes map into their memory, in a folder that ends with the command.
+The first process to read a large table saves its columns in a temporary directory, which lasts
+until the command ends. Other processes memory-map them.
 """
 
 from __future__ import annotations
@@ -22,8 +23,8 @@ from quorumlab.sim_core.network.traffic.catalogue import Catalogue, known_names,
 from quorumlab.sim_core.network.traffic.rows import Rows, rows_of
 from quorumlab.sim_core.network.traffic.tables import files_of, open_table
 
-LEAST_BYTES = 20_000_000
-"""Of columns that are shared: smaller tables are read again in no time."""
+MIN_SHARED_BYTES = 20_000_000
+"""Smaller tables are quick to read and are not shared."""
 
 
 def read_rows(
@@ -35,18 +36,18 @@ def read_rows(
     max_mb: int | None = None,
     catalogue: Catalogue | None = None,
 ) -> Rows:
-    """Return the labelled rows of a file or folder, sorted by time (rows of one time stay in order).
+    """Return the labelled rows of a file or folder, stably sorted by time.
 
     Args:
-        path: What `open_table` reads.
-        columns: Which columns mean what; what it does not say is recognised.
-        families: Family of each attack label that may occur; without it each label is its own.
-        missing: What becomes of rows with gaps; None: as known of the data set, else they are left out.
-        max_mb: Megabytes that are used at most, see `open_table`.
-        catalogue: Data sets that are recognised; None: those that are known here.
+        path: A file or folder that `open_table` can read.
+        columns: Column roles. Unset roles are detected.
+        families: Family of each allowed attack label. By default, each label is its own family.
+        missing: Handling of missing values. Defaults to the catalogue's setting, or `drop`.
+        max_mb: Size limit; see `open_table`.
+        catalogue: Data sets to recognise. Defaults to the built-in catalogue.
 
     Raises:
-        DataError: naming the file and what is wrong.
+        DataError: the table cannot be read or is invalid.
     """
     try:
         status = [(file.name, file.stat()) for file in files_of(path)]
@@ -67,64 +68,64 @@ def _read(
     max_mb: int | None,
     catalogue: Catalogue,
 ) -> Rows:
-    """Read a table; `stamp` is there for the caches to notice changes."""
+    """Read a table. `stamp` invalidates the caches when a file changes."""
 
     def read() -> Rows:
         with open_table(path, known_names(catalogue), max_mb) as table:
             known = dict(families) if families else None
             return rows_of(table, columns, catalogue, known, missing)
 
-    asked = (str(path.absolute()), stamp, columns, families, missing, max_mb, catalogue)
-    return _shared(hashlib.sha256(repr(asked).encode()).hexdigest(), read)
+    arguments = (str(path.absolute()), stamp, columns, families, missing, max_mb, catalogue)
+    return _shared(hashlib.sha256(repr(arguments).encode()).hexdigest(), read)
 
 
 def read_again() -> None:
-    """Forget the tables that were read."""
+    """Clear this process's table cache."""
     _read.cache_clear()
 
 
 def _shared(key: str, read: Callable[[], Rows]) -> Rows:
-    """Return the rows that another process has left under a key, or read them."""
+    """Return the rows that another process saved under `key`, or read and share them."""
     folder = Path(os.environ.get(TABLES_FOLDER, "/nowhere"))
-    place = folder / key
-    if place.is_dir():
-        return _load(place)
+    directory = folder / key
+    if directory.is_dir():
+        return _load(directory)
     rows = read()
-    if folder.is_dir() and sum(column.nbytes for column in rows.values) > LEAST_BYTES:
-        _save(rows, place)
-        return _load(place)
+    if folder.is_dir() and sum(column.nbytes for column in rows.values) > MIN_SHARED_BYTES:
+        _save(rows, directory)
+        return _load(directory)
     return rows
 
 
-def _save(rows: Rows, place: Path) -> None:
-    made = place.with_name(f"{place.name}.{os.getpid()}")
-    made.mkdir()
+def _save(rows: Rows, directory: Path) -> None:
+    temporary = directory.with_name(f"{directory.name}.{os.getpid()}")
+    temporary.mkdir()
     shape = (len(rows.values), rows.label.size)
-    columns = np.lib.format.open_memmap(made / "values.npy", "w+", np.float64, shape)
+    columns = np.lib.format.open_memmap(temporary / "values.npy", "w+", np.float64, shape)
     for k, column in enumerate(rows.values):
         columns[k] = column
     arrays = {name: part for name, part in vars(rows).items() if isinstance(part, np.ndarray)}
     codes = {f"codes{k}": part for k, part in enumerate(rows.codes)}
-    np.savez(made / "arrays.npz", **arrays, **codes)  # type: ignore[arg-type]
+    np.savez(temporary / "arrays.npz", **arrays, **codes)  # type: ignore[arg-type]
     plain = {k: v for k, v in vars(rows).items() if k not in ("values", "codes", *arrays)}
     plain |= {"path": str(rows.path), "labels": sorted(rows.labels)}
-    (made / "plain.json").write_text(json.dumps(plain))
-    with suppress(OSError):  # somebody else was faster
-        made.rename(place)
+    (temporary / "plain.json").write_text(json.dumps(plain))
+    with suppress(OSError):  # another process saved it first
+        temporary.rename(directory)
 
 
-def _load(place: Path) -> Rows:
-    found: dict[str, Any] = json.loads((place / "plain.json").read_text())
-    with np.load(place / "arrays.npz", allow_pickle=False) as arrays:
-        found |= dict(arrays)
-    codes = [found.pop(f"codes{k}") for k in range(len(found["symbols"]))]
-    texts = {name: tuple(found[name]) for name in ("families", "notes", "numeric")}
-    found |= {
+def _load(directory: Path) -> Rows:
+    fields: dict[str, Any] = json.loads((directory / "plain.json").read_text())
+    with np.load(directory / "arrays.npz", allow_pickle=False) as arrays:
+        fields |= dict(arrays)
+    codes = [fields.pop(f"codes{k}") for k in range(len(fields["symbols"]))]
+    texts = {name: tuple(fields[name]) for name in ("families", "notes", "numeric")}
+    fields |= {
         **texts,
-        "path": Path(found["path"]),
-        "labels": frozenset(found["labels"]),
-        "symbols": {name: tuple(values) for name, values in found["symbols"].items()},
+        "path": Path(fields["path"]),
+        "labels": frozenset(fields["labels"]),
+        "symbols": {name: tuple(values) for name, values in fields["symbols"].items()},
         "codes": tuple(codes),
-        "values": tuple(np.load(place / "values.npy", mmap_mode="r")),
+        "values": tuple(np.load(directory / "values.npy", mmap_mode="r")),
     }
-    return Rows(**found)
+    return Rows(**fields)

@@ -1,4 +1,4 @@
-"""Replay of recorded flows: one engine; kinds of traffic differ in how a table is read."""
+"""Replay of recorded flows, shared by all file-based traffic sources."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ Reference = tuple[Target, Array]
 
 
 class Replay:
-    """Flows that are rows of a table, standardised by benign rows that are not replayed."""
+    """A traffic source that replays table rows, standardised on held-out benign rows."""
 
     def __init__(
         self,
@@ -41,7 +41,7 @@ class Replay:
         *,
         references: Sequence[Reference] | None = None,
     ) -> None:
-        """Play the recording as planned; without `references` each family present is a target."""
+        """Set up the replay. Without `references`, each attack family present is a target."""
         self.recording = recording
         self.feature_names = recording.feature_names
         self.families = recording.families
@@ -73,8 +73,8 @@ class Replay:
     ) -> Flows:
         """Return rows: drawn with replacement, or the next ones of each node."""
         last = self._n_nodes if last is None else last
-        room = into or Flows.empty(last - first, self._n_flows, len(self.feature_names))
-        flows = room.of(first, last)
+        buffer = into or Flows.empty(last - first, self._n_flows, len(self.feature_names))
+        flows = buffer.of(first, last)
         self._plan.fill(flows.origin, first, step)
         x = flows.x.transpose(0, 2, 1)
         _gather(x, flows.y, flows.origin, self._by_feature, self.recording.label)
@@ -83,11 +83,11 @@ class Replay:
     def references(self) -> Floats:
         """Return rows of each target `[n_targets, 64, n_features]`, with replacement."""
         rng = self._streams.generator("reference")
-        found = [
+        references = [
             self.recording.values[rng.choice(rows, REFERENCE_FLOWS)] for _, rows in self._references
         ]
         shape = (0, REFERENCE_FLOWS, len(self.feature_names))
-        return np.stack(found) if found else np.empty(shape, dtype=np.float32)
+        return np.stack(references) if references else np.empty(shape, dtype=np.float32)
 
     def describe(self, step: int, flows: Flows, rows: Array, columns: Array) -> FlowRecords:
         """Return records; files have no addresses, so a row's source is made from its number."""
@@ -115,14 +115,14 @@ def replay_rows(
     rows: Rows,
     warmup: Rows | None = None,
 ) -> Replay:
-    """Return the replay of a table as `settings` say.
+    """Return a replay of a table.
 
     Args:
         config: The whole configuration.
-        settings: Those of the traffic.
+        settings: The traffic settings.
         streams: Random streams.
         rows: The table that is replayed.
-        warmup: A table whose benign rows start everything; without it some of `rows` do.
+        warmup: A table whose benign rows are the warm-up. By default, some of `rows` are held out.
 
     Raises:
         DataError: too few rows of a kind that is needed, or values out of range.
@@ -133,18 +133,18 @@ def replay_rows(
 
 
 def _families_of(recording: Recording, plan: RandomSampling | InOrder) -> list[Reference]:
-    """Return each attack family that is replayed; played in time, from its first to its last step."""
+    """Return a target per replayed attack family, with its step range if replayed in time order."""
     rows, steps = plan.played()
     label = recording.label[rows]
-    found = []
+    references = []
     for k in np.unique(label[label > 0]).tolist():
-        start, duration, mine = 0, None, label == k
+        start, duration, in_family = 0, None, label == k
         if steps is not None:
-            start = int(steps[mine].min())
-            duration = int(steps[mine].max()) - start + 1
+            start = int(steps[in_family].min())
+            duration = int(steps[in_family].max()) - start + 1
         target = Target(recording.families[k - 1], k, start, duration)
-        found.append((target, np.unique(rows[mine])))
-    return found
+        references.append((target, np.unique(rows[in_family])))
+    return references
 
 
 @njit(cache=True, nogil=True)

@@ -1,4 +1,4 @@
-"""Labelled rows: what the columns of a table mean."""
+"""Convert a table to labelled rows of features."""
 
 from __future__ import annotations
 
@@ -19,19 +19,19 @@ from quorumlab.sim_core.network.traffic.catalogue import (
     label_key,
     recognised,
 )
-from quorumlab.sim_core.network.traffic.features import WORDS, choose_features
+from quorumlab.sim_core.network.traffic.features import NOT_NUMERIC, choose_features
 from quorumlab.sim_core.network.traffic.tables import Table, did_you_mean
 
 PROTOCOLS = {"tcp": TCP, "udp": UDP, "icmp": ICMP}
 UNKNOWN_PROTOCOL = 255
 MAX_FAMILIES = 1_000
 MAX_SYMBOLS = 20
-"""Words of a column that is a feature without being asked for, where there are no numbers."""
+"""In a table without numeric features, text columns with up to this many values are used instead."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Records:
-    """What a table says of flows besides their features; arrays `[n_rows]` in the order of time."""
+    """Labels and metadata of flows. Arrays have shape `[n_rows]` and are in time order."""
 
     path: Path
     """File or folder that the rows come from."""
@@ -39,18 +39,18 @@ class Records:
     label: NDArray[np.int16]
     """0 benign, k >= 1 attack family k."""
     owner: Ints | None
-    """Number of the distinct id that a row belongs to, for split `column`."""
+    """Category code of each row's node id, for split `column`."""
     timestamp: Ints | None
     """Milliseconds since 1970, where the file has dates."""
     bytes_transferred: Ints
     protocol: NDArray[np.uint8]
     """IANA protocol number; TCP where the file names none."""
     number: Ints
-    """Row in the table, as messages count: lines of a text, from 1."""
+    """One-based row number for messages. In text files, the line number."""
     left_out: Mapping[str, str]
     """Columns that are not features, each with the reason."""
     notes: tuple[str, ...] = field(default=())
-    """What else was found, chosen or left out."""
+    """Notes for the user on what was detected or dropped."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -64,7 +64,7 @@ class Rows(Records):
     symbols: Mapping[str, tuple[str, ...]]
     """Values of each symbolic column."""
     codes: tuple[Ints, ...]
-    """Of each symbolic column, which of these values a row has `[n_rows]`."""
+    """Category codes of each symbolic column `[n_rows]`."""
     labels: frozenset[str]
     """Labels that occur, in lower case."""
 
@@ -76,14 +76,14 @@ def rows_of(
     families: Mapping[str, str] | None,
     missing: Missing | None,
 ) -> Rows:
-    """Return the labelled rows of a table, sorted by time (rows of one time stay in order).
+    """Return the labelled rows of a table, stably sorted by time.
 
     Args:
         table: An open table.
-        columns: Which columns mean what; what it does not say is recognised.
+        columns: Column roles. Unset roles are detected.
         catalogue: Data sets that are recognised.
-        families: Family of each attack label that may occur; without it each label is its own.
-        missing: What becomes of rows with gaps; None: as known of the data set, else they are left out.
+        families: Family of each allowed attack label. By default, each label is its own family.
+        missing: Handling of missing values. Defaults to the catalogue's setting, or `drop`.
 
     Raises:
         DataError: naming the file and what is wrong.
@@ -99,10 +99,14 @@ def rows_of(
             gaps[name] = np.isnan(values)
     symbolic = {name: table.categories(name) for name in columns.symbolic}
     if not features and not symbolic:
-        words = ((name, table.categories(name)) for name in left_out if left_out[name] == WORDS)
-        symbolic = {name: found for name, found in words if len(found[1]) <= MAX_SYMBOLS}
+        text_columns = (
+            (name, table.categories(name)) for name in left_out if left_out[name] == NOT_NUMERIC
+        )
+        symbolic = {
+            name: distinct for name, distinct in text_columns if len(distinct[1]) <= MAX_SYMBOLS
+        }
         left_out = {name: why for name, why in left_out.items() if name not in symbolic}
-        notes.append("no column of numbers is a feature: words are")
+        notes.append("no numeric features: using text columns instead")
     timestamp = order = None
     if columns.time is not None:
         time, is_date = table.times(columns.time)
@@ -111,29 +115,29 @@ def rows_of(
         timestamp = np.nan_to_num(time).astype(np.int64) if is_date else None
     owner = None
     if columns.node is not None:
-        owner, found = table.categories(columns.node)
-        gaps[columns.node] = owner == (found.index("") if "" in found else -1)
+        owner, distinct = table.categories(columns.node)
+        gaps[columns.node] = owner == (distinct.index("") if "" in distinct else -1)
     if missing == "zero":
         for name in features.keys() & gaps.keys():
             np.nan_to_num(features[name], copy=False)
             del gaps[name]
-    is_whole = _without_gaps(table, gaps, missing)
-    if (n_left := int((~is_whole).sum())) > 0:
+    is_complete = _complete_rows(table, gaps, missing)
+    if (n_dropped := int((~is_complete).sum())) > 0:
         counts = ", ".join(f"{name} {int(gap.sum()):,}" for name, gap in gaps.items() if gap.any())
-        notes.append(f"rows left out for gaps: {n_left:,} ({counts})")
+        notes.append(f"rows dropped for missing values: {n_dropped:,} ({counts})")
     index = np.arange(table.n_rows) if order is None else order
-    index = index[is_whole[index]]
+    index = index[is_complete[index]]
     if index.size == 0:
-        raise DataError(f"{table.path}: no row is without gaps: set traffic.missing=zero")
-    columns_of_numbers = list(features.values())
+        raise DataError(f"{table.path}: every row has a missing value. Set traffic.missing=zero")
+    numeric_columns = list(features.values())
     if index.size < table.n_rows or order is not None:
-        for k, values in enumerate(columns_of_numbers):  # one after the other, for the memory
-            columns_of_numbers[k] = values[index]
+        for k, values in enumerate(numeric_columns):  # one at a time, to save memory
+            numeric_columns[k] = values[index]
     return Rows(
         path=table.path,
         numeric=tuple(features),
-        values=tuple(columns_of_numbers),
-        symbols={name: found for name, (_, found) in symbolic.items()},
+        values=tuple(numeric_columns),
+        symbols={name: distinct for name, (_, distinct) in symbolic.items()},
         codes=tuple(code[index] for code, _ in symbolic.values()),
         label=label[index],
         families=family_names,
@@ -148,21 +152,21 @@ def rows_of(
     )
 
 
-def _without_gaps(table: Table, gaps: Mapping[str, Mask], missing: Missing) -> Mask:
-    """Return which rows have none.
+def _complete_rows(table: Table, gaps: Mapping[str, Mask], missing: Missing) -> Mask:
+    """Return a mask of the rows without missing values.
 
     Raises:
-        DataError: one has, and that is to be refused.
+        DataError: a value is missing and `missing` is `refuse`.
     """
-    is_whole = np.ones(table.n_rows, dtype=np.bool_)
+    is_complete = np.ones(table.n_rows, dtype=np.bool_)
     for name, gap in gaps.items():
         if missing == "refuse" and gap.any():
             row = int(np.flatnonzero(gap)[0]) + (2 if table.has_header else 1)
             raise DataError(
                 f"{table.path}, row {row}, column {name.removeprefix('label ')}: no value"
             )
-        is_whole &= ~gap
-    return is_whole
+        is_complete &= ~gap
+    return is_complete
 
 
 def _labels(
@@ -171,43 +175,44 @@ def _labels(
     """Return the number of each row's family (-1: no label), the families, and the labels in lower case."""
     assert columns.label is not None
     assert columns.benign is not None
-    code, found = table.categories(columns.label)
-    header = columns.label.casefold()  # may come again in the midst of a file
-    keys = [name.casefold() if name.casefold() != header else "" for name in found]
+    code, distinct = table.categories(columns.label)
+    header = columns.label.casefold()  # concatenated files repeat the header
+    keys = [name.casefold() if name.casefold() != header else "" for name in distinct]
     benign = [label_key(name) for name in columns.benign]
-    is_header = [name.casefold() == header for name in found]
+    is_header = [name.casefold() == header for name in distinct]
     is_benign = [
-        is_among(key, benign) and not again for key, again in zip(keys, is_header, strict=True)
+        is_among(key, benign) and not repeats_header
+        for key, repeats_header in zip(keys, is_header, strict=True)
     ]
     if families is None:
         if not any(is_benign):
             raise DataError(
                 f"{table.path}, column {columns.label}: no row has a benign label "
                 f"(traffic.columns.benign: {', '.join(columns.benign)}); its labels: "
-                f"{', '.join(found[:12])}{did_you_mean(columns.benign, found)}"
+                f"{', '.join(distinct[:12])}{did_you_mean(columns.benign, distinct)}"
             )
         family_of: dict[str, str] = {}
-        for key, name, is_known in zip(keys, found, is_benign, strict=True):
+        for key, name, is_known in zip(keys, distinct, is_benign, strict=True):
             if not is_known and key:
                 family_of.setdefault(key, name)
         names = tuple(family_of.values())
         if len(names) > MAX_FAMILIES:
             raise DataError(
-                f"{table.path}, column {columns.label}: {len(names)} kinds of attacks, at most "
-                f"{MAX_FAMILIES}: is it the column of the labels?"
+                f"{table.path}, column {columns.label}: {len(names)} attack labels, but the limit is "
+                f"{MAX_FAMILIES}. Check traffic.columns.label"
             )
     else:
         names = tuple(dict.fromkeys(families.values()))
         family_of = {label_key(name): family for name, family in families.items()}
     number = {name: k for k, name in enumerate(names, 1)}
-    numbers = np.zeros(len(found), dtype=np.int16)
+    numbers = np.zeros(len(distinct), dtype=np.int16)
     for k, key in enumerate(keys):
         if is_benign[k]:
             continue
         if key and key not in family_of:
             row = int(np.flatnonzero(code == k)[0]) + (2 if table.has_header else 1)
             raise DataError(
-                f"{table.path}, row {row}, column {columns.label}: unknown value {found[k]!r}"
+                f"{table.path}, row {row}, column {columns.label}: unknown value {distinct[k]!r}"
             )
         numbers[k] = number[family_of[key]] if key else -1
     return numbers[code], names, frozenset(keys)
@@ -223,9 +228,9 @@ def _bytes(table: Table, name: str | None) -> Ints:
 def _protocols(table: Table, name: str | None) -> NDArray[np.uint8]:
     if name is None:
         return np.full(table.n_rows, TCP, dtype=np.uint8)
-    code, found = table.categories(name)
+    code, distinct = table.categories(name)
     numbers = [
         PROTOCOLS.get(text.lower(), int(text) if text.isdecimal() else UNKNOWN_PROTOCOL)
-        for text in found
+        for text in distinct
     ]
     return np.array(numbers).clip(0, UNKNOWN_PROTOCOL).astype(np.uint8)[code]

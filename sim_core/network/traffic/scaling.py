@@ -1,4 +1,4 @@
-"""Rows made ready for replay: warm-up pool apart, features encoded and standardised."""
+"""Prepare rows for replay: hold out the warm-up pool, then encode and standardise features."""
 
 from __future__ import annotations
 
@@ -17,25 +17,24 @@ from quorumlab.sim_core.network.settings.traffic import ReplayTraffic
 from quorumlab.sim_core.network.traffic.features import describe_left_out
 from quorumlab.sim_core.network.traffic.rows import Records, Rows
 
-MIN_POOL, LEAST_POOL = 8, 2
-"""Benign rows that start detector and threshold at least, and in a file that has no more."""
+MIN_POOL, REQUIRED_POOL = 8, 2
+"""Preferred and absolute minimum number of benign warm-up rows."""
 HALF = 0.5
 THREADS = 2
-"""That work on columns: more would need more memory."""
-TOLD, TOLD_ROWS, TOLD_LEAST = 0.999, 20_000, 10
-"""AUROC from which a single feature says too much, rows that are looked at, and rows of each class."""
+"""Threads that scale columns. More would need more memory."""
+LEAK_AUROC, LEAK_SAMPLE_ROWS, LEAK_MIN_PER_CLASS = 0.999, 20_000, 10
+"""A feature whose AUROC alone exceeds LEAK_AUROC is reported as possible label leakage."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Recording(Records):
-    """Rows that are replayed, in the order of time, and the benign ones that everything starts from."""
+    """The rows to replay, in time order, and the benign warm-up pool."""
 
     feature_names: tuple[str, ...]
     values: Floats
     """Features in standard deviations of the pool `[n_rows, n_features]`."""
     pool: Floats
-    """Benign rows that start detector and threshold `[n_pools, n_warmup, n_features]`; node i has
-    pool i modulo their number."""
+    """Benign warm-up rows `[n_pools, n_warmup, n_features]`. Node i uses pool `i % n_pools`."""
     pool_number: Ints
     """Rows of the pool in their file `[n_warmup]`."""
 
@@ -51,33 +50,33 @@ def prepare(
         DataError: too few benign rows for a pool, all columns constant, or values out of range.
     """
     if warmup is None:
-        source, pool = rows, _own_pool(rows, settings, streams)
-        left = np.setdiff1d(np.arange(rows.label.size), pool, assume_unique=True)
-        if settings.attack_share != 1 and (rows.label[left] > 0).all():
+        source, pool = rows, _hold_out_pool(rows, settings, streams)
+        replayed = np.setdiff1d(np.arange(rows.label.size), pool, assume_unique=True)
+        if settings.attack_share != 1 and (rows.label[replayed] > 0).all():
             raise DataError(
                 f"{rows.path}: no benign row is left to replay: set a smaller traffic.warmup_share"
             )
     else:
         source, pool = warmup, np.flatnonzero(warmup.label == 0)
-        left = np.arange(rows.label.size)
-    if len(pool) < LEAST_POOL:
+        replayed = np.arange(rows.label.size)
+    if len(pool) < REQUIRED_POOL:
         raise DataError(
-            f"{source.path}: {len(pool)} benign rows start detector and threshold, at least "
-            f"{LEAST_POOL} are needed: set a larger traffic.warmup_share or another file"
+            f"{source.path}: {len(pool)} benign rows for the warm-up, but at least "
+            f"{REQUIRED_POOL} are needed. Raise traffic.warmup_share or use another file"
         )
     notes = list(rows.notes)
     if len(pool) < MIN_POOL:
-        notes.append(f"only {len(pool)} benign rows start detector and threshold")
+        notes.append(f"only {len(pool)} benign rows for the warm-up")
     categories = _categories(source, pool, settings)
     names = (*source.numeric, *(f"{column}={value}" for column, value in categories))
     dropped = () if categories else rows.symbols
     left_out = {**rows.left_out, **dict.fromkeys(dropped, "traffic.symbolic=drop")}
-    values = np.empty((len(names), len(left)), dtype=np.float32)
+    values = np.empty((len(names), len(replayed)), dtype=np.float32)
     pools = np.empty((len(names), len(pool)), dtype=np.float32)
-    label = rows.label[left]
+    label = rows.label[replayed]
 
     def fill(k: int) -> bool | None:
-        """Standardise a column; return whether it tells attacks by itself, None if it is constant."""
+        """Standardise a column. Return whether it leaks the label, or None if it is constant."""
         column = _encoded(source, settings, categories, k)
         reference = column[pool]
         if reference.max() == reference.min():
@@ -88,39 +87,39 @@ def prepare(
         if source is not rows:
             column = _encoded(rows, settings, categories, k)
             standard = _standardised(rows, names[k], column, *scale)
-        standard.take(left, out=values[k])
-        return _tells(values[k], label)
+        standard.take(replayed, out=values[k])
+        return _leaks_label(values[k], label)
 
     with ThreadPoolExecutor(THREADS) as threads:
-        found = list(threads.map(fill, range(len(names))))
-    is_feature = [tells is not None for tells in found]
-    features = [name for name, is_one in zip(names, is_feature, strict=True) if is_one]
+        leak_flags = list(threads.map(fill, range(len(names))))
+    is_feature = [is_leak is not None for is_leak in leak_flags]
+    features = [name for name, keep in zip(names, is_feature, strict=True) if keep]
     constant = [name for name in names if name not in features]
     left_out |= dict.fromkeys(constant, "constant in the warm-up rows")
     if constant:
         values, pools = values[is_feature], pools[is_feature]
     if not features:
         raise DataError(
-            f"{source.path}: no column is a feature ({'; '.join(describe_left_out(left_out))}). Name "
+            f"{source.path}: no column is a feature ({'; '.join(describe_left_out(left_out))}). List "
             "some in traffic.columns.numeric, or in traffic.columns.symbolic with "
             "traffic.symbolic=one_hot"
         )
-    leaks = [name for name, tells in zip(names, found, strict=True) if tells]
+    leaks = [name for name, is_leak in zip(names, leak_flags, strict=True) if is_leak]
     share = float((label > 0).mean())
     if share == 0:
-        notes.append("WARNING: there are no attacks, so nothing can be found")
+        notes.append("WARNING: there are no attacks, so there is nothing to detect")
     elif share > HALF and settings.attack_share is None:
         notes.append(
-            f"WARNING: {share:.0%} of the rows are attacks: a detector that learns while it runs learns them. "
-            "traffic.attack_share=0.05 leaves most of them out"
+            f"WARNING: {share:.0%} of the rows are attacks, so a detector that keeps learning will treat "
+            "them as normal. Set traffic.attack_share=0.05 to replay fewer"
         )
     if leaks:
         notes.append(
-            f"WARNING: {', '.join(leaks)} alone tells attacks from benign flows. If that is due to how the "
-            "data were recorded, leave it out with traffic.columns.ignore"
+            f"WARNING: {', '.join(leaks)} alone separates attacks from benign flows. If this is label "
+            "leakage, exclude it with traffic.columns.ignore"
         )
     arrays: dict[str, Any] = {
-        name: value[left] for name, value in vars(rows).items() if isinstance(value, np.ndarray)
+        name: value[replayed] for name, value in vars(rows).items() if isinstance(value, np.ndarray)
     }
     return Recording(
         path=rows.path,
@@ -139,7 +138,7 @@ def _standardised(rows: Rows, name: str, values: Doubles, location: float, scale
     """Return `(values - location) / scale` as float32.
 
     Raises:
-        DataError: a value is too large for that.
+        DataError: a result overflows float32.
     """
     with np.errstate(over="ignore"):
         standard: Floats = ((values - location) / scale).astype(np.float32)
@@ -147,13 +146,13 @@ def _standardised(rows: Rows, name: str, values: Doubles, location: float, scale
         wrong = int(np.flatnonzero(~np.isfinite(standard))[0])
         raise DataError(
             f"{rows.path}, row {rows.number[wrong]}, column {name}: "
-            f"{values[wrong]:g} is beyond what can be scaled by benign rows"
+            f"{values[wrong]:g} is too far from the benign rows to be scaled"
         )
     return standard
 
 
-def _own_pool(rows: Rows, settings: ReplayTraffic, streams: Streams) -> Ints:
-    """Return the benign rows that become the pool: the first ones in time, or drawn."""
+def _hold_out_pool(rows: Rows, settings: ReplayTraffic, streams: Streams) -> Ints:
+    """Return the benign rows for the warm-up: the earliest ones, or a random sample."""
     benign = np.flatnonzero(rows.label == 0)
     if settings.order == "random":
         benign = benign[streams.generator("partition").permutation(benign.size)]
@@ -162,7 +161,7 @@ def _own_pool(rows: Rows, settings: ReplayTraffic, streams: Streams) -> Ints:
 
 
 def _categories(source: Rows, pool: Ints, settings: ReplayTraffic) -> list[tuple[str, str]]:
-    """Return column and value of each symbol that the pool has, where symbols are wanted or all there is."""
+    """Return the pool's (column, value) pairs to one-hot encode, if requested or nothing is numeric."""
     if settings.symbolic == "drop" and source.numeric:
         return []
     columns = zip(source.symbols.items(), source.codes, strict=True)
@@ -172,17 +171,17 @@ def _categories(source: Rows, pool: Ints, settings: ReplayTraffic) -> list[tuple
 def _encoded(
     rows: Rows, settings: ReplayTraffic, categories: Sequence[tuple[str, str]], k: int
 ) -> Doubles:
-    """Return transformed numeric column k; beyond these, 1 where a row has a category and else 0.
+    """Return feature k. Transformed numeric columns come first, then one-hot columns.
 
-    A symbol that the pool does not have is 0 in all of them.
+    A category that is not in the pool is encoded as all zeros.
     """
     if k >= len(rows.values):
         name, value = categories[k - len(rows.values)]
-        place = list(rows.symbols).index(name)
-        found = rows.symbols[name]
-        number = found.index(value) if value in found else -1
-        is_there: Doubles = (rows.codes[place] == number).astype(np.float64)
-        return is_there
+        index = list(rows.symbols).index(name)
+        symbols = rows.symbols[name]
+        number = symbols.index(value) if value in symbols else -1
+        indicator: Doubles = (rows.codes[index] == number).astype(np.float64)
+        return indicator
     values = rows.values[k]
     if settings.transform == "none":
         return values
@@ -191,17 +190,17 @@ def _encoded(
     return np.copysign(logarithms, values, out=logarithms)
 
 
-def _tells(values: Floats, label: NDArray[np.int16]) -> bool:
-    """Return whether one feature tells attacks from benign rows by itself, on up to 20,000 rows.
+def _leaks_label(values: Floats, label: NDArray[np.int16]) -> bool:
+    """Return whether one feature alone separates attacks from benign rows, judged on a sample.
 
-    >>> _tells(np.arange(40.0), np.arange(40) // 20), _tells(np.arange(40.0) % 20, np.arange(40) // 20)
+    >>> _leaks_label(np.arange(40.0), np.arange(40) // 20), _leaks_label(np.arange(40.0) % 20, np.arange(40) // 20)
     (True, False)
     """
-    some = slice(None, None, max(1, len(label) // TOLD_ROWS))
-    values, is_attack = values[some], label[some] > 0
+    sample = slice(None, None, max(1, len(label) // LEAK_SAMPLE_ROWS))
+    values, is_attack = values[sample], label[sample] > 0
     benign, attacks = np.sort(values[~is_attack]), values[is_attack]
-    if min(benign.size, attacks.size) < TOLD_LEAST:
+    if min(benign.size, attacks.size) < LEAK_MIN_PER_CLASS:
         return False
     below = (np.searchsorted(benign, attacks, side) for side in ("left", "right"))
-    auroc = sum(places.mean() for places in below) / 2 / benign.size
-    return bool(max(auroc, 1 - auroc) > TOLD)
+    auroc = sum(ranks.mean() for ranks in below) / 2 / benign.size
+    return bool(max(auroc, 1 - auroc) > LEAK_AUROC)

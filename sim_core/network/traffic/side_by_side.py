@@ -1,4 +1,4 @@
-"""Sources of one replicate each, as one source of replicates side by side."""
+"""Combine single-replicate traffic sources into one source for a batch."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from quorumlab.sim_core.network.traffic.base import FlowRecords, Flows, Traffic
 
 
 class SideBySide:
-    """Hands each question to the source of the replicate whose nodes it is about."""
+    """Forwards each call to the source of the replicate that owns the nodes."""
 
     def __init__(self, sources: Sequence[Traffic], n_nodes: int) -> None:
         """Join sources whose targets are the same.
 
         Raises:
-            DataError: replicates see other targets, so each has to be simulated alone.
+            DataError: the targets differ, so the replicates must be simulated separately.
         """
         self._sources, self._n_nodes = sources, n_nodes
         first = sources[0]
@@ -29,7 +29,7 @@ class SideBySide:
             if other.targets != first.targets or not np.array_equal(
                 other.protocols, first.protocols
             ):
-                raise DataError("replicates that see other targets cannot be simulated together")
+                raise DataError("replicates with different targets cannot be simulated together")
 
     def warmup(self, first: int = 0, last: int | None = None) -> Floats:
         """Return the benign flows of some nodes of one replicate."""
@@ -61,5 +61,5 @@ class SideBySide:
         return source.describe(step, replace(flows, first=flows.first - start), rows, columns)
 
     def _source(self, row: int) -> tuple[Traffic, int]:
-        place = row // self._n_nodes
-        return self._sources[place], place * self._n_nodes
+        replicate = row // self._n_nodes
+        return self._sources[replicate], replicate * self._n_nodes

@@ -22,10 +22,10 @@ SENT, RECEIVED = 1, 2
 
 
 def replay_smtp(config: NetworkConfig, streams: Streams) -> Replay:
-    """Return the replay of the set; a share of its benign rows starts it.
+    """Return a replay of the data set, warmed up on a share of its benign rows.
 
     Raises:
-        DataError: the file is missing, damaged or another one.
+        DataError: the file is missing, damaged or not the published one.
     """
     settings = config.traffic
     assert isinstance(settings, SmtpTraffic)
@@ -37,7 +37,7 @@ def smtp_files(settings: SmtpTraffic) -> tuple[Path, ...]:
     """Return the path of the file.
 
     Raises:
-        DataError: no folder is named, or the file is not there.
+        DataError: no folder is set, or the file is missing.
     """
     return find_files(SMTP, settings.path, [*SMTP.files])
 
@@ -46,7 +46,7 @@ def read_smtp(path: Path) -> Rows:
     """Return the labelled rows, with the bytes of a flow (both directions) from its features.
 
     Raises:
-        DataError: naming file, column and row of the first thing that is wrong.
+        DataError: the file is invalid. The message gives the row and column.
     """
     rows = read_rows(path, TableColumns(label="y", benign=("0",)), missing="refuse")
     require_published(path, next(iter(SMTP.files.values())))

@@ -1,21 +1,20 @@
-"""Which rows belong to which node, and how a node goes through them.
+"""Assign rows to nodes and choose the order in which they are replayed.
 
 Splits over nodes as in federated learning (Li, Diao, Chen and He, "Federated learning on non-IID data
 silos: an experimental study", ICDE 2022): `iid`, `dirichlet` over labels, `column` (by an id), and
 `time` (consecutive pieces).
 
-Order `random` draws with replacement, from groups of rows with a chance for each: all rows (`iid`), a group
-per label with the node's own Dirichlet mixture as chances (`dirichlet`), or the node's own rows
-(`column`, `time`). With an attack share, the benign and the attack rows of a node are groups of their own.
+Order `random` picks a group of rows, then samples from it with replacement. The groups are all rows
+(`iid`), one per label weighted by the node's Dirichlet mixture (`dirichlet`), or the node's own
+rows (`column`, `time`). With an attack share, benign and attack rows form separate groups.
 
-Order `time` plays each row once: all rows at every node (`iid`); for `dirichlet`, the rows of each label
-are dealt out, shares of the nodes drawn from Dirichlet(`split_alpha`, one entry per node); else the
-node's own rows. Of the class that there is too much of for the attack share, rows are left out at random.
+Order `time` replays each row once. With `iid`, every node gets all rows. With `dirichlet`, each
+label's rows are divided among the nodes in shares drawn from Dirichlet(`split_alpha`). Otherwise a
+node gets its own rows. To meet an attack share, the overrepresented class is randomly undersampled.
 
-Value k of an id column belongs to node k modulo N, in the order of the values; where there are more
-nodes than values, node i has value i modulo their number, and shares it. Adding nodes leaves the flows of
-the others alone for `iid` and, drawn at random, `dirichlet`, and for `column` while there are as many
-nodes as values; pieces of a finite table cannot do that.
+The k-th sorted value of an id column belongs to node `k % n_nodes`. With more nodes than values,
+node i shares value `i % n_values`. Adding nodes leaves existing nodes' flows unchanged for `iid`,
+for `dirichlet` in random order, and for `column` with at least as many nodes as values.
 """
 
 from __future__ import annotations
@@ -38,16 +37,16 @@ from quorumlab.sim_core.network.settings.traffic import ReplayTraffic
 from quorumlab.sim_core.network.traffic.scaling import Recording
 
 FULL = 2**32
-"""The chance of certainty."""
+"""Probability 1 as a bound on a 32-bit random number."""
 
 
 @dataclass(frozen=True)
 class RowGroups:
-    """Rows in groups, one after the other."""
+    """Groups of row indices, stored in one flat array."""
 
     rows: NDArray[np.int32]
     start: Ints
-    """Place of the first row of each group in `rows` `[n_groups]`."""
+    """Offset of each group in `rows` `[n_groups]`."""
     size: Ints
 
     @classmethod
@@ -73,10 +72,10 @@ class RandomSampling:
         """
         self._streams = streams
         self._alpha, self._share = settings.split_alpha, settings.attack_share
-        self._chances: dict[tuple[int, int], tuple[Ints, Words]] = {}
+        self._choices: dict[tuple[int, int], tuple[Ints, Words]] = {}
         share, label = settings.attack_share, recording.label
         self._base: Doubles | None = None
-        """Chances of the groups of node i modulo their number; None: the node's own mixture of labels."""
+        """Group probabilities, assigned to nodes round-robin. None uses each node's label mixture."""
         if settings.split == "dirichlet":
             _require_classes(recording, np.arange(label.size), share, "")
             present = np.unique(label)
@@ -96,7 +95,7 @@ class RandomSampling:
 
     def fill(self, origin: Array, first: int, step: int) -> None:
         """Write the rows `[n_nodes, n_flows]` of the nodes from `first` on in a step."""
-        groups, (group, bound) = self.groups, self._chances_of(first, first + len(origin))
+        groups, (group, bound) = self.groups, self._choices_of(first, first + len(origin))
         _draw_rows(
             origin, groups.rows, groups.start, groups.size, group, bound, first, step,
             *self._streams.key("traffic"),
@@ -111,13 +110,13 @@ class RandomSampling:
             share = np.where(self._is_benign, 1 - self._share, self._share)
         return np.sort(groups.rows[np.repeat(share > 0, groups.size)]), None
 
-    def _chances_of(self, first: int, last: int) -> tuple[Ints, Words]:
-        """Return groups of the nodes from `first` to before `last`, and bounds on a 32-bit number.
+    def _choices_of(self, first: int, last: int) -> tuple[Ints, Words]:
+        """Return the groups and their cumulative bounds for nodes `first` to `last - 1`.
 
-        A number below bound c, and not below one before it, chooses group c `[n_nodes, n_choices]`.
+        Both are `[n_nodes, n_choices]`. A 32-bit number selects the first group with a larger bound.
         """
-        found = self._chances.get((first, last))
-        if found is None:
+        cached = self._choices.get((first, last))
+        if cached is None:
             if self._base is None:
                 share = self._mixture(first, last)
                 group = np.arange(share.shape[1])[None].repeat(last - first, axis=0)
@@ -125,11 +124,11 @@ class RandomSampling:
                 kind = np.arange(first, last) % len(self._base)
                 share, n_choices = self._base[kind], self._base.shape[1]
                 group = kind[:, None] * n_choices + np.arange(n_choices)
-            found = self._chances[first, last] = group, _bounds(share)
-        return found
+            cached = self._choices[first, last] = group, _bounds(share)
+        return cached
 
     def _mixture(self, first: int, last: int) -> Doubles:
-        """Return each node's chances of the labels `[n_nodes, n_labels]`."""
+        """Return each node's label probabilities `[n_nodes, n_labels]`."""
         alpha = np.full(len(self._is_benign), self._alpha)
         mixture = self._streams.mixtures(alpha, first, last)
         if self._share is None:
@@ -143,21 +142,21 @@ class InOrder:
     """Order `time`: each node plays the rows of one group, each once, in order of time."""
 
     def __init__(self, groups: RowGroups, size: SimulationConfig, paths: Sequence[Path]):
-        """Play group i modulo their number at node i; it comes from that number of `paths`.
+        """Assign the groups to nodes round-robin. `paths` are their files, for error messages.
 
         Raises:
             DataError: a node has too few rows for the steps.
         """
         self.groups, self._n_flows = groups, size.flows_per_node
-        lasts = groups.size[: size.nodes] // size.flows_per_node
-        short = np.flatnonzero(lasts < size.steps)
+        max_steps = groups.size[: size.nodes] // size.flows_per_node
+        short = np.flatnonzero(max_steps < size.steps)
         if short.size:
             node = int(short[0])
             raise DataError(
                 f"{paths[node % len(paths)]}, node {node}: its {groups.size[node]} rows last for "
-                f"{lasts[node]} of simulation.steps={size.steps} steps of "
-                f"simulation.flows_per_node={size.flows_per_node} flows; each row is played once: "
-                "set fewer steps, flows or nodes, or draw rows with traffic.order=random"
+                f"{max_steps[node]} of simulation.steps={size.steps} steps of "
+                f"simulation.flows_per_node={size.flows_per_node} flows. Each row is replayed once. "
+                "Use fewer steps, flows or nodes, or sample rows with traffic.order=random"
             )
 
     def fill(self, origin: Array, first: int, step: int) -> None:
@@ -166,20 +165,20 @@ class InOrder:
         group = np.arange(first, first + len(origin)) % len(groups.size)
         if (groups.size[group] < (step + 1) * self._n_flows).any():
             raise IndexError("a node's rows are used up")
-        place = groups.start[group] + step * self._n_flows
-        origin[:] = groups.rows[place[:, None] + np.arange(self._n_flows)]
+        offset = groups.start[group] + step * self._n_flows
+        origin[:] = groups.rows[offset[:, None] + np.arange(self._n_flows)]
 
     def played(self) -> tuple[Array, Ints]:
         """Return all rows that are played, and the step of each."""
         groups = self.groups
-        place = np.arange(len(groups.rows)) - np.repeat(groups.start, groups.size)
-        return groups.rows, place // self._n_flows
+        offset = np.arange(len(groups.rows)) - np.repeat(groups.start, groups.size)
+        return groups.rows, offset // self._n_flows
 
 
 def plan_rows(
     recording: Recording, settings: ReplayTraffic, streams: Streams, size: SimulationConfig
 ) -> RandomSampling | InOrder:
-    """Return how the nodes go through the rows; in order of time, thinned to the attack share.
+    """Return the replay plan. In time order, rows are undersampled to the attack share.
 
     Raises:
         DataError: a node has too few rows, or none of a class that it needs.
@@ -198,25 +197,25 @@ def plan_rows(
 def owned_rows(
     recording: Recording, settings: ReplayTraffic, streams: Streams, n_nodes: int
 ) -> list[Ints]:
-    """Return the rows of node i modulo the length of the list, in order of time."""
+    """Return each node's rows in time order. Node i uses item `i % len(result)`."""
     n_rows = recording.label.size
     if settings.split == "iid":
         return [np.arange(n_rows)]
     if settings.split == "time":
         return np.split(np.arange(n_rows), (np.arange(1, n_nodes) * n_rows) // n_nodes)
     if settings.split == "column":
-        assert recording.owner is not None, "the schema asks for the column"
+        assert recording.owner is not None, "the schema requires the column"
         _, value = np.unique(recording.owner, return_inverse=True)
         node = value % n_nodes
     else:
-        node = _deal_labels(recording.label, settings.split_alpha, streams, n_nodes)
-    n_lots = int(node.max(initial=0)) + 1 if settings.split == "column" else n_nodes
+        node = _dirichlet_split(recording.label, settings.split_alpha, streams, n_nodes)
+    n_groups = int(node.max(initial=0)) + 1 if settings.split == "column" else n_nodes
     order = np.argsort(node, kind="stable")
-    return np.split(order, np.searchsorted(node[order], np.arange(1, n_lots)))
+    return np.split(order, np.searchsorted(node[order], np.arange(1, n_groups)))
 
 
-def _deal_labels(label: Array, alpha: float, streams: Streams, n_nodes: int) -> Ints:
-    """Return the node of each row: of each label, shares drawn from a Dirichlet distribution."""
+def _dirichlet_split(label: Array, alpha: float, streams: Streams, n_nodes: int) -> Ints:
+    """Return the node of each row, splitting each label by Dirichlet-distributed shares."""
     rng = streams.generator("mixture")
     node = np.empty(label.size, dtype=np.int64)
     for k in np.unique(label):
@@ -226,8 +225,8 @@ def _deal_labels(label: Array, alpha: float, streams: Streams, n_nodes: int) -> 
     return node
 
 
-def _thin(rows: Ints, label: Array, share: float, streams: Streams, lot: int) -> Ints:
-    """Return rows without the surplus of one class, in order of time."""
+def _thin(rows: Ints, label: Array, share: float, streams: Streams, group: int) -> Ints:
+    """Undersample one class to reach the attack share, keeping the time order."""
     is_attack = label[rows] > 0
     attacks, benign = rows[is_attack], rows[~is_attack]
     n_attacks, n_benign = attacks.size, benign.size
@@ -235,13 +234,13 @@ def _thin(rows: Ints, label: Array, share: float, streams: Streams, lot: int) ->
         n_attacks = round(n_benign * share / (1 - share))
     else:
         n_benign = round(n_attacks * (1 - share) / share) if share > 0 else n_benign
-    rng = streams.generator("partition", block=1 + lot)
+    rng = streams.generator("partition", block=1 + group)
     kept = rng.permutation(attacks)[:n_attacks], rng.permutation(benign)[:n_benign]
     return np.sort(np.concatenate(kept))
 
 
 def _require_classes(recording: Recording, rows: Ints, share: float | None, where: str) -> None:
-    """Make sure that there are rows, benign ones and attacks where some are asked for."""
+    """Check that `rows` is not empty and has the classes that the attack share needs."""
     if rows.size == 0:
         raise DataError(
             f"{recording.path}{where}: no row is left to replay: set fewer nodes, another "
@@ -263,7 +262,7 @@ def _require_classes(recording: Recording, rows: Ints, share: float | None, wher
 
 
 def _bounds(share: Doubles) -> Words:
-    """Return cumulative chances as bounds on a 32-bit number; the last possible choice is open.
+    """Return cumulative probabilities as 32-bit bounds. The last possible choice takes the rest.
 
     >>> _bounds(np.array([[0.5, 0.5, 0.0]])).tolist()
     [[2147483648, 4294967296, 4294967296]]
@@ -289,5 +288,5 @@ def _draw_rows(
             while uint64(w0) >= bound[i, choice]:
                 choice += 1
             chosen = group[i, choice]
-            place = (uint64(w1) * uint64(size[chosen])) >> uint64(32)
-            origin[i, b] = rows[start[chosen] + np.int64(place)]
+            offset = (uint64(w1) * uint64(size[chosen])) >> uint64(32)
+            origin[i, b] = rows[start[chosen] + np.int64(offset)]

@@ -33,22 +33,22 @@ DAY_STEPS = 1_440
 """Length of a day: a step is a minute."""
 PURPOSES: tuple[Purpose, ...] = "warmup", "traffic"
 _PICK, _ATTACK, _NORMALS = 0, 1, 2
-"""Words of a flow: the service, whether it is an attack, then the features."""
+"""Use of a flow's random words: its service, whether it is an attack, then its features."""
 
 
 class Synthetic:
     """Flows from service profiles; each node has its own mixture of services.
 
-    The numbers drawn never depend on campaigns or adversaries, only what is made of them does:
-    configurations that differ there see the same benign traffic.
+    The random draws do not depend on campaigns or adversaries. Configurations that differ only in
+    those see the same benign traffic (common random numbers).
     """
 
     families = ATTACK_FAMILIES
 
     def __init__(self, config: NetworkConfig, *streams: Streams) -> None:
-        """Keep the settings, and make the tables that flows are drawn from.
+        """Build the profiles that flows are sampled from.
 
-        With the streams of several replicates, their nodes lie side by side.
+        With streams for several replicates, their nodes are numbered consecutively.
         """
         settings = config.traffic
         assert isinstance(settings, SyntheticTraffic | GaussianTraffic)
@@ -78,8 +78,8 @@ class Synthetic:
         """Return each node's own benign flows `[n_nodes, warmup_flows, n_features]`."""
         last = self._n_nodes * len(self._streams) if last is None else last
         flows = Flows.empty(last - first, self._settings.warmup_flows, len(self.feature_names))
-        nobody = np.zeros((last - first, 0), dtype=np.float32)
-        self._draw("warmup", 0, first, flows, nobody, np.zeros(0, dtype=np.int64), None)
+        no_attacks = np.zeros((last - first, 0), dtype=np.float32)
+        self._draw("warmup", 0, first, flows, no_attacks, np.zeros(0, dtype=np.int64), None)
         return flows.x
 
     def draw(
@@ -91,22 +91,22 @@ class Synthetic:
         infected: Mask | None = None,
         into: Flows | None = None,
     ) -> Flows:
-        """Return flows; campaigns that overlap take shares one after the other."""
+        """Return one step's flows. Overlapping campaigns take their shares in schedule order."""
         last = self._n_nodes * len(self._streams) if last is None else last
         n_nodes = last - first
-        room = into or Flows.empty(n_nodes, self._n_flows, len(self.feature_names))
-        flows, hit = room.of(first, last), self._traits_of(first, last).hit
+        buffer = into or Flows.empty(n_nodes, self._n_flows, len(self.feature_names))
+        flows, hit = buffer.of(first, last), self._traits_of(first, last).hit
         active, bounds = [], []
         upper = np.zeros(n_nodes, dtype=np.float32)
         for index, campaign in enumerate(self._settings.campaigns):
             if not campaign.start <= step < campaign.start + campaign.duration:
                 continue
             if campaign.spread == "worm":
-                assert infected is not None, "worms need to be told who is infected"
-                here = infected[index]
+                assert infected is not None, "worm campaigns require `infected`"
+                targeted = infected[index]
             else:
-                here = hit[:, index]
-            upper = upper + here * np.float32(campaign.flow_share)
+                targeted = hit[:, index]
+            upper = upper + targeted * np.float32(campaign.flow_share)
             active.append(index)
             bounds.append(upper)
         bound = np.stack(bounds, axis=1) if bounds else np.zeros((n_nodes, 0), dtype=np.float32)
@@ -130,7 +130,7 @@ class Synthetic:
         return clipped.reshape(-1, *shape[1:])
 
     def describe(self, step: int, flows: Flows, rows: Array, columns: Array) -> FlowRecords:
-        """Return records: attackers come from a few addresses per campaign, 203.0.113.0 on."""
+        """Return flow records. Each campaign has a few attacker addresses, starting at 203.0.113.0."""
         profiles, types = self._profiles, (np.int64, np.uint32, np.uint32, np.int64, np.uint8)
         arrays: Any = [np.empty(len(rows), dtype) for dtype in types]
         _describe(
@@ -160,7 +160,7 @@ class Synthetic:
         )  # fmt: skip
 
     def _shift(self, step: int, first: int, last: int) -> Floats | None:
-        """Return what drift and day cycle add to each node's features, None without them."""
+        """Return each node's feature offset from drift and the daily cycle, or None if both are off."""
         settings = self._settings
         if settings.drift == 0 and settings.day_amplitude == 0:
             return None
@@ -170,18 +170,18 @@ class Synthetic:
         return shift
 
     def _traits_of(self, first: int, last: int) -> _Traits:
-        """Return what stays the same for these nodes, drawn when first asked for."""
-        found = self._traits.get((first, last))
-        if found is None:
+        """Return the nodes' fixed traits, sampled on first use."""
+        traits = self._traits.get((first, last))
+        if traits is None:
             drawn, n = [], self._n_nodes
             for r in range(first // n, -(-last // n)):  # the replicates that these nodes belong to
                 streams, a, b = self._streams[r], max(first - r * n, 0), min(last - r * n, n)
                 direction = streams.normals("drift", b - a, len(self.feature_names), first=a)
                 mixture, hit = self._mixture(streams, a, b), self._hit(streams, a, b)
                 drawn.append((mixture, hit, np.sign(direction)))
-            found = _Traits(*map(np.concatenate, zip(*drawn, strict=True)))
-            self._traits[first, last] = found
-        return found
+            traits = _Traits(*map(np.concatenate, zip(*drawn, strict=True)))
+            self._traits[first, last] = traits
+        return traits
 
     def _mixture(self, streams: Streams, first: int, last: int) -> Floats:
         """Return the cumulative shares of all services but the last `[n_nodes, n_services - 1]`."""
@@ -199,7 +199,7 @@ class Synthetic:
 
 
 class _Traits(NamedTuple):
-    """What stays the same for some nodes during a run."""
+    """Node properties that are fixed for a whole run."""
 
     cumulative: Floats
     hit: Mask
@@ -213,9 +213,8 @@ def _draw_flows(
 ) -> None:  # fmt: skip
     """Write the flows of rows from `first` on into x `[n_nodes, n_features, n_flows]`.
 
-    There are `nodes` to a replicate.
-
-    Node by node, so that a node's random words are still in the cache when its flows are made.
+    `nodes` is the number of nodes per replicate. Working node by node keeps the random words in the
+    CPU cache.
     """
     n_nodes, n_features, n_flows = x.shape
     words = np.empty((1, (n_features + _NORMALS + WORDS - 1) // WORDS, WORDS, n_flows), np.uint32)
@@ -238,7 +237,7 @@ def _draw_flows(
 def _choose_origins(
     y: Any, origin: Any, words: Any, cumulative: Any, bound: Any, active: Any, family: Any
 ) -> None:
-    """Write which service or campaign makes each flow of a node, and the truth about it."""
+    """Write the service or campaign, and the label, of each of a node's flows."""
     n_flows, n_above, n_active = y.shape[0], cumulative.shape[0], active.shape[0]
     pick, attack = words[_PICK], words[_ATTACK]
     unit = float32(2.0**-24)
@@ -271,8 +270,8 @@ def _describe(
         i, b = rows[k], columns[k]
         node, row = (first + i) % nodes, origin[i, b]
         noise = mix(mix(mix(np.uint64(0), np.uint64(node)), np.uint64(b)), np.uint64(step))
-        late = (noise >> np.uint64(20)) % np.uint64(STEP_MILLISECONDS)
-        timestamp[k] = step * STEP_MILLISECONDS + np.int64(late)
+        offset_ms = (noise >> np.uint64(20)) % np.uint64(STEP_MILLISECONDS)
+        timestamp[k] = step * STEP_MILLISECONDS + np.int64(offset_ms)
         if row >= n_services:
             pick = np.int64(noise % np.uint64(ATTACKERS_PER_CAMPAIGN))
             source_ip[k] = ATTACKERS + (row - n_services) * ATTACKERS_PER_CAMPAIGN + pick

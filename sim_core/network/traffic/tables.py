@@ -1,7 +1,7 @@
-# ruff: noqa: S608 - the queries are put together from quoted names
-"""Tables as they are downloaded: text, JSON lines, Parquet or npz; a file or a folder of them, compressed or not.
+# ruff: noqa: S608 - the queries are built from quoted names only
+"""Read text, JSON lines, Parquet and npz tables from a file or folder, optionally compressed.
 
-DuckDB reads them. It may open these files and nothing else, and load no extensions.
+DuckDB does the reading. It is restricted to these files and cannot load extensions.
 """
 
 from __future__ import annotations
@@ -29,38 +29,38 @@ from quorumlab.sim_core.errors import DataError
 NUMBERS = "TINYINT SMALLINT INTEGER BIGINT HUGEINT UTINYINT USMALLINT UINTEGER UBIGINT BIGNUM FLOAT DOUBLE BOOLEAN"
 TIMES = ("DATE", "TIME", "TIMESTAMP")
 MAX_REJECTED = 0.01
-"""Largest share of lines that may be left out as unreadable."""
-FEW = 3
+"""Maximum share of malformed lines that may be skipped."""
+ALWAYS_TOLERATED_LINES = 3
 SPACES = " \u00a0\u202f"
-"""Blanks that may separate thousands."""
+"""Space characters accepted as thousands separators."""
 MAX_DECODED = 2**33
-"""Bytes of a text that is not UTF-8, once it is expanded."""
-HEAD = 65_536
-ABOUT = r"\.|readme|licen[cs]e|.*\.(md|pdf|html)$"
-"""Names of files in a folder that hold no flows."""
-MAX_WHOLE = 2**53
+"""Maximum size of a text file after conversion to UTF-8, in bytes."""
+HEAD_BYTES = 65_536
+NON_DATA_FILES = r"\.|readme|licen[cs]e|.*\.(md|pdf|html)$"
+"""Pattern of file names to skip in a folder."""
+MAX_EXACT_INTEGER = 2**53
 COMPRESSION = 5
-"""How much smaller compressed tables are than text, roughly."""
+"""Approximate compression ratio of gzip and Parquet, relative to text."""
 
 
 @dataclass
 class Table:
-    """The columns of a table, which are read when they are asked for."""
+    """An open table whose columns are fetched on demand."""
 
     path: Path
     connection: Any
-    """DuckDB, with the table `flows`."""
+    """DuckDB connection with the table `flows`."""
     types: dict[str, str]
     """Type of each column, by its name in the file's order."""
     notes: list[str] = field(default_factory=list)
-    """What was found or left out on the way."""
+    """Notes for the user on what was detected or skipped."""
     has_header: bool = False
-    """Whether row 0 is in the second line of a text."""
+    """Whether the text file has a header line."""
     n_rows: int = 0
     decimal: str = "."
-    """What separates fractions."""
+    """Decimal separator."""
     every: int = 1
-    """One row in so many is used."""
+    """Subsampling interval: every n-th row is used."""
     _categories: dict[str, tuple[NDArray[np.int64], tuple[str, ...]]] = field(default_factory=dict)
 
     @property
@@ -69,18 +69,18 @@ class Table:
         return tuple(self.types)
 
     def some(self, source: str) -> str:
-        """Return the query for the rows of a source that are used."""
+        """Return a query that subsamples a source."""
         if self.every == 1:
             return f"SELECT * FROM {source}"
         numbered = f"SELECT *, row_number() OVER () AS row__ FROM {source}"
         return f"SELECT * EXCLUDE (row__) FROM ({numbered}) WHERE row__ % {self.every} = 0"
 
     def is_numeric(self, name: str) -> bool:
-        """Return whether a column holds numbers; of text, more than half of the cells must be."""
+        """Return whether a column is numeric. A text column is if most of its cells parse as numbers."""
         self.require(name)
         if self.types[name] != "VARCHAR":
             return self.types[name] in NUMBERS.split() or self.types[name].startswith("DECIMAL")
-        return bool(self._one(f"2 * count({self._number(name)}) > count(*)"))
+        return bool(self._scalar(f"2 * count({self._number(name)}) > count(*)"))
 
     def numbers(self, name: str) -> NDArray[np.float64]:
         """Return a column `[n_rows]`, NaN where there is no finite number."""
@@ -94,9 +94,9 @@ class Table:
         return values
 
     def categories(self, name: str) -> tuple[NDArray[np.int64], tuple[str, ...]]:
-        """Return a column's distinct values in order, as text without outer blanks, and which each row has.
+        """Return a column's category codes `[n_rows]` and its sorted distinct values as stripped text.
 
-        A gap is an empty text.
+        A missing value becomes an empty string.
         """
         self.require(name)
         if name in self._categories:
@@ -104,9 +104,9 @@ class Table:
         column = _quoted(name)
         text = f"CAST({column} AS VARCHAR)"
         if self.types[name] in ("DOUBLE", "FLOAT"):  # 1.0 is 1
-            if (self._one(f"max(abs({column}))") or 0) >= MAX_WHOLE:
+            if (self._scalar(f"max(abs({column}))") or 0) >= MAX_EXACT_INTEGER:
                 raise DataError(
-                    f"{self.path}, column {name}: numbers above {MAX_WHOLE} are not told apart: save them as text"
+                    f"{self.path}, column {name}: numbers above {MAX_EXACT_INTEGER} lose precision: save them as text"
                 )
             whole = f"CAST(TRY_CAST({column} AS BIGINT) AS VARCHAR)"
             text = f"CASE WHEN TRY_CAST({column} AS BIGINT) = {column} THEN {whole} ELSE {text} END"
@@ -123,10 +123,10 @@ class Table:
     def times(self, name: str) -> tuple[NDArray[Any], bool]:
         """Return a column to sort rows by `[n_rows]`, and whether it is milliseconds since 1970.
 
-        Numbers are taken as they are; dates are UTC where they name no zone. NaN stands for a gap.
+        Numbers are unchanged. Dates without a time zone are UTC. Missing values are NaN.
 
         Raises:
-            DataError: most cells are neither.
+            DataError: most cells are neither numbers nor dates.
         """
         self.require(name)
         if self.is_numeric(name):
@@ -136,7 +136,7 @@ class Table:
         moment = column if is_time else f"TRY_CAST(CAST({column} AS VARCHAR) AS TIMESTAMP)"
         found = np.ma.filled(self._column(f"CAST(epoch_ms({moment}) AS DOUBLE)"), np.nan)
         if 2 * np.isnan(found).sum() > self.n_rows:
-            example = self._one(f"any_value(CAST({column} AS VARCHAR))")
+            example = self._scalar(f"any_value(CAST({column} AS VARCHAR))")
             raise DataError(
                 f"{self.path}, column {name}: {example!r} is not a date (ISO 8601) or number"
             )
@@ -150,7 +150,7 @@ class Table:
             raise DataError(f"{self.path} has no column {name}; its columns: {known}{hint}")
 
     def _number(self, name: str) -> str:
-        """Return the expression for a column as numbers; in text, thousands may be separated."""
+        """Return SQL that casts a column to numbers, allowing thousands separators in text."""
         column = _quoted(name)
         if self.types[name] != "VARCHAR":
             return column if self.types[name] == "DOUBLE" else f"TRY_CAST({column} AS DOUBLE)"
@@ -166,12 +166,12 @@ class Table:
         found = self.connection.execute(f"SELECT {expression} AS c FROM flows").fetchnumpy()
         return found["c"]
 
-    def _one(self, expression: str) -> Any:
+    def _scalar(self, expression: str) -> Any:
         return self.connection.execute(f"SELECT {expression} FROM flows").fetchone()[0]
 
 
 def did_you_mean(names: Iterable[str], known: Iterable[str]) -> str:
-    """Return a hint at the known name that is nearest to one of `names`, or nothing.
+    """Return a suggestion of the closest known name, or an empty string.
 
     >>> did_you_mean(["LABLE"], ["Label", "Size"]), did_you_mean(["x"], ["Label"])
     ('; did you mean Label?', '')
@@ -187,12 +187,12 @@ def did_you_mean(names: Iterable[str], known: Iterable[str]) -> str:
 def open_table(
     path: Path, known: Mapping[int, Sequence[str]], max_mb: int | None = None
 ) -> Iterator[Table]:
-    """Give the table of a file, or of all files in a folder.
+    """Open a file, or all files in a folder, as one table.
 
     Args:
-        path: Where it is. The content of a file says of what kind it is.
-        known: Names of columns by their number, for text without a header.
-        max_mb: Megabytes of text that are used at most; of more, rows are taken evenly.
+        path: The file or folder. The format is detected from the content.
+        known: Column names for headerless text, by column count.
+        max_mb: Maximum megabytes of text to use. Larger tables are subsampled evenly.
 
     Raises:
         DataError: there is no table, or it cannot be read.
@@ -229,10 +229,12 @@ def open_table(
 
 
 def files_of(path: Path) -> list[Path]:
-    """Return a file, or the files of a folder that are no texts about the others."""
+    """Return the file itself, or a folder's files except hidden ones and documentation."""
     if not path.is_dir():
         return [path]
-    return sorted(p for p in path.iterdir() if p.is_file() and not re.match(ABOUT, p.name.lower()))
+    return sorted(
+        p for p in path.iterdir() if p.is_file() and not re.match(NON_DATA_FILES, p.name.lower())
+    )
 
 
 def _read(
@@ -243,12 +245,12 @@ def _read(
     folder: Path,
     every: int,
 ) -> Table:
-    """Read files of one kind, whose first bytes are known, into the table `flows`."""
+    """Read files of one format into the table `flows`. `found` maps each to its first bytes."""
     paths, heads = list(found), list(found.values())
     kinds = set(map(_kind, heads))
     if len(kinds) > 1 or None in kinds:
         raise DataError(
-            f"{path}: expected text, JSON lines, Parquet or npz, all files of a folder of one kind"
+            f"{path}: expected text, JSON lines, Parquet or npz. All files in a folder must have the same format"
         )
     (kind,) = kinds
     table = Table(path, connection, {}, every=every)
@@ -257,7 +259,7 @@ def _read(
     names = [glob.escape(str(each)) for each in paths]
     if kind == "npz":
         if len(paths) > 1:
-            raise DataError(f"{path}: name one npz file, not a folder")
+            raise DataError(f"{path}: give a single npz file, not a folder")
         connection.register("arrays", _read_npz(path))
         connection.execute("CREATE TABLE flows AS SELECT * FROM arrays")
         connection.unregister("arrays")
@@ -278,7 +280,7 @@ def _read(
     else:
         for k, (file, head) in enumerate(zip(paths, heads, strict=True)):
             try:
-                head[: head.rfind(b"\n") + 1].decode("utf-8")  # without a letter that is cut in two
+                head[: head.rfind(b"\n") + 1].decode("utf-8")  # whole lines: no split characters
                 _read_text(table, k, file, head, known)
             except UnicodeError:
                 copy = _decoded(file, folder / f"{k}.csv")
@@ -292,10 +294,10 @@ def _read(
             for k in range(len(parts)):
                 connection.execute(f"DROP TABLE part{k}")
     described = "SELECT column_name, column_type FROM (DESCRIBE flows)"
-    for place, (name, type_) in enumerate(connection.execute(described).fetchall()):
+    for index, (name, type_) in enumerate(connection.execute(described).fetchall()):
         plain = name.strip()
-        if name == (f"column{place}" if table.has_header else f"C{place}"):
-            plain = f"Unnamed: {place}"  # as pandas calls a column without a name, often its row numbers
+        if name == (f"column{index}" if table.has_header else f"C{index}"):
+            plain = f"Unnamed: {index}"  # as in pandas; often the row numbers
         if plain != name:
             connection.execute(f"ALTER TABLE flows RENAME {_quoted(name)} TO {_quoted(plain)}")
         table.types[plain] = type_
@@ -308,32 +310,32 @@ def _read(
 def _read_text(
     table: Table, number: int, file: Path, head: bytes, known: Mapping[int, Sequence[str]]
 ) -> None:
-    """Read text with separators into the table `partNUMBER`.
+    """Read delimited text into the table `partNUMBER`.
 
     Raises:
         UnicodeError: it is not UTF-8.
-        DataError: too many lines are no rows.
+        DataError: too many lines are malformed.
     """
     import duckdb
 
-    connection, path, given = table.connection, _literal(glob.escape(str(file))), ""
+    connection, path, hints = table.connection, _literal(glob.escape(str(file))), ""
     names: Sequence[str] | None = _zeek_names(head)
     is_zeek = names is not None
     if names is not None:
-        given = (
+        hints = (
             f", delim = '\t', header = false, comment = '#', quote = '', names = {_literal(names)}"
         )
     elif (n_before := _lines_before(head)) > 0:
-        given = f", skip = {n_before}"
+        hints = f", skip = {n_before}"
         table.notes.append(f"the table begins in line {n_before + 1}")
     sniff = (
         "SELECT Delimiter, SkipRows, HasHeader, Columns "
-        f"FROM sniff_csv({path}, ignore_errors = true{given}"
+        f"FROM sniff_csv({path}, ignore_errors = true{hints}"
     )
     is_strict = True
     try:
         found = connection.execute(f"{sniff})").fetchone()
-    except duckdb.InvalidInputException:  # lines that end in different ways
+    except duckdb.InvalidInputException:  # mixed line endings
         is_strict, sniff = False, f"{sniff}, strict_mode = false"
         found = connection.execute(f"{sniff})").fetchone()
     delimiter, skipped, has_header, columns = found
@@ -347,9 +349,8 @@ def _read_text(
     table.has_header = has_header
     types = [column["type"] for column in columns]
     types = ["VARCHAR" if kind in TIMES else kind for kind in types]
-    types = [
-        "DOUBLE" if kind in NUMBERS.split()[:-1] else kind for kind in types
-    ]  # a later 0.5 is no 1
+    # Read integers as doubles, or a 0.5 after the sniffed sample would be rounded.
+    types = ["DOUBLE" if kind in NUMBERS.split()[:-1] else kind for kind in types]
     options = {
         "auto_detect": False,
         "delim": delimiter,
@@ -362,7 +363,7 @@ def _read_text(
         "ignore_errors": True,
         "store_rejects": True,
         "hive_partitioning": False,
-        "parallel": is_zeek or not _has_quotes(file),  # a cell in quotes may have several lines
+        "parallel": is_zeek or not _has_quotes(file),  # quoted cells can span lines
     }
     if is_zeek:
         options |= {"comment": "#", "nullstr": ["", "-", "(empty)"]}
@@ -381,31 +382,31 @@ def _read_text(
             "FROM reject_errors GROUP BY line ORDER BY line"
         ).fetchall()
         connection.execute("DROP TABLE reject_errors; DROP TABLE reject_scans")
-        if any(is_foreign for *_, is_foreign in rejected):
+        if any(bad_encoding for *_, bad_encoding in rejected):
             raise UnicodeError
-        odd = {k - 1 for _, text, _, wrong, _ in rejected if text != header for k in wrong or ()}
-        if not odd:
+        mixed_columns = {
+            k - 1 for _, text, _, wrong, _ in rejected if text != header for k in wrong or ()
+        }
+        if not mixed_columns:
             break
-        types = ["VARCHAR" if k in odd else kind for k, kind in enumerate(types)]
+        types = ["VARCHAR" if k in mixed_columns else kind for k, kind in enumerate(types)]
     if names is not None and "   " in names[-1]:
         _split_last(connection, f"part{number}", names[-1])
-    rejected = [each for each in rejected if each[1]]  # but for lines with nothing but blanks
+    rejected = [each for each in rejected if each[1]]  # ignore blank lines
     if not rejected:
         return
     (n_rows,) = connection.execute(f"SELECT count(*) FROM part{number}").fetchone()
     line, _, why, *_ = rejected[0]
-    if len(rejected) > max(FEW, MAX_REJECTED * n_rows):
+    if len(rejected) > max(ALWAYS_TOLERATED_LINES, MAX_REJECTED * n_rows):
         raise DataError(
             f"{file}, row {line}: {_reason(why)}: {len(rejected):,} lines of {n_rows + len(rejected):,} "
-            "are no rows of one table. Is the file damaged, or another one?"
+            "are malformed. Check that this is the right file and that it is not damaged"
         )
-    table.notes.append(
-        f"lines left out, as they are no rows of the table: {len(rejected):,}, the first is line {line}"
-    )
+    table.notes.append(f"malformed lines skipped: {len(rejected):,}, the first is line {line}")
 
 
 def _split_last(connection: Any, part: str, name: str) -> None:
-    """Split the last column of IoT-23, whose last three are separated by blanks."""
+    """Split the last column of IoT-23, which contains three fields separated by spaces."""
     column = _quoted(name)
     each = (
         f"trim(string_split_regex({column}, ' {{3,}}')[{k}]) AS {_quoted(own)}"
@@ -420,7 +421,7 @@ def _has_quotes(file: Path) -> bool:
     """Return whether a text has quotes.
 
     Raises:
-        DataError: one is not closed: the rest of the file would be one cell.
+        DataError: a quote is not closed, which would turn the rest of the file into one cell.
     """
     with _opened(file) as opened:
         n = sum(part.count(b'"') for part in iter(lambda: opened.read(2**24), b""))
@@ -430,13 +431,13 @@ def _has_quotes(file: Path) -> bool:
 
 
 def _head(path: Path) -> bytes:
-    """Return the first bytes of a file, expanded."""
+    """Return the first bytes of a file, decompressed."""
     with _opened(path) as file:
-        return file.read(HEAD)
+        return file.read(HEAD_BYTES)
 
 
 def _text_bytes(path: Path, head: bytes) -> int:
-    """Return about how large a file would be as text."""
+    """Estimate a file's size as uncompressed text."""
     with path.open("rb") as file:
         is_compressed = file.read(2) == b"\x1f\x8b"
     return path.stat().st_size * (COMPRESSION if is_compressed or _kind(head) == "parquet" else 1)
@@ -449,7 +450,7 @@ def _opened(path: Path) -> BinaryIO:
 
 
 def _kind(head: bytes) -> str | None:
-    r"""Return of what kind a file is, by its first bytes; None: it is none of these.
+    r"""Detect a file's format from its first bytes. Return None if it is unsupported.
 
     >>> [_kind(head) for head in (b"PAR1", b"PK\x03\x04", b' {"a": 1}', b"a,b", b"\x00\x01")]
     ['parquet', 'npz', 'json', 'text', None]
@@ -469,20 +470,20 @@ def _lines_before(head: bytes) -> int:
     (2, 0)
     """
     text = re.sub(r'"[^"]*"', "x", head.decode(errors="replace"))
-    lines, places = text.splitlines(), []
-    for mark in ",;\t|":
-        ((width, n),) = Counter(line.count(mark) for line in lines).most_common(1) or [(0, 0)]
-        rows = (k for k, line in enumerate(lines) if line.count(mark) == width)
+    lines, starts = text.splitlines(), []
+    for delimiter in ",;\t|":
+        ((width, n),) = Counter(line.count(delimiter) for line in lines).most_common(1) or [(0, 0)]
+        rows = (k for k, line in enumerate(lines) if line.count(delimiter) == width)
         whole = (
-            k for k in rows if 2 * sum(map(bool, map(str.strip, lines[k].split(mark)))) > width
+            k for k in rows if 2 * sum(map(bool, map(str.strip, lines[k].split(delimiter)))) > width
         )
         if width and 2 * n > len(lines):
-            places.append(next(whole, 0))
-    return min(places, default=0)
+            starts.append(next(whole, 0))
+    return min(starts, default=0)
 
 
 def _has_decimal_commas(head: bytes) -> bool:
-    r"""Return whether numbers between semicolons have them, and none has a point for fractions.
+    r"""Return whether semicolon-separated numbers use decimal commas and never decimal points.
 
     >>> _has_decimal_commas(b"a;b\n1,5;1.133\n"), _has_decimal_commas(b"a;b\n1,133;0.25\n")
     (True, False)
@@ -493,19 +494,21 @@ def _has_decimal_commas(head: bytes) -> bool:
 
 
 def _zeek_names(head: bytes) -> list[str] | None:
-    """Return the names of the columns of a log of Zeek; None of another text."""
+    """Return the column names of a Zeek log, or None for other text."""
     lines = head.decode(errors="replace").splitlines()
     fields = next((line for line in lines if line.startswith("#fields\t")), None)
     return None if fields is None else fields.split("\t")[1:]
 
 
 def _decoded(path: Path, copy: Path) -> Path:
-    """Write a text in Windows-1252 as UTF-8."""
+    """Convert a Windows-1252 file to a UTF-8 copy."""
     with _opened(path) as source, copy.open("w", encoding="utf-8", newline="") as target:
         for part in codecs.iterdecode(iter(lambda: source.read(2**20), b""), "cp1252", "replace"):
             target.write(part)
             if target.tell() > MAX_DECODED:
-                raise DataError(f"{path}: save it as UTF-8: it is too large to be converted here")
+                raise DataError(
+                    f"{path} is too large to convert from Windows-1252: save it as UTF-8"
+                )
     return copy
 
 
@@ -520,20 +523,20 @@ def _read_npz(path: Path) -> Any:
         raise DataError(f"{path}: {error.args[0]}: expected the arrays X and y") from error
     except (ValueError, EOFError, zipfile.BadZipFile, AttributeError, TypeError) as error:
         raise DataError(
-            f"{path} is no npz file of plain arrays, or damaged: {_reason(error)}"
+            f"{path} is damaged or not an npz file of plain arrays: {_reason(error)}"
         ) from error
     if x.ndim != 2 or y.shape != x.shape[:1]:
         raise DataError(
             f"{path}: X is {x.shape} and y is {y.shape}, expected [n_rows, n_features] and [n_rows]"
         )
     if x.dtype.kind not in "biuf":
-        raise DataError(f"{path}: X holds {x.dtype}, expected numbers")
+        raise DataError(f"{path}: X has type {x.dtype}, expected numbers")
     try:
         columns = {f"x{d}": pa.array(x[:, d].copy()) for d in range(x.shape[1])}
         return pa.table(columns | {"y": pa.array(y)})
     except pa.ArrowException as error:
         raise DataError(
-            f"{path}: X holds {x.dtype} and y {y.dtype}: save them as plain numbers, y as text perhaps"
+            f"{path}: X has type {x.dtype} and y has type {y.dtype}. Save X as plain numbers, and y as numbers or text"
         ) from error
 
 
@@ -542,7 +545,7 @@ def _quoted(name: str) -> str:
 
 
 def _literal(value: Any) -> str:
-    """Return a value as SQL has it.
+    """Format a value as an SQL literal.
 
     >>> _literal(["it's", True, 1])
     "['it''s', true, 1]"
@@ -555,6 +558,6 @@ def _literal(value: Any) -> str:
 
 
 def _reason(error: object) -> str:
-    """Return what a library says, on one line."""
+    """Return a library's error message as one short, printable line."""
     text = " ".join(str(getattr(error, "strerror", None) or error).split())
     return "".join(character if character.isprintable() else "?" for character in text[:300])

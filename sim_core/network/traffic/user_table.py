@@ -24,11 +24,11 @@ def replay_table(config: NetworkConfig, streams: Streams) -> Replay:
     """Return the replay of the table that `traffic.path` names.
 
     Raises:
-        DataError: a file is missing or damaged, or the columns are not those that are asked for.
+        DataError: a file is missing or damaged, or lacks a configured column.
     """
     settings = config.traffic
     assert isinstance(settings, TableTraffic)
-    files = _named(settings)
+    files = _input_paths(settings)
     columns = settings.columns
     catalogue = files.get("traffic.catalogue")
     read = partial(
@@ -54,7 +54,7 @@ def replay_table(config: NetworkConfig, streams: Streams) -> Replay:
 
 
 def _require_benign(columns: TableColumns, rows: Rows, warmup: Rows | None) -> None:
-    """Make sure that each benign label occurs that is not one of the defaults."""
+    """Check that each configured benign label occurs in the data, except defaults and patterns."""
     labels = rows.labels if warmup is None else rows.labels | warmup.labels
     for name in columns.benign or ():
         key = label_key(name)
@@ -73,13 +73,13 @@ def table_files(settings: TableTraffic) -> tuple[Path, ...]:
     """Return the files that are read.
 
     Raises:
-        DataError: none is named, or it is not there.
+        DataError: no path is set, or it does not exist.
     """
-    return tuple(file for path in _named(settings).values() for file in files_of(path))
+    return tuple(file for path in _input_paths(settings).values() for file in files_of(path))
 
 
-def _named(settings: TableTraffic) -> dict[str, Path]:
-    """Return the files or folders that settings name, by their keys."""
+def _input_paths(settings: TableTraffic) -> dict[str, Path]:
+    """Return the configured files and folders, by setting key."""
     if settings.path is None:
         raise DataError("traffic=table needs a table: set traffic.path to a file or folder")
     keys = ("path", "warmup_path", "catalogue")

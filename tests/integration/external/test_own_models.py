@@ -213,7 +213,7 @@ def test_code_that_is_imported_later_counts_too(run: Run, tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     ("model", "overrides", "reason"),
     [
-        ("herd.py:Hurd", [], "has no Hurd, but Herd, Saved, area, twice"),
+        ("herd.py:Hurd", [], "has no Hurd; it defines: Herd, Saved, area, twice"),
         ("heard.py:Herd", [], "there is no file"),
         ("herd.py", [], "Name a function or class of a Python file as FILE.py:NAME"),
         ("herd.py:Herd", ["parameters.seed=1"], "experiment.seed"),

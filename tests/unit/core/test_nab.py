@@ -116,7 +116,7 @@ def test_records_have_the_times_and_bytes_of_the_file(source: Make, folder: Path
     ("settings", "message"),
     [
         ({"files": ALL, "nodes": 5, "steps": 106}, r"iio.*\.csv, node 3: .*simulation\.steps"),
-        ({"lags": 256, "files": [ALL[3]]}, r"iio.*\.csv: .*fewer lags"),
+        ({"lags": 256, "files": [ALL[3]]}, r"iio.*\.csv: .*traffic.lags"),
     ],
 )
 def test_stream_that_is_too_short_is_named(source: Make, settings: dict[str, Any], message: str):

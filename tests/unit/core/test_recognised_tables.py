@@ -108,7 +108,7 @@ def test_gaps_are_dropped_zeroed_or_refused(tmp_path: Path) -> None:
     text = lines(r3_0="", r5_1="Infinity", r9_1="NaN")
     dropped = rows_of_text(tmp_path, text)
     assert dropped.label.size == 117
-    assert "rows left out for gaps: 3 (x 1, y 2)" in dropped.notes
+    assert "rows dropped for missing values: 3 (x 1, y 2)" in dropped.notes
     zeroed = rows_of_text(tmp_path, text, missing="zero")
     assert (zeroed.values[0][2], zeroed.values[1][4], zeroed.values[1][8]) == (0, 0, 0)
     with pytest.raises(DataError, match="row 4, column x: no value"):
@@ -120,12 +120,12 @@ def test_few_lines_that_are_none_are_left_out_and_many_refused(tmp_path: Path) -
     text = lines() * 3
     rows = rows_of_text(tmp_path, text, missing="zero")
     assert (rows.label.size, rows.families) == (360, ("scan",))
-    assert "rows left out for gaps: 2 (label label 2)" in rows.notes
+    assert "rows dropped for missing values: 2 (label label 2)" in rows.notes
     late = lines(r3_0="1") + "x,y,label\n" + "\n".join(lines().splitlines()[1:] * 300)
     rows = rows_of_text(tmp_path, late)
     assert rows.label.size == 120 + 300 * 120
     wide = "\n".join(f"{line},7" if k % 2 else line for k, line in enumerate(lines().splitlines()))
-    with pytest.raises(DataError, match="no rows of one table"):
+    with pytest.raises(DataError, match="malformed"):
         rows_of_text(tmp_path, f"{header}\n{wide}")
 
 
@@ -144,7 +144,7 @@ def test_feature_that_tells_everything_gets_a_warning(
     table.to_csv(tmp_path / "t.csv", index=False)
     settings = {"kind": "table", "path": str(tmp_path / "t.csv")}
     recording: Any = make_traffic(make_config(traffic=settings), Streams(1, 0))
-    assert "WARNING: leak alone tells attacks" in recording.recording.notes[-1]
+    assert "WARNING: leak alone separates attacks" in recording.recording.notes[-1]
 
 
 def test_few_benign_rows_are_enough(tmp_path: Path, make_config: MakeConfig) -> None:
@@ -153,7 +153,7 @@ def test_few_benign_rows_are_enough(tmp_path: Path, make_config: MakeConfig) -> 
     table.to_csv(tmp_path / "t.csv", index=False)
     settings = {"kind": "table", "path": str(tmp_path / "t.csv")}
     recording: Any = make_traffic(make_config(traffic=settings), Streams(1, 0))
-    assert "only 5 benign rows start detector and threshold" in recording.recording.notes
+    assert "only 5 benign rows for the warm-up" in recording.recording.notes
 
 
 def test_a_table_cannot_read_other_files(tmp_path: Path) -> None:
@@ -229,7 +229,7 @@ def test_table_out_of_a_spreadsheet(tmp_path: Path) -> None:
 
 def test_no_label_is_made_up(tmp_path: Path) -> None:
     text = "x,size\n" + "\n".join(f"{k},{('-', '0', 'k')[k % 3]}" for k in range(60))
-    with pytest.raises(DataError, match="which column has the labels"):
+    with pytest.raises(DataError, match="traffic.columns.label"):
         rows_of_text(tmp_path, text)
     named = text.replace("size", "class").replace("0\n", "fine\n")
     with pytest.raises(DataError, match="column class: no row has a benign label"):
@@ -242,7 +242,7 @@ def test_large_tables_are_read_once_and_mapped(
     path, folder = saved(tmp_path, "csv"), tmp_path / "shared"
     folder.mkdir()
     alone = read_rows(path, TableColumns())
-    monkeypatch.setattr(reading, "LEAST_BYTES", 10)
+    monkeypatch.setattr(reading, "MIN_SHARED_BYTES", 10)
     monkeypatch.setenv(TABLES_FOLDER, str(folder))
     read_again()
     first = read_rows(path, TableColumns())
@@ -320,7 +320,7 @@ def test_data_sets_of_users_are_recognised_first(tmp_path: Path, make_config: Ma
     with pytest.raises(DataError, match=r"ours.yaml: .*lable"):
         make_traffic(config, Streams(1, 0))
     own.write_text("a: [")
-    with pytest.raises(DataError, match=r"ours.yaml is no catalogue"):
+    with pytest.raises(DataError, match=r"ours.yaml .*catalogue"):
         make_traffic(config, Streams(1, 0))
 
 

@@ -102,7 +102,9 @@ def test_rows_that_are_none_are_left_out(tmp_path: Path, name: str) -> None:
     load("table", path)
     rows = read_rows(path, TableColumns())
     assert rows.label.size == 120
-    assert name == "same column twice" or any("left out" in note for note in rows.notes)
+    assert name == "same column twice" or any(
+        "skipped" in note or "dropped" in note for note in rows.notes
+    )
 
 
 @pytest.mark.parametrize("name", sorted(TABLES.keys() - FLAWED))
