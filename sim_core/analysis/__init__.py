@@ -1,1 +1,1 @@
-"""What runs say: results, comparisons, sensitivity, optimisation."""
+"""Analysis of runs: results, comparisons, sensitivity and optimisation."""

@@ -1,4 +1,4 @@
-"""From the factors of a design to its rows: values of keys, before they become configurations."""
+"""Sample the factor values of an experimental design."""
 
 from __future__ import annotations
 
@@ -16,20 +16,20 @@ from quorumlab.sim_core.errors import ConfigurationError
 
 MAX_ROWS = 1_000_000
 MORRIS_LEVELS = 4
-"""Values that a range may take in a design of Morris, both bounds among them: what he recommends."""
+"""Number of grid levels in a Morris design, including both bounds."""
 DIGITS = 6
-"""Significant digits of a value from a range: so many are shown, and so many are simulated."""
+"""Sampled values are rounded to this many significant digits, so displayed and simulated values agree."""
 
 
 @dataclass(frozen=True)
 class Design:
-    """The rows of a design, and the different ones among them, which become points."""
+    """The samples of a design. Each distinct row becomes a point."""
 
     keys: tuple[str, ...]
     rows: tuple[tuple[Any, ...], ...]
-    """Different values of the factors, in the order in which they appear first."""
+    """Distinct combinations of factor values, in order of first appearance."""
     row_of: NDArray[np.int64]
-    """Per draw `[n_draws]` the number of its row: choices and whole numbers make draws equal."""
+    """Row index of each draw `[n_draws]`. With discrete factors, several draws can share a row."""
     unit: NDArray[np.float64]
     """The draws in the unit cube `[n_draws, n_factors]`."""
 
@@ -56,7 +56,7 @@ def make_design(design: SampledDesign, seed: int) -> Design:
 
 
 def value_at(factor: Factor, unit: float) -> Any:
-    """Return the value of a factor at a place from 0 to 1; values are equally likely.
+    """Map a number in [0, 1] to a factor value, uniformly or log-uniformly.
 
     >>> from quorumlab.sim_core.config.design import Range
     >>> value_at(Range(low=1, high=6, integer=True), 0.99), value_at(["a", "b"], 0.5)
@@ -78,13 +78,13 @@ def value_at(factor: Factor, unit: float) -> Any:
 def draw_unit_cube(design: SampledDesign, seed: int) -> NDArray[np.float64]:
     """Return the rows `[n_rows, n_factors]` of a design, each value from 0 to 1.
 
-    Rows are the same for the same design and seed on every machine. More samples keep the rows that are
-    there, but for a Latin hypercube, whose strata get narrower.
+    The same design and seed give the same rows on every machine. Adding samples keeps the existing
+    rows, except in a Latin hypercube, whose strata get narrower.
     """
     names, n = list(design.factors), design.samples
     problem = salib_problem(names)
-    seed %= 2**31  # SALib takes no larger ones
-    with warnings.catch_warnings():  # a power of two is better, and docs/guides/sweep.md says so
+    seed %= 2**31  # SALib rejects larger seeds
+    with warnings.catch_warnings():  # the docs already recommend a power of two
         warnings.filterwarnings("ignore", message="The balance properties of Sobol")
         if design.kind == "saltelli":
             from SALib.sample import sobol

@@ -1,4 +1,4 @@
-"""What an experiment found: records and tables, read from the ledger alone."""
+"""Read an experiment's results from the ledger as records and tables."""
 
 from __future__ import annotations
 
@@ -23,25 +23,24 @@ if TYPE_CHECKING:
 
 CONFIDENCE = 0.95
 ROUNDING = 1e-9
-"""Share of a mean below which half an interval counts as 0."""
+"""A half-width below this fraction of the mean is treated as rounding error."""
 MAX_DIGITS = 8
 ENDED = ("finished", "failed", "quarantined")
-"""States of runs that have ended."""
 
 
 @dataclass(frozen=True)
 class Execution:
-    """What this invocation did for a run; a run without one was reused."""
+    """Work that the current command did on a run. Reused runs have none."""
 
     resumed_from_step: int = 0
     steps_executed: int = 0
-    """Since the run was started or resumed last."""
+    """Steps since the run last started or resumed."""
     steps_shared: int = 0
-    """Taken over from a run with the same history, and not simulated again."""
+    """Steps reused from another run's prefix."""
     is_over: bool = False
 
     def advanced(self, steps: int, *, is_over: bool, shared: bool = False) -> Execution:
-        """Return what holds after another segment."""
+        """Return a copy updated for one more segment."""
         if shared:
             return replace(self, steps_shared=self.steps_shared + steps, is_over=is_over)
         return replace(self, steps_executed=self.steps_executed + steps, is_over=is_over)
@@ -49,7 +48,7 @@ class Execution:
 
 @dataclass(frozen=True)
 class RunRecord:
-    """One run of an experiment, as summary.json has it."""
+    """One run of an experiment, as written to summary.json."""
 
     run_id: str
     number: int
@@ -78,7 +77,7 @@ class RunRecord:
 
 @dataclass(frozen=True)
 class Interval:
-    """A mean over runs with its t interval; each has its own n, because values may be undefined."""
+    """A mean with its t confidence interval. `n` counts only the defined values."""
 
     n: int
     mean: float | None
@@ -88,7 +87,7 @@ class Interval:
 
     @property
     def half_width(self) -> float | None:
-        """Half of the interval; None where fewer than two values are defined."""
+        """Half-width of the interval, or None with fewer than two values."""
         return None if self.mean is None or self.ci_high is None else self.ci_high - self.mean
 
 
@@ -102,7 +101,7 @@ def run_records(
     """Return the runs of an experiment in order of point and replicate."""
     experiment, rows = ledger.experiment(name), ledger.runs_of(name)
     settings = experiment.config.get("comparison", {}) if experiment else {}
-    prices = validated(ComparisonConfig, settings).cost
+    weights = validated(ComparisonConfig, settings).cost
     counts = ledger.row_counts([row["id"] for row in rows])
     records = []
     for row in rows:
@@ -122,7 +121,7 @@ def run_records(
                 resumed_from_step=executed.resumed_from_step,
                 ledger_head=row["summary_head"] or row["head"],
                 ledger_rows=counts[row["id"]],
-                metrics=_metrics(row, prices),
+                metrics=_metrics(row, weights),
                 claimed_at=row["claimed_at"] or 0.0,
                 replicate=row["replicate"],
                 seed=row["seed"],
@@ -137,15 +136,15 @@ def run_records(
     return records
 
 
-def _metrics(row: Mapping[str, Any], prices: Mapping[str, float]) -> Metrics:
-    """Return the metrics of a run; none before it is finished."""
+def _metrics(row: Mapping[str, Any], weights: Mapping[str, float]) -> Metrics:
+    """Return a run's metrics, or an empty dict if it has not finished."""
     if row["summary"] is None:
         return {}
     seconds, summary = row["wall_seconds"], row["summary"]
-    cost = sum(price * (summary.get(metric) or 0.0) for metric, price in prices.items())
+    cost = sum(price * (summary.get(metric) or 0.0) for metric, price in weights.items())
     return {
         **summary,
-        **({"cost": cost} if prices else {}),
+        **({"cost": cost} if weights else {}),
         "steps_per_minute": row["steps"] * 60 / seconds if seconds else None,
         "peak_rss_mb": row["peak_rss_mb"],
         "cpu_seconds": row["cpu_seconds"],
@@ -160,18 +159,18 @@ def interval(values: Sequence[float | None]) -> Interval:
     >>> found.n, found.mean, round(found.ci_low, 3)
     (3, 2.0, -0.484)
     """
-    known = np.array([v for v in values if v is not None and math.isfinite(v)], dtype=np.float64)
-    if known.size == 0:
+    finite = np.array([v for v in values if v is not None and math.isfinite(v)], dtype=np.float64)
+    if finite.size == 0:
         return Interval(0, None, None, None, None)
-    mean = float(known.mean())
-    if known.size == 1:
+    mean = float(finite.mean())
+    if finite.size == 1:
         return Interval(1, mean, None, None, None)
     from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
 
-    sd = float(known.std(ddof=1))
-    quantile = float(stdtrit(known.size - 1, (1 + CONFIDENCE) / 2))
-    half = quantile * sd / math.sqrt(known.size)
-    return Interval(int(known.size), mean, mean - half, mean + half, sd)
+    sd = float(finite.std(ddof=1))
+    quantile = float(stdtrit(finite.size - 1, (1 + CONFIDENCE) / 2))
+    half = quantile * sd / math.sqrt(finite.size)
+    return Interval(int(finite.size), mean, mean - half, mean + half, sd)
 
 
 def in_words(found: Interval | None) -> str:
@@ -194,7 +193,7 @@ def in_words(found: Interval | None) -> str:
 
 
 def metric_names(records: Sequence[RunRecord | TableRun]) -> list[str]:
-    """Return the names of all metrics, in the order in which runs give them."""
+    """Return the names of all metrics, in order of first appearance."""
     return list(dict.fromkeys(name for record in records for name in record.metrics))
 
 
@@ -221,7 +220,7 @@ def point_intervals(
 
 
 def shown_metrics(points: Sequence[Mapping[str, Interval]]) -> list[str]:
-    """Return the metrics that tables for people show: the main ones that have values."""
+    """Return the main metrics that have values, for summary tables."""
     return main_metrics(list(dict.fromkeys(m for point in points for m in point if point[m].n)))
 
 
@@ -264,9 +263,9 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     for record in records:
         numbers.setdefault(record.config["model"], []).append(record.number)
     steps = []
-    for name, mine in numbers.items():
-        own = load_model(name).step_metrics(ledger, mine)
-        steps.append(read_step_metrics(ledger, mine) if own is None else own)
+    for name, run_ids in numbers.items():
+        own = load_model(name).step_metrics(ledger, run_ids)
+        steps.append(read_step_metrics(ledger, run_ids) if own is None else own)
     found = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "step"])
     frame = runs.merge(found, on="run", how="inner")
     frame = frame[frame["step"] < frame["horizon"]]
@@ -274,18 +273,17 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
 
 
 class ExperimentResults:
-    """What an experiment found, all of it. Not a dataclass: Prefect would copy its parts."""
+    """All results of an experiment. Not a dataclass, because Prefect would copy its fields."""
 
     def __init__(
         self, records: list[RunRecord], point_descriptions: list[dict[str, Any]], ledger: Ledger
     ) -> None:
-        """Keep runs, what the points are, and where their steps are."""
         self.records, self.point_descriptions, self._ledger = records, point_descriptions, ledger
         self.points = point_intervals(records, self.labels)
 
     @cached_property
     def steps(self) -> pd.DataFrame:
-        """Table of all steps of all runs, see `steps_frame`; read when it is asked for first."""
+        """Per-step metrics of all runs, loaded on first access; see `steps_frame`."""
         return steps_frame(self._ledger, self.records)
 
     @property
@@ -297,7 +295,7 @@ class ExperimentResults:
 def collect_results(
     ledger: Ledger, name: str, executions: Mapping[str, Execution] | None = None
 ) -> ExperimentResults:
-    """Return what an experiment has found so far."""
+    """Return an experiment's results so far."""
     experiment = ledger.experiment(name)
     assert experiment is not None
     points = experiment.points

@@ -1,10 +1,9 @@
-"""Which factors of a design matter for a metric, apart from what seeds do.
+"""Global sensitivity analysis, corrected for simulation noise.
 
-SALib has the estimators (Saltelli et al. 2010; Morris 1991, Campolongo et al. 2007) for a model without
-noise, and these here equal them there. Runs have noise, and replicates of one number share random numbers at
-all points. So the noise in a product of means over replicates is estimated from that product's own
-replicates, and subtracted. Intervals come from drawing the draws of the design again (percentile bootstrap);
-a draw is what the design repeats independently, such as a trajectory of Morris.
+Without noise, these estimators equal SALib's (Saltelli et al. 2010; Morris 1991; Campolongo et al.
+2007). Runs are noisy and use common random numbers across points, which biases products of
+replicate means. The bias is estimated from the replicates and subtracted. Intervals come from a
+percentile bootstrap over the design's independent draws, such as Morris trajectories.
 """
 
 from __future__ import annotations
@@ -40,9 +39,9 @@ class SobolIndices:
 
     factor: str
     first: Estimate
-    """By itself."""
+    """First-order index: the factor alone."""
     total: Estimate
-    """With all of its interactions."""
+    """Total-order index: the factor and all its interactions."""
 
 
 @dataclass(frozen=True)
@@ -53,36 +52,36 @@ class ElementaryEffects:
     mu_star: Estimate
     """Mean of absolute effects: whether the factor matters."""
     mu: Estimate
-    """Mean of effects: in which direction."""
+    """Mean effect, which gives the direction."""
     sigma: Estimate
-    """Standard deviation of effects less noise: whether it depends on the others or on where."""
+    """Noise-corrected standard deviation of the effects. Indicates interactions or nonlinearity."""
     noise: float | None
-    """What mu* would be if seeds alone made the differences; None with one replicate."""
+    """Expected mu* from seed noise alone. None with one replicate."""
 
 
 @dataclass(frozen=True)
 class VarianceParts:
-    """The variance of single runs over a design, in two parts that make 1; None with one replicate."""
+    """Shares of run variance due to parameters and to seeds. Undefined with one replicate."""
 
     sd: float
     """Standard deviation of single runs."""
     parameters: Estimate
-    """Share of the variance that is the points'."""
+    """Share of the variance between points."""
     seeds: Estimate
     """Share of the variance that is between replicates of the same point."""
     shared: float | None
-    """Share that is the seeds' and the same at all points: paired comparisons do not see it."""
+    """Share due to seed effects common to all points, which paired comparisons cancel."""
 
 
 def sobol_indices(factors: Sequence[str], values: Floats) -> list[SobolIndices]:
-    """Return the indices of all factors; undefined where seeds explain all that is seen.
+    """Return the Sobol' indices of all factors. They are undefined if noise explains all variance.
 
     Args:
         factors: Names of the factors.
         values: Replicates at the rows of `saltelli`: samples, their points (first A, then A with one
             factor of B each, then B), replicates `[n_samples, n_factors + 2, n_replicates]`.
     """
-    centred = _without_shared(values)
+    centred = _centre_replicates(values)
     a, crossed, b = centred[:, :1], centred[:, 1:-1], centred[:, -1:]
     base, step = np.concatenate([a, b], axis=1), crossed - a
     variance = [
@@ -96,9 +95,9 @@ def sobol_indices(factors: Sequence[str], values: Floats) -> list[SobolIndices]:
         explained = means[..., 1:2] - means[..., :1] ** 2
         return np.asarray(means[..., 2:] / np.where(explained > 0, explained, np.nan))
 
-    found = _estimate(np.column_stack([*variance, first, total]), shares)
+    estimates = _estimate(np.column_stack([*variance, first, total]), shares)
     n = len(factors)
-    return [SobolIndices(name, found[i], found[n + i]) for i, name in enumerate(factors)]
+    return [SobolIndices(name, estimates[i], estimates[n + i]) for i, name in enumerate(factors)]
 
 
 def elementary_effects(
@@ -121,13 +120,13 @@ def elementary_effects(
 
 
 def _effects_of(name: str, effects: Floats) -> ElementaryEffects:
-    """Return what effects `[n_trajectories, n_replicates]` say of a factor."""
+    """Summarise one factor's elementary effects `[n_trajectories, n_replicates]`."""
     means, noise = effects.mean(axis=1), _noise(effects, effects)
     correction = len(means) / (len(means) - 1)
 
     def summary(average: Floats) -> Floats:
-        mean, size, square, lifted = (average[..., index] for index in range(4))
-        variance = (square - mean**2) * correction - lifted
+        mean, size, square, noise_bias = (average[..., index] for index in range(4))
+        variance = (square - mean**2) * correction - noise_bias
         return np.stack([size, mean, np.sqrt(np.maximum(variance, 0))], axis=-1)
 
     statistics = np.column_stack([means, np.abs(means), means**2, noise])
@@ -146,7 +145,7 @@ def split_variance(values: Floats) -> VarianceParts:
             `[n_draws, n_points, n_replicates]`.
     """
     n_draws, n_points, n = values.shape
-    centred = _without_shared(values)
+    centred = _centre_replicates(values)
     means = centred.mean(axis=2)
     if n == 1:
         unknown = Estimate(None, None, None)
@@ -156,11 +155,11 @@ def split_variance(values: Floats) -> VarianceParts:
     correction = n_draws * n_points / (n_draws * n_points - 1)
 
     def parts(average: Floats) -> Floats:
-        mean, square, seeds, alone = (average[..., index] for index in range(4))
-        alone = alone * correction
-        points = np.maximum((square - mean**2) * correction - alone / n, 0)
+        mean, square, seeds, residual = (average[..., index] for index in range(4))
+        residual = residual * correction
+        points = np.maximum((square - mean**2) * correction - residual / n, 0)
         total = points + seeds
-        shared = np.maximum(seeds - alone, 0) / total
+        shared = np.maximum(seeds - residual, 0) / total
         return np.stack([points / total, seeds / total, shared, np.sqrt(total)], axis=-1)
 
     statistics = np.column_stack([means.mean(axis=1), (means**2).mean(axis=1), within, rest])
@@ -169,43 +168,43 @@ def split_variance(values: Floats) -> VarianceParts:
 
 
 def _noise(left: Floats, right: Floats) -> Floats:
-    """Return by how much noise lifts `mean(left) * mean(right)` over the last axis, the replicates.
+    """Return the noise bias of `mean(left) * mean(right)` over the last (replicate) axis.
 
-    That is their covariance, divided by the number of replicates; 0 with one, which shows no noise.
+    The bias is the covariance divided by the number of replicates, or 0 with one replicate.
     """
     n = left.shape[-1]
     if n == 1:
         return np.zeros(left.shape[:-1])
-    apart = left - left.mean(axis=-1, keepdims=True)
-    other = right - right.mean(axis=-1, keepdims=True)
-    return np.asarray((apart * other).sum(axis=-1) / (n - 1) / n)
+    left_centred = left - left.mean(axis=-1, keepdims=True)
+    right_centred = right - right.mean(axis=-1, keepdims=True)
+    return np.asarray((left_centred * right_centred).sum(axis=-1) / (n - 1) / n)
 
 
-def _without_shared(values: Floats) -> Floats:
-    """Return values `[..., n_replicates]` less the mean of their replicate over all points."""
+def _centre_replicates(values: Floats) -> Floats:
+    """Subtract each replicate's mean over all points from values `[..., n_replicates]`."""
     return np.asarray(values - values.mean(axis=tuple(range(values.ndim - 1)), keepdims=True))
 
 
 def _estimate(statistics: Floats, function: Callable[[Floats], Floats]) -> list[Estimate]:
-    """Return what a function makes of means over draws, with intervals.
+    """Apply a function to the means over draws, with bootstrap intervals.
 
     Args:
-        statistics: Per draw what is averaged `[n_draws, n_statistics]`.
-        function: From means `[..., n_statistics]` to results `[..., n_results]`; NaN: undefined.
+        statistics: Values to average `[n_draws, n_statistics]`.
+        function: Maps means `[..., n_statistics]` to results `[..., n_results]`, NaN if undefined.
     """
     n = len(statistics)
     rng = np.random.default_rng(SEED)
     means = [rng.multinomial(n, np.full(n, 1 / n)) @ statistics / n for _ in range(RESAMPLES)]
     with np.errstate(divide="ignore", invalid="ignore"):
-        found, again = function(statistics.mean(axis=0)), function(np.stack(means))
-    return [_with_interval(value, again[:, i]) for i, value in enumerate(found.tolist())]
+        estimates, resampled = function(statistics.mean(axis=0)), function(np.stack(means))
+    return [_with_interval(value, resampled[:, i]) for i, value in enumerate(estimates.tolist())]
 
 
-def _with_interval(value: float, again: Floats) -> Estimate:
+def _with_interval(value: float, resampled: Floats) -> Estimate:
     if not np.isfinite(value):
         return Estimate(None, None, None)
-    known = again[np.isfinite(again)]
-    if len(known) < (1 - MAX_UNDEFINED) * len(again):
+    finite = resampled[np.isfinite(resampled)]
+    if len(finite) < (1 - MAX_UNDEFINED) * len(resampled):
         return Estimate(value, None, None)
-    low, high = np.quantile(known, [(1 - CONFIDENCE) / 2, (1 + CONFIDENCE) / 2]).tolist()
+    low, high = np.quantile(finite, [(1 - CONFIDENCE) / 2, (1 + CONFIDENCE) / 2]).tolist()
     return Estimate(value, low, high)

@@ -1,11 +1,10 @@
-"""When a point has replicates enough: a rule that looks at replicates in their order only.
+"""Sequential stopping rule for the number of replicates.
 
-A point gets a batch of `experiment.replicates` replicates, and another one whenever the 95 % interval of a
-metric is still too wide. Intervals are those of whole batches, so the number of replicates follows from their
-values, not from the order in which runs end, nor from interruptions.
+A point gets batches of `experiment.replicates` replicates until the 95 % interval of each metric is
+narrow enough. The rule only evaluates complete batches, so its decisions do not depend on
+interruptions or on the order in which runs finish.
 
-A rule that stops when the interval happens to be narrow stops a little too often (Chow & Robbins 1965; Law &
-Kelton 1982): see docs/guides/compare.md for how much.
+Such rules tend to stop slightly early (Chow & Robbins 1965; Law & Kelton 1982). See docs/guides/compare.md.
 """
 
 from __future__ import annotations
@@ -21,17 +20,17 @@ from quorumlab.sim_core.simulation import Metrics
 
 @dataclass(frozen=True)
 class Stop:
-    """Why a point has no more replicates."""
+    """The state of the stopping rule for one point."""
 
     replicates: int
     reached: bool
-    """Whether all intervals are narrow enough; otherwise it has `maximum` replicates, or is at work."""
+    """Whether all intervals are narrow enough. If not, the point hit `maximum` or is still running."""
     half_widths: dict[str, float | None]
-    """Half of each metric's interval; None where fewer than two values are defined."""
+    """Half-width of each metric's interval, or None with fewer than two values."""
 
 
 def is_narrow(found: Interval, until: UntilConfig) -> bool:
-    """Return whether an interval is as narrow as asked for.
+    """Return whether an interval meets the target width.
 
     >>> found = interval([0.8, 0.9, 1.0])
     >>> until = UntilConfig(metrics=["f1"], half_width=0.3)
@@ -46,7 +45,7 @@ def is_narrow(found: Interval, until: UntilConfig) -> bool:
 
 
 def stop_of(finished: Sequence[Metrics], until: UntilConfig) -> Stop:
-    """Return where a point stands, from the metrics of its replicates in order."""
+    """Evaluate the stopping rule on the metrics of a point's replicates."""
     intervals = {
         name: interval([metrics.get(name) for metrics in finished]) for name in until.metrics
     }
@@ -60,9 +59,9 @@ def stop_of(finished: Sequence[Metrics], until: UntilConfig) -> Stop:
 def counts_so_far(
     rows: Sequence[Mapping[str, Any]], n_points: int, until: UntilConfig, batch: int
 ) -> list[int]:
-    """Return how many replicates each point should have, as far as results are known.
+    """Return how many replicates each point should have, given the results so far.
 
-    A point is decided no further than all of its replicates before have a result.
+    A point gets another batch only after all its earlier replicates have a result.
 
     `rows` are those of `Ledger.runs_of`; `batch` replicates are added at a time.
     """
@@ -85,7 +84,7 @@ def _count_so_far(summaries: Mapping[int, Metrics], until: UntilConfig, batch: i
 def stops_of(
     records: Sequence[RunRecord], labels: Sequence[str], until: UntilConfig | None
 ) -> dict[str, Stop]:
-    """Return where each point stands by its finished runs; nothing without a rule."""
+    """Evaluate the stopping rule for each point. Return an empty dict if there is no rule."""
     if until is None:
         return {}
     finished = finished_metrics(records, labels)

@@ -1,4 +1,4 @@
-"""Runs of other programs, from a table with a row for each."""
+"""Import results of other programs from a table with one row per run."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ if TYPE_CHECKING:
     import pandas as pd
 
 MLFLOW = "mlflow:"
-"""What the name of an experiment in MLflow begins with."""
+"""Prefix that marks the name of an MLflow experiment."""
 ENDINGS = (".csv", ".csv.gz", ".tsv", ".parquet")
 
 
 @dataclass(frozen=True)
 class TableRun:
-    """A row of a table, as comparisons need it."""
+    """A table row with the fields that comparisons need."""
 
     label: str
     seed: int
-    """A number for each value of the column of seeds; without one, for each row."""
+    """Index of the row's seed value, or the row index if there is no seed column."""
     metrics: Metrics
     replicate: int = 0
     state: str = "finished"
@@ -33,7 +33,7 @@ class TableRun:
 
 
 def is_table(name: str) -> bool:
-    """Return whether a name is that of a table, not of an experiment in the workspace.
+    """Return whether a name refers to a table instead of a workspace experiment.
 
     >>> is_table("results.csv"), is_table("mlflow:mine"), is_table("quick")
     (True, True, False)
@@ -44,30 +44,29 @@ def is_table(name: str) -> bool:
 def runs_of_table(
     table: pd.DataFrame, points: Sequence[str], seed: str | None, metrics: Sequence[str]
 ) -> tuple[list[str], list[TableRun], list[str]]:
-    """Return the labels of points in order of the rows, the runs, and the metrics.
+    """Return the point labels in order of first appearance, the runs and the metric names.
 
     Args:
         table: A row for each run.
-        points: Columns whose values together make a point.
-        seed: Column of seeds: runs with the same one are compared in pairs.
-        metrics: Columns to compare; without any, all others that hold numbers.
+        points: Columns that together identify a point.
+        seed: Seed column. Runs with the same seed are paired.
+        metrics: Columns to compare. Defaults to all other numeric columns.
 
     Raises:
-        UserError: a column is missing, has a gap or holds no numbers, or a point has two runs with one
-            seed.
+        UserError: a column is missing, incomplete or not numeric, or a point has a duplicate seed.
     """
     columns = [str(name) for name in table.columns]
     if not points:
         raise UserError(
-            f"--point is missing: name the columns that make a point, of {', '.join(columns)}"
+            f"--point is missing: pass the columns that identify a configuration, from: {', '.join(columns)}"
         )
     keys = [*points, *([seed] if seed else [])]
     expect_known("column", [*keys, *metrics], columns)
     for name in keys:
-        gaps = table[name].isna() | (table[name].astype(str) == "")
-        if gaps.any():
+        missing = table[name].isna() | (table[name].astype(str) == "")
+        if missing.any():
             raise UserError(
-                f"column {name!r} has no value in row {gaps.argmax() + 1}: fill it in, or leave the row out"
+                f"column {name!r} has no value in row {missing.argmax() + 1}: fill it in, or remove the row"
             )
     values: dict[str, list[float]] = {}
     for name in metrics or [name for name in columns if name not in keys]:
@@ -75,23 +74,25 @@ def runs_of_table(
             values[name] = table[name].astype(float).tolist()
         except (TypeError, ValueError) as error:
             if metrics:
-                raise UserError(f"column {name!r} must hold only numbers: {error}") from error
+                raise UserError(f"column {name!r} must contain only numbers: {error}") from error
     if not values:
-        raise UserError("no column holds numbers to compare")
+        raise UserError("the table has no numeric column to compare")
     labels = [
         ",".join(map(str, row)) for row in zip(*(table[name] for name in points), strict=True)
     ]
     seeds = table.groupby(seed).ngroup() if seed else range(len(table))
     seen: dict[tuple[str, int], int] = {}
     runs = []
-    for row, (label, number, found) in enumerate(
+    for row, (label, number, cells) in enumerate(
         zip(labels, seeds, zip(*values.values(), strict=True), strict=True), 1
     ):
         if seen.setdefault((label, number), row) != row:
             raise UserError(
-                f"rows {seen[label, number]} and {row} are both of point {label} with the same {seed}. "
+                f"rows {seen[label, number]} and {row} both belong to point {label} with the same {seed}. "
                 "If they differ in another column, add it to --point"
             )
-        known = {n: v if math.isfinite(v) else None for n, v in zip(values, found, strict=True)}
-        runs.append(TableRun(label, int(number), known))
+        row_metrics = {
+            n: v if math.isfinite(v) else None for n, v in zip(values, cells, strict=True)
+        }
+        runs.append(TableRun(label, int(number), row_metrics))
     return list(dict.fromkeys(labels)), runs, list(values)

@@ -1,8 +1,8 @@
-"""Several runs in one process: replicates advance together, common first steps are simulated once.
+"""Execute several runs in one process, batching replicates and sharing common prefixes.
 
-Runs that differ in their interventions only have the same history up to the earlier of these. The segments of the
-first one that is simulated are kept, and given out again under the keys of the others: rows are the same bits,
-while hashes, which begin with the run's key, are computed anew.
+Runs that differ only in their intervention are identical until the earlier intervention starts. The
+first run's segments are cached and reused for the others. The rows are the same, but the hash chain
+starts from the run key and is therefore recomputed.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ class RunError:
 
 @dataclass(frozen=True)
 class Attachment:
-    """A file about a run that its worker has made, and that no result depends on."""
+    """A file that a worker produced for a run, such as a profile. It does not affect results."""
 
     run_key: str
     name: str
@@ -46,9 +46,9 @@ class Attachment:
 
 
 Item = Segment | RunError | Attachment
-"""What comes of a job."""
+"""One output of a job."""
 Job = tuple[RunSpec, bytes | None]
-"""A run, and the checkpoint to go on from."""
+"""A run and the checkpoint to resume from."""
 
 
 def simulate_jobs(
@@ -56,31 +56,30 @@ def simulate_jobs(
     open_remote: Callable[..., RemoteObject] | None = None,
     clock: Callable[[], float] = time.monotonic,
 ) -> Iterator[Segment | RunError]:
-    """Yield the segments of several runs; a failed one stops no other.
+    """Yield the segments of several runs. A failed run does not stop the others.
 
-    `open_remote` makes an object in another process, for simulations that are spread over several.
-    `clock` is asked when runs begin, after each step, and at the end of each segment; it may raise
-    Interrupted.
+    `open_remote` creates an object in another process, for partitioned simulations. `clock` is
+    called at the start, after each step and at the end of each segment. It may raise `Interrupted`.
     """
     shared = SharedSteps([spec for spec, checkpoint in jobs if checkpoint is None])
     advance = partial(_advance, shared=shared, open_remote=open_remote, clock=clock)
     for batch in _batches(jobs):
-        known: list[Job] = []
+        remaining: list[Job] = []
         for spec, checkpoint in batch:
             newest = checkpoint
             if checkpoint is None:
-                for segment in shared.taken_over(spec):
+                for segment in shared.reuse(spec):
                     newest = segment.checkpoint
                     yield segment
-            known.append((spec, newest))
-        for part in _batches(known):
+            remaining.append((spec, newest))
+        for part in _batches(remaining):
             yield from advance(part)
 
 
 def _advance(
     batch: Sequence[Job], shared: SharedSteps, **options: Any
 ) -> Iterator[Segment | RunError]:
-    """Yield the segments of runs that advance together; if that fails, of each alone."""
+    """Yield the segments of a batch. If the batch fails, retry its runs one by one."""
     newest = {spec.run_key: checkpoint for spec, checkpoint in batch}
     try:
         specs, checkpoints = zip(*batch, strict=True)
@@ -95,7 +94,7 @@ def _advance(
             del segment  # its checkpoint may be large
     except Interrupted:
         raise
-    except Exception as error:  # noqa: BLE001 - whatever a run raises is that run's result
+    except Exception as error:  # noqa: BLE001 - reported as a RunError
         if len(batch) == 1:
             name = "" if isinstance(error, QuorumlabError) else f"{type(error).__name__}: "
             yield RunError(specs[0].run_key, f"{name}{error}", traceback.format_exc())
@@ -109,35 +108,35 @@ def _batches(jobs: Sequence[Job]) -> list[list[Job]]:
     """Return jobs in groups that can advance together: replicates of one configuration at the same step."""
     batches: list[tuple[RunSpec, int, list[Job]]] = []
     for spec, checkpoint in jobs:
-        alike = replace(spec, run_key="", replicate=0)
+        template = replace(spec, run_key="", replicate=0)
         step = 0 if checkpoint is None else next_step(checkpoint)
-        most = spec.model.together(spec.config) if spec.partitions == 1 else 1
-        for other, at, batch in batches:
-            if len(batch) < most and step == at and alike == other:
+        max_size = spec.model.together(spec.config) if spec.partitions == 1 else 1
+        for other, batch_step, batch in batches:
+            if len(batch) < max_size and step == batch_step and template == other:
                 batch.append((spec, checkpoint))
                 break
         else:
-            batches.append((alike, step, [(spec, checkpoint)]))
+            batches.append((template, step, [(spec, checkpoint)]))
     return [batch for _, _, batch in batches]
 
 
 MAX_KEPT_BYTES = 256 << 20
-"""Rows and checkpoints that are kept for other runs; what is beyond is simulated again."""
+"""Size limit of the prefix cache. Segments that do not fit are simulated again."""
 
 
 def shared_steps(spec: RunSpec) -> int:
-    """Return how many steps of a run are those of its group."""
+    """Return the length of the prefix that a run can share with its group."""
     return min(spec.steps, spec.model.change_step(spec.config) or spec.steps)
 
 
 def prefix_batches(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
-    """Return runs in groups with common first steps, in the order of their first runs.
+    """Group runs by common prefix, in order of first appearance.
 
-    Runs with most steps in common come first; a run alone is a group by itself.
+    Within a group, the longest prefix comes first. A run that shares nothing has its own group.
     """
     if not any(spec.model.change_step(spec.config) for spec in specs):
         return [[spec] for spec in specs]
-    configs = {id(spec.config): spec for spec in specs}  # which runs of a point share
+    configs = {id(spec.config): spec for spec in specs}  # the runs of a point share one config
     before = {
         key: spec.model.settings_before_change(spec.config).model_dump_json()
         for key, spec in configs.items()
@@ -151,13 +150,13 @@ def prefix_batches(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
 
 
 class SharedSteps:
-    """Segments of common first steps: kept from the run that is first, given out to the others."""
+    """Cache of the prefix segments that runs have in common."""
 
     def __init__(self, specs: Sequence[RunSpec]) -> None:
-        """Find which of the runs, all from their start, have steps in common."""
+        """Find the prefix groups among runs that start at step 0."""
         self._kept: dict[str, list[Segment]] = {}
         self._cuts: dict[str, frozenset[int]] = {}
-        self._room = MAX_KEPT_BYTES
+        self._budget = MAX_KEPT_BYTES
         for group in prefix_batches(specs):
             kept: list[Segment] = []
             for spec in group:
@@ -166,22 +165,22 @@ class SharedSteps:
                 self._kept[spec.run_key] = kept
 
     def cuts(self, spec: RunSpec) -> frozenset[int]:
-        """Return where segments of a run have to end, for others to go on from there."""
+        """Return the steps at which a run's segments must end so that other runs can branch off."""
         return self._cuts.get(spec.run_key, frozenset())
 
     def keep(self, segment: Segment) -> None:
-        """Keep a segment if others need it, and its run is the first that has these steps."""
+        """Cache a segment if other runs need it and its run is the first of its group."""
         key = segment.run_key
         if segment.next_step > max(self._cuts.get(key, ()), default=0) or not segment.checkpoint:
             return
         kept = self._kept[key]
         if not kept or kept[0].run_key == key:
-            self._room -= len(segment.checkpoint) + sum(r.nbytes for r in segment.rows.values())
-            if self._room >= 0:
+            self._budget -= len(segment.checkpoint) + sum(r.nbytes for r in segment.rows.values())
+            if self._budget >= 0:
                 kept.append(segment)
 
-    def taken_over(self, spec: RunSpec) -> Iterator[Segment]:
-        """Yield the known segments as they are in another run; the last, with its summary, is its own."""
+    def reuse(self, spec: RunSpec) -> Iterator[Segment]:
+        """Yield cached segments, rehashed for this run. A run always simulates its own last segment."""
         head, last = first_hash(spec.run_key), shared_steps(spec)
         for segment in self._kept[spec.run_key]:
             if segment.next_step > last or segment.next_step == spec.steps:

@@ -1,4 +1,4 @@
-"""The hash chain of a run: a block for each step, which names the one before.
+"""The hash chain of a run: one block per step, linked to the previous block.
 
 It is documented in docs/reference/ledger.md and can be recomputed from the database alone:
 
@@ -23,25 +23,25 @@ def first_hash(run_key: str) -> bytes:
 
 
 def block_hash(previous: bytes, step: int, digests: bytes) -> bytes:
-    """Return the hash of a block from its predecessor's and the digests of its entries, joined."""
+    """Return a block's hash from the previous hash and its concatenated entry digests."""
     return hashlib.sha256(previous + struct.pack("<Q", step) + digests).digest()
 
 
 class Block(NamedTuple):
-    """One step's place in the chain."""
+    """The block of one step."""
 
     step: int
     previous: bytes
     hash: bytes
     digests: bytes
-    """Those of all kinds of entries, 32 bytes each."""
+    """Concatenated digests of all entry kinds, 32 bytes each."""
 
 
 def chain_blocks(head: bytes, first_step: int, digests: Sequence[bytes]) -> tuple[Block, ...]:
-    """Return the blocks of steps that follow the block with this hash."""
+    """Return the blocks that extend the chain from `head`."""
     blocks = []
     for step, digest in enumerate(digests, first_step):
-        following = block_hash(head, step, digest)
-        blocks.append(Block(step, head, following, digest))
-        head = following
+        current = block_hash(head, step, digest)
+        blocks.append(Block(step, head, current, digest))
+        head = current
     return tuple(blocks)

@@ -1,6 +1,6 @@
-"""From an experiment's configuration to the runs that it consists of, and their keys.
+"""Expand an experiment's configuration into runs and compute their keys.
 
-The same result has the same key, whatever else differs.
+A run key hashes only the inputs that affect the result.
 """
 
 from __future__ import annotations
@@ -25,17 +25,17 @@ Label = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$")]
 
 
 class Point(Frozen):
-    """One configuration of an experiment: what it replaces in the base."""
+    """One configuration in an experiment, given as overrides of the base."""
 
     label: Label
     """Short name for tables and plots."""
     settings: dict[str, Any] = Field(default_factory=dict)
-    """Top-level fields of the configuration that differ from the base, whole."""
+    """Complete top-level sections that replace those of the base."""
 
 
 @dataclass(frozen=True)
 class PlannedRun:
-    """A run's place in the experiment."""
+    """A run and the index of its point."""
 
     point: int
     spec: RunSpec
@@ -51,7 +51,7 @@ class Plan:
     """One per point."""
     labels: tuple[str, ...]
     values: tuple[dict[str, Scalar], ...]
-    """What differs between the points, one mapping of keys to values per point."""
+    """For each point, its values of the settings that vary between points."""
     runs: tuple[PlannedRun, ...]
 
     @property
@@ -65,11 +65,11 @@ def plan_runs(
 ) -> Plan:
     """Return the plan of an experiment; without points, the base is the only one.
 
-    `counts` are the replicates of each point, where an experiment has grown by `experiment.until`.
+    `counts` gives the replicates per point if `experiment.until` has added some.
 
     Raises:
         ConfigurationError: a point is invalid, two points are the same, there are too many, or the
-            baseline is none of them.
+            baseline is not one of them.
         DataError: a data file is missing.
     """
     points = points or [Point(label="base")]
@@ -78,7 +78,7 @@ def plan_runs(
     expect_metrics(config.model, "comparison.cost", config.comparison.cost)
     if section.until is not None:
         expect_metrics(config.model, "experiment.until.metrics", section.until.metrics)
-    _refuse_many(len(points), config)
+    _check_run_limit(len(points), config)
     labels = tuple(point.label for point in points)
     if config.comparison.baseline is not None:
         expect_known("point", [config.comparison.baseline], labels, "comparison.baseline")
@@ -128,8 +128,8 @@ def _planned_runs(
     return tuple(runs)
 
 
-def _refuse_many(n_points: int, config: ExperimentConfig) -> None:
-    """Check the number of runs, the most that there can be, against the limit."""
+def _check_run_limit(n_points: int, config: ExperimentConfig) -> None:
+    """Check the maximum possible number of runs against `limits.max_runs`."""
     until, limit = config.experiment.until, config.limits.max_runs
     replicates = until.maximum if until else config.experiment.replicates
     if n_points * replicates > limit:

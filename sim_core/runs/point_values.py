@@ -1,4 +1,4 @@
-"""What distinguishes the points of an experiment from each other by configuration."""
+"""Find the settings that vary between the points of an experiment."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ Scalar = str | int | float | bool | None
 def differing_settings(configs: Sequence[Mapping[str, Any]]) -> tuple[dict[str, Scalar], ...]:
     """Return, per configuration, the keys whose values are not the same in all of them.
 
-    A choice of a group is given under the group's name (`detector: zscore`); its own settings
-    only where they differ between points that made the same choice. What an intervention leaves as
-    it was has the value that it had.
+    A config group's option appears under the group's name (`detector: zscore`). The option's
+    settings appear only if they vary between points with that option. Sections that an intervention
+    does not replace keep their original values.
 
     >>> differing_settings([{"detector": {"kind": "ecod"}}, {"detector": {"kind": "zscore"}}])
     ({'detector': 'ecod'}, {'detector': 'zscore'})
     >>> differing_settings([{"campaigns": [{"start": 1}]}, {"campaigns": [{"start": 2}]}])
     ({'campaigns.0.start': 1}, {'campaigns.0.start': 2})
     """
-    flat = [flatten(config) for config in _opened(_with_what_is_left(configs))]
+    flat = [flatten(config) for config in _expand_lists(_fill_interventions(configs))]
     keys = sorted({key for values in flat for key in values})
     differing = []
     for key in keys:
@@ -32,25 +32,25 @@ def differing_settings(configs: Sequence[Mapping[str, Any]]) -> tuple[dict[str, 
         if len(set(present)) > 1 or (partly and not chosen):
             differing.append(key)
         elif partly and key.endswith("share") and set(present) != {"null"}:
-            differing.append(key)  # how many liars there are says more than that there are some
+            differing.append(key)  # a share is informative even if only some points have it
     return tuple({key: values[key] for key in differing if key in values} for values in flat)
 
 
-def _with_what_is_left(configs: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Return configurations whose interventions have a value for all that any of them replaces."""
+def _fill_interventions(configs: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Fill in each intervention's unchanged sections if another point replaces them."""
     changes = [config.get("intervention", {}) for config in configs]
     replaced = {name for change in changes for name in change if change[name] is not None}
     replaced -= {"step"}
     filled: list[Mapping[str, Any]] = []
     for config, change in zip(configs, changes, strict=True):
-        left = {name for name in replaced & config.keys() if change.get(name) is None}
-        kept = {name: config[name] for name in left}
+        unchanged = {name for name in replaced & config.keys() if change.get(name) is None}
+        kept = {name: config[name] for name in unchanged}
         filled.append({**config, "intervention": {**change, **kept}} if kept else config)
     return filled
 
 
 def _group_of(key: str) -> str:
-    """Return the group of choices that a key belongs to.
+    """Return the config group of a key.
 
     >>> _group_of("detector.threshold.share"), _group_of("intervention.adversary.share")
     ('detector', 'intervention.adversary')
@@ -59,20 +59,20 @@ def _group_of(key: str) -> str:
     return ".".join(parts[: 2 if parts[0] == "intervention" else 1])
 
 
-def _opened(settings: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
-    """Return settings whose lists of sections, where all are equally long, are sections by number."""
-    opened: list[dict[str, Any]] = [dict(values) for values in settings]
-    for key in {key for values in opened for key in values}:
-        parts: list[Any] = [values.get(key) for values in opened]
+def _expand_lists(settings: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
+    """Convert lists of sections to mappings by index, if they have the same length in all points."""
+    expanded: list[dict[str, Any]] = [dict(values) for values in settings]
+    for key in {key for values in expanded for key in values}:
+        parts: list[Any] = [values.get(key) for values in expanded]
         if all(isinstance(part, Mapping) for part in parts):
-            inner = _opened(parts)
+            inner = _expand_lists(parts)
         elif all(_is_sections(part) for part in parts) and len({len(part) for part in parts}) == 1:
             inner = [{str(index): item for index, item in enumerate(part)} for part in parts]
         else:
             continue
-        for values, part in zip(opened, inner, strict=True):
+        for values, part in zip(expanded, inner, strict=True):
             values[key] = part
-    return opened
+    return expanded
 
 
 def _is_sections(part: Any) -> bool:
@@ -80,7 +80,7 @@ def _is_sections(part: Any) -> bool:
 
 
 def flatten(value: Mapping[str, Any], prefix: str = "") -> dict[str, Scalar]:
-    """Return settings with dots between levels; a choice is under its group's name, a list is JSON.
+    """Flatten settings to dotted keys. `kind` becomes the group's value, and lists become JSON.
 
     >>> flatten({"detector": {"kind": "zscore", "learn": True}, "n": [1, 2]})
     {'detector': 'zscore', 'detector.learn': True, 'n': '[1, 2]'}

@@ -1,4 +1,4 @@
-"""One run, from its record and perhaps a checkpoint, as a stream of segments."""
+"""Simulate runs, from the start or a checkpoint, as a stream of segments."""
 
 from __future__ import annotations
 
@@ -36,33 +36,33 @@ class RunSpec:
 
     run_key: str
     config: ModelSettings
-    """With the horizon as `simulation.steps`."""
+    """Model settings. `simulation.steps` is the horizon."""
     seed: int
     replicate: int
     detail: str = "decisions"
     checkpoint_every: int = 50
     max_seconds: float = 300.0
     memory_mb: int | None = None
-    """Resident MiB of its process above which the run is stopped; None never stops it."""
+    """Limit on the process's resident memory in MiB, or None for no limit."""
     partitions: int = 1
-    """Processes that the simulation is spread over, where the executor can."""
+    """Number of processes per simulation, if the executor supports partitions."""
     point: str = ""
     profile: ProfileKind = "off"
 
     @property
     def model(self) -> Model:
-        """What is simulated."""
+        """The run's model."""
         return load_model(self.config.model)
 
     @property
     def steps(self) -> int:
-        """Its horizon."""
+        """The run's horizon."""
         return self.config.simulation.steps
 
 
 @dataclass(frozen=True)
 class Resources:
-    """What a segment took; outside every hash."""
+    """Resource usage of a segment. It is not hashed."""
 
     wall_seconds: float
     cpu_seconds: float
@@ -71,7 +71,7 @@ class Resources:
 
 @dataclass(frozen=True)
 class Segment:
-    """The steps between two checkpoints: rows, the state after them, and what they took."""
+    """The steps between two checkpoints: their rows, final state and resource usage."""
 
     run_key: str
     first_step: int
@@ -79,20 +79,20 @@ class Segment:
     head: bytes
     blocks: tuple[Block, ...]
     rows: Mapping[str, Entries]
-    """Entries of the kinds that are kept."""
+    """Entries to store, by kind."""
     checkpoint: bytes | None
-    """None where an interrupted run starts again."""
+    """None if the model cannot save its state."""
     metrics: Metrics
     """Metrics of the run up to `next_step`, as if that were its horizon."""
     is_last: bool
     resources: Resources = Resources(0.0, 0.0, 0.0)
     shared: bool = False
-    """Whether its steps were simulated with another run and taken over."""
+    """Whether the segment was reused from another run's prefix."""
 
 
 def resident_mb() -> float:
-    """Return what this process has in memory now, in MiB."""
-    import psutil  # only where there is a limit: workers do without it
+    """Return this process's resident memory in MiB."""
+    import psutil  # only needed with a memory limit
 
     return float(psutil.Process().memory_info().rss) / 2**20
 
@@ -116,19 +116,17 @@ def simulate_replicates(
     clock: Callable[[], float] = time.monotonic,
     resident: Callable[[], float] = resident_mb,
 ) -> Iterator[Segment]:
-    """Yield the segments of runs from their start, or from checkpoints of them at the same step.
+    """Yield the segments of runs that start at step 0 or from checkpoints of the same step.
 
-    Runs differ in key and replicate only; they advance together, and each has the same segments as
-    alone. Segments end where a checkpoint is due, where steps that are shared with other runs end, and
-    at `cuts`. The last one of a run has the summary; a checkpoint taken at the horizon gives one
-    without steps.
+    The runs differ only in key and replicate. They advance together, with the same results as if
+    run separately. Segments end at checkpoints, at the end of a shared prefix and at `cuts`. The
+    last segment has the summary. Resuming at the horizon yields one empty segment.
 
     Raises:
-        UserError: the settings cannot be simulated, as where a data file is missing.
-        CheckpointMismatch: a checkpoint is not that of its run.
-        RunTimeout: a run took longer than `spec.max_seconds`, without the time between segments.
-        RunTooLarge: after segments that are not the last, the process holds more than
-            `spec.memory_mb`.
+        UserError: the settings cannot be simulated, for example because a data file is missing.
+        CheckpointMismatch: a checkpoint belongs to another run.
+        RunTimeout: a run exceeded `spec.max_seconds`, not counting the time between segments.
+        RunTooLarge: the process exceeds `spec.memory_mb` after a segment other than the last.
     """
     mark, cpu_mark = clock(), time.process_time()
     spec, n_runs = specs[0], len(specs)
@@ -160,33 +158,33 @@ def simulate_replicates(
         for run in specs:
             fault_point(f"segment.{run.replicate}")
         segments = deque(
-            _segment(run, made, first, step, head)
-            for run, made, head in zip(
+            _segment(run, progress, first, step, head)
+            for run, progress, head in zip(
                 specs, simulation.advance(step, after_step), heads, strict=True
             )
         )
         heads = [segment.head for segment in segments]
         seconds, cpu_seconds = clock() - mark, time.process_time() - cpu_mark
         peak_mb = peak_rss_mb()
-        while segments:  # none stays: a checkpoint may be large
+        while segments:  # release each segment early: checkpoints can be large
             segment = segments.popleft()
-            others = segment.resources  # of other processes
-            cpu, rss = cpu_seconds / n_runs + others.cpu_seconds, peak_mb + others.peak_rss_mb
+            external = segment.resources  # used by other processes
+            cpu, rss = cpu_seconds / n_runs + external.cpu_seconds, peak_mb + external.peak_rss_mb
             yield replace(segment, resources=Resources(seconds / n_runs, cpu, rss))
             del segment
         if step == spec.steps:
             return
-        if spec.memory_mb is not None and (held := resident()) > spec.memory_mb:
-            place = {"run": spec.run_key[:12], "step": step, "steps": spec.steps}
-            raise RunTooLarge(**place, held=f"{held:,.0f}", limit=spec.memory_mb)
+        if spec.memory_mb is not None and (used_mb := resident()) > spec.memory_mb:
+            location = {"run": spec.run_key[:12], "step": step, "steps": spec.steps}
+            raise RunTooLarge(**location, held=f"{used_mb:,.0f}", limit=spec.memory_mb)
         now = clock()
-        deadline += now - mark - seconds  # the time in which the ledger wrote is free
+        deadline += now - mark - seconds  # time spent in the consumer does not count
         mark, cpu_mark = now, time.process_time()
 
 
-def _segment(run: RunSpec, made: Progress, first: int, step: int, head: bytes) -> Segment:
-    """Return what a run did in the steps from one to before another, after the block with this hash."""
-    rows, digests = entries_of(run.model, made, first, step)
+def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: bytes) -> Segment:
+    """Build the segment for steps `first` to `step - 1`, extending the chain from `head`."""
+    rows, digests = entries_of(run.model, progress, first, step)
     blocks = chain_blocks(head, first, digests)
     head = blocks[-1].hash if blocks else head
     return Segment(
@@ -197,32 +195,32 @@ def _segment(run: RunSpec, made: Progress, first: int, step: int, head: bytes) -
         blocks=blocks,
         rows=rows,
         checkpoint=None
-        if made.state is None
-        else encode(Checkpoint(run.run_key, step, head, made.state)),
-        metrics=made.results,
+        if progress.state is None
+        else encode(Checkpoint(run.run_key, step, head, progress.state)),
+        metrics=progress.results,
         is_last=step == run.steps,
-        resources=Resources(0.0, made.cpu_seconds, made.rss_mb),
+        resources=Resources(0.0, progress.cpu_seconds, progress.rss_mb),
     )
 
 
 def next_end(spec: RunSpec, first: int, cuts: frozenset[int] = frozenset()) -> int:
-    """Return where the segment that begins at a step ends."""
+    """Return the end (exclusive) of the segment that starts at `first`."""
     due = first - first % spec.checkpoint_every + spec.checkpoint_every
     ends = (*cuts, spec.model.change_step(spec.config) or 0)
     return min(spec.steps, due, *(end for end in ends if end > first))
 
 
 def entries_of(
-    model: Model, made: Progress, first: int, last: int
+    model: Model, progress: Progress, first: int, last: int
 ) -> tuple[Mapping[str, Entries], list[bytes]]:
-    """Return the entries from one step to before another, and the joined digests of each step."""
+    """Return the entries of steps `first` to `last - 1`, and each step's concatenated digests."""
     if model.entries != (STEP_METRIC,):
-        return made.entries, [b"".join(digests) for digests in made.digests]
-    names = sorted(made.metrics)
+        return progress.entries, [b"".join(digests) for digests in progress.digests]
+    names = sorted(progress.metrics)
     entries = np.zeros((last - first, len(names)), dtype=STEP_METRIC.record)
     entries["step"] = np.arange(first, last)[:, None]
     entries["name"] = [name.encode() for name in names]
     for column, name in enumerate(names):
-        entries["value"][:, column] = made.metrics[name]
+        entries["value"][:, column] = progress.metrics[name]
     digests = [model.digest(STEP_METRIC.name, len(names), step.tobytes()) for step in entries]
     return {STEP_METRIC.name: entries.reshape(-1)}, digests

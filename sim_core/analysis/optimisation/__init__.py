@@ -1,1 +1,1 @@
-"""The search for the best point of an experiment: functions of what the ledger holds."""
+"""Search for the best point. All state is derived from the ledger."""

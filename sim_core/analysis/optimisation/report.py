@@ -1,4 +1,4 @@
-"""What an optimisation has found: the best point, how sure that is, and what it was chosen from."""
+"""Report the best point of an optimisation and its confirmation on fresh replicates."""
 
 from __future__ import annotations
 
@@ -20,27 +20,28 @@ from quorumlab.sim_core.analysis.results import Interval, RunRecord, in_words, i
 from quorumlab.sim_core.config import ExperimentConfig
 
 MIN_FRESH = 5
-"""Fresh replicates at least: fewer cannot show a difference."""
+"""Minimum number of fresh replicates. Fewer cannot show a difference."""
 
 
 @dataclass(frozen=True)
 class Optimisation:
-    """The trials of an experiment, and what distinguishes the best from the start."""
+    """The trials of an optimisation, and a comparison of the best with the starting point."""
 
     keys: tuple[str, ...]
     """The factors."""
     replicates: int
-    """Of each trial, by whose means trials were chosen."""
+    """Replicates per trial during the search."""
     aim: Aim
     trials: tuple[Trial, ...]
     best: Trial | None
-    """None where no trial keeps the constraints."""
+    """None if no trial meets the constraints."""
     start: Trial | None
-    """What the best is compared with."""
+    """The first trial, which is the baseline for the best."""
     fresh: Mapping[str, Mapping[str, Interval]]
-    """Per label of the best and the start, per metric, over replicates that no choice was made by."""
+    """Intervals of the best and starting points by label and metric, on replicates not used in the
+    search."""
     comparison: Report | None
-    """Of the best with the start, on fresh replicates."""
+    """Comparison of the best and starting points on fresh replicates."""
 
     @property
     def failed(self) -> list[Trial]:
@@ -51,26 +52,30 @@ class Optimisation:
 def optimisation_of(
     config: ExperimentConfig, trials: Sequence[Trial], records: Sequence[RunRecord]
 ) -> Optimisation:
-    """Return what the trials of an experiment and their runs say."""
-    aim, first = aim_of(config), config.experiment.replicates  # by those before, trials were chosen
+    """Summarise an optimisation from its trials and runs."""
+    aim, first = (
+        aim_of(config),
+        config.experiment.replicates,
+    )  # first replicate not used in the search
     best, start = best_trial(trials, aim), trials[0] if trials else None
-    again = [
+    fresh_runs = [
         r
         for r in records
         if r.state == "finished" and first <= r.replicate < first + n_fresh(config)
     ]
     fresh = {
         label: {
-            m: interval([r.metrics.get(m) for r in again if r.label == label]) for m in aim.metrics
+            m: interval([r.metrics.get(m) for r in fresh_runs if r.label == label])
+            for m in aim.metrics
         }
         for label in fresh_labels(best, start)
-        if any(r.label == label for r in again)
+        if any(r.label == label for r in fresh_runs)
     }
     comparison = None
     if len(fresh) == 2:
-        metric, least = f"{aim.metric}:{aim.better}", config.comparison.smallest_effect
-        question = Question(metrics=(metric,), smallest=SmallestEffect(least))
-        comparison = compare([r for r in again if r.label in fresh], list(fresh), question)
+        metric, smallest = f"{aim.metric}:{aim.better}", config.comparison.smallest_effect
+        question = Question(metrics=(metric,), smallest=SmallestEffect(smallest))
+        comparison = compare([r for r in fresh_runs if r.label in fresh], list(fresh), question)
     return Optimisation(
         tuple(config.optimise.factors), first, aim, tuple(trials), best, start, fresh, comparison
     )
@@ -87,7 +92,7 @@ def n_fresh(config: ExperimentConfig) -> int:
 
 
 def document(found: Optimisation, name: str) -> dict[str, Any]:
-    """Return all of it as JSON has it."""
+    """Return the optimisation as a JSON document."""
     return {
         "experiment": name,
         "verdict": verdict(found),
@@ -119,57 +124,57 @@ def document(found: Optimisation, name: str) -> dict[str, Any]:
 
 
 def verdict(found: Optimisation) -> list[str]:
-    """Return the sentence that says what was found, then those that say how far to trust it."""
+    """Return the conclusion, followed by warnings about violated constraints."""
     if found.best is None:
-        return [_nothing(found)]
-    lines = [_best(found, found.best)]
-    if found.start is not None and (broken := _broken(found.aim, found.start.means)):
-        lines.append(f"The start breaks {broken}.")
-    if broken := _broken(found.aim, found.fresh.get(found.best.label, {})):
-        lines.append(f"On fresh replicates {found.best.label} breaks {broken}.")
+        return [_describe_no_best(found)]
+    lines = [_describe_best(found, found.best)]
+    if found.start is not None and (violations := _violations(found.aim, found.start.means)):
+        lines.append(f"The start violates {violations}.")
+    if violations := _violations(found.aim, found.fresh.get(found.best.label, {})):
+        lines.append(f"On fresh replicates {found.best.label} violates {violations}.")
     return lines
 
 
-def _broken(aim: Aim, means: Mapping[str, Interval]) -> str:
-    """Return the constraints that means break."""
+def _violations(aim: Aim, means: Mapping[str, Interval]) -> str:
+    """Describe the constraints that the means violate."""
     found = [(c, means[c.metric].mean) for c in aim.constraints if c.metric in means]
     return ", ".join(f"{c} (it is {m:.4g})" for c, m in found if m is not None and c.excess(m) > 0)
 
 
-def _nothing(found: Optimisation) -> str:
+def _describe_no_best(found: Optimisation) -> str:
     n = f"{len(found.trials)} trials"
     with_result = [t for t in found.trials if t.value is not None]
     if not with_result:
         reason = next((t.reason for t in found.trials if t.reason), "")
-        return f"None of {n} has a result. The first: {reason}."
+        return f"None of {n} has a result. First failure: {reason}."
     names = " and ".join(map(str, found.aim.constraints))
     nearest = min(with_result, key=lambda t: sum(max(0.0, part) for part in t.excess))
-    over = ", ".join(
+    values = ", ".join(
         f"{constraint.metric} {plain(nearest.means[constraint.metric].mean)}"
         for constraint in found.aim.constraints
     )
-    return f"None of {n} keeps {names}. The nearest is {nearest.label} ({over})."
+    return f"None of {n} meets {names}. The nearest is {nearest.label} ({values})."
 
 
-def _best(found: Optimisation, trial: Trial) -> str:
+def _describe_best(found: Optimisation, trial: Trial) -> str:
     metric = found.aim.metric
     n = f"{len(found.trials)} trials"
     if found.start is not None and trial.label == found.start.label:
-        return f"Nothing better than the start was found in {n}: {_value(found, trial, metric)}."
-    found_before = f"{trial.label} is the best of {n}"
+        return f"Nothing better than the start was found in {n}: {_describe_value(found, trial, metric)}."
+    headline = f"{trial.label} is the best of {n}"
     if found.comparison is None:
-        return f"{found_before}: {_value(found, trial, metric)}."
+        return f"{headline}: {_describe_value(found, trial, metric)}."
     (comparison,) = found.comparison.comparisons
     replicates = f"{comparison.found.n} fresh replicates"
     if comparison.is_finding:
-        return f"{found_before}. On {replicates}, {comparison.sentence}."
+        return f"{headline}. On {replicates}, {comparison.sentence}."
     if comparison.verdict == Verdict.TOO_FEW:
-        return f"{found_before}, but {replicates} cannot tell it from the start. {comparison.sentence}."
-    return f"{found_before}, but not better than the start on {replicates}: {comparison.sentence}."
+        return f"{headline}, but {replicates} are too few to distinguish it from the start. {comparison.sentence}."
+    return f"{headline}, but not better than the start on {replicates}: {comparison.sentence}."
 
 
-def _value(found: Optimisation, trial: Trial, metric: str) -> str:
+def _describe_value(found: Optimisation, trial: Trial, metric: str) -> str:
     fresh = found.fresh.get(trial.label, {}).get(metric)
     if fresh is not None and fresh.mean is not None:
         return f"{metric} is {in_words(fresh)} on {fresh.n} fresh replicates"
-    return f"{metric} is {in_words(trial.means[metric])} on the replicates that it was chosen by"
+    return f"{metric} is {in_words(trial.means[metric])} on the replicates used in the search"

@@ -1,7 +1,7 @@
-"""Which points are tried next: a function of the trials before, so that nothing else is kept.
+"""Propose the next points to try, using only the previous trials as state.
 
-A study of Optuna is made anew for each batch, in memory, from all trials in the order of their numbers. Its
-sampler (a tree-structured Parzen estimator) draws from a seed that follows from the number of trials so far.
+Each batch rebuilds an in-memory Optuna study from all trials in order. Its sampler, a
+tree-structured Parzen estimator, is seeded from the experiment's seed and the number of trials.
 """
 
 from __future__ import annotations
@@ -23,43 +23,42 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 
 MAX_LISTED = 100_000
-"""Rows of a space that are listed to find those that are left."""
+"""Discrete spaces up to this size are enumerated to find untried rows."""
 MAX_DRAWN = 100_000
-"""Rows that are drawn from other spaces."""
+"""Maximum random draws when searching other spaces for untried rows."""
 
 
 class Space:
-    """All rows of values that factors allow."""
+    """The search space defined by a set of factors."""
 
     def __init__(self, factors: Mapping[str, Factor]) -> None:
-        """Keep the factors, in order."""
         self.factors = dict(factors)
         self.keys = tuple(self.factors)
 
     def row(self, params: Mapping[str, Any]) -> Row:
-        """Return the values that Optuna's parameters stand for: numbers of lists are looked up."""
+        """Convert Optuna's parameters to factor values. List factors are encoded as indices."""
         return tuple(_value(factor, params[key]) for key, factor in self.factors.items())
 
     def params(self, row: Sequence[Any]) -> dict[str, Any] | None:
-        """Return a row as Optuna's parameters; None where it lies outside.
+        """Convert a row to Optuna's parameters. Return None if it is outside the space.
 
         >>> space = Space({"a": ["x", "y"], "b": Range(low=0, high=1)})
         >>> space.params(("y", 0.25)), space.params(("y", 2.0))
         ({'a': 1, 'b': 0.25}, None)
         """
         pairs = zip(self.factors.items(), row, strict=True)
-        found = {key: _place(factor, value) for (key, factor), value in pairs}
+        found = {key: _to_param(factor, value) for (key, factor), value in pairs}
         return None if None in found.values() else found
 
-    def by_chance(self, is_new: Callable[[Row], bool], n: int, seed: int) -> list[Row]:
-        """Return new rows by chance; fewer than `n` only where no more are left, or are found."""
+    def sample_new(self, is_new: Callable[[Row], bool], n: int, seed: int) -> list[Row]:
+        """Return `n` random untried rows, or fewer if no more can be found."""
         if n < 1:
             return []
         rng = np.random.default_rng(seed)
         lists = [_values(factor) for factor in self.factors.values()]
         if math.prod(map(len, lists)) and math.prod(map(len, lists)) <= MAX_LISTED:
-            left = [row for row in itertools.product(*lists) if is_new(row)]
-            return [left[index] for index in rng.permutation(len(left))[:n]]
+            untried = [row for row in itertools.product(*lists) if is_new(row)]
+            return [untried[index] for index in rng.permutation(len(untried))[:n]]
         found: dict[str, Row] = {}
         for _ in range(MAX_DRAWN):
             if len(found) >= n:
@@ -72,7 +71,7 @@ class Space:
 
 
 def identity(row: Sequence[Any]) -> str:
-    """Return what two rows share only if they are equal.
+    """Return a key that is equal only for equal rows.
 
     >>> identity((1, "a")) == identity((1.0, "a")), identity((1,)) == identity((True,))
     (True, False)
@@ -82,7 +81,7 @@ def identity(row: Sequence[Any]) -> str:
 
 
 def _values(factor: Factor) -> Sequence[Any]:
-    """Return all values of a factor; nothing where it may have any value of a range."""
+    """Return all values of a discrete factor, or an empty tuple for a continuous one."""
     if isinstance(factor, list):
         return factor
     return range(int(factor.low), int(factor.high) + 1) if factor.integer else ()
@@ -96,7 +95,7 @@ def _value(factor: Factor, param: Any) -> Any:
     return min(max(float(f"{param:.{DIGITS}g}"), factor.low), factor.high)
 
 
-def _place(factor: Factor, value: Any) -> Any:
+def _to_param(factor: Factor, value: Any) -> Any:
     """Return Optuna's parameter for a value; None where the factor does not allow it."""
     if isinstance(factor, list):
         same = identity((value,))
@@ -111,7 +110,7 @@ def _place(factor: Factor, value: Any) -> Any:
 
 
 MAX_REPEATS = 20
-"""Times that the sampler may choose what cannot be tried, before chance chooses."""
+"""Duplicate or invalid proposals allowed before falling back to random sampling."""
 
 
 def propose(
@@ -122,10 +121,10 @@ def propose(
     root_seed: int,
     is_possible: Callable[[Row], bool] = lambda row: True,  # noqa: ARG005
 ) -> list[Row]:
-    """Return the `n` rows to try next, all of them new; fewer where no more are left.
+    """Return the next `n` untried rows, or fewer if the space is exhausted.
 
-    They follow from all trials so far, in the order of their numbers, and the experiment's seed.
-    `is_possible` returns whether the values of a row go together.
+    The result is determined by the trials so far and the experiment's seed.
+    `is_possible` returns whether a row is a valid configuration.
 
     Raises:
         ConfigurationError: Optuna is needed and not installed.
@@ -147,11 +146,11 @@ def propose(
                 seen.add(identity(row))
             else:
                 repeats += 1
-    return rows + space.by_chance(is_new, n - len(rows), seed)
+    return rows + space.sample_new(is_new, n - len(rows), seed)
 
 
 def derived_seed(*parts: int) -> int:
-    """Return a seed that follows from numbers.
+    """Derive a seed from integers.
 
     >>> derived_seed(1, 8) == derived_seed(1, 8), derived_seed(1, 8) == derived_seed(8, 1)
     (True, False)

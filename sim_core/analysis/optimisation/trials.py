@@ -1,4 +1,4 @@
-"""What an optimisation is after, and what the runs of each point say of it."""
+"""The objective and constraints of an optimisation, and the evaluation of its trials."""
 
 from __future__ import annotations
 
@@ -24,14 +24,14 @@ CONSTRAINT = re.compile(
 
 @dataclass(frozen=True)
 class Constraint:
-    """A bound that the mean of a metric has to keep."""
+    """A bound on the mean of a metric."""
 
     metric: str
     at_most: bool
     bound: float
 
     def excess(self, value: float) -> float:
-        """Return by how much a value breaks the bound; 0 or less where it keeps it.
+        """Return the amount by which a value violates the bound, or at most 0 if it meets it.
 
         >>> Constraint("f1", False, 0.5).excess(0.25), Constraint("missed", True, 10).excess(4)
         (0.25, -6)
@@ -44,7 +44,7 @@ class Constraint:
 
 @dataclass(frozen=True)
 class Aim:
-    """What an optimisation is after: the best mean of a metric, within constraints."""
+    """The objective: a metric's mean to maximise or minimise, subject to constraints."""
 
     metric: str
     better: Direction
@@ -52,21 +52,20 @@ class Aim:
 
     @property
     def verb(self) -> str:
-        """What is done to the metric."""
+        """Either "maximise" or "minimise"."""
         return "maximise" if self.better == Direction.HIGHER else "minimise"
 
     @property
     def metrics(self) -> tuple[str, ...]:
-        """All metrics that are looked at, each once."""
+        """The distinct metrics of the objective and constraints."""
         return tuple(dict.fromkeys([self.metric, *(c.metric for c in self.constraints)]))
 
 
 def aim_of(config: ExperimentConfig) -> Aim:
-    """Return metric and constraints as a configuration names them.
+    """Return the objective and constraints of a configuration.
 
     Raises:
-        ConfigurationError: a metric is unknown, has no direction of its own, or a constraint cannot
-            be read.
+        ConfigurationError: a metric is unknown or has no direction, or a constraint is malformed.
     """
     settings = config.optimise
     assert settings.metric is not None
@@ -77,7 +76,7 @@ def aim_of(config: ExperimentConfig) -> Aim:
     better = named or meaning_of(metric).better
     if better == Direction.NEITHER:
         raise ConfigurationError(
-            f"optimise.metric: neither more nor less of {metric} is better in itself: say which, with "
+            f"optimise.metric: {metric} has no default direction. Write "
             f"{metric}:higher or {metric}:lower"
         )
     return Aim(metric, better, constraints)
@@ -90,12 +89,12 @@ def parse_constraint(text: str) -> Constraint:
     'benign_blocked_share <= 0.01'
 
     Raises:
-        ConfigurationError: it is none.
+        ConfigurationError: the text is malformed.
     """
     match = CONSTRAINT.fullmatch(text)
     if match is None:
         raise ConfigurationError(
-            f"optimise.constraints: {shown(text)} is no constraint: write METRIC <= NUMBER or METRIC "
+            f"optimise.constraints: {shown(text)} is not a valid constraint. Write METRIC <= NUMBER or METRIC "
             ">= NUMBER, for example 'optimise.constraints=\"benign_blocked_share <= 0.01\"'"
         )
     return Constraint(match[1], match[2] == "<=", float(match[3]))
@@ -106,61 +105,61 @@ class Trial:
     """A point that was tried."""
 
     number: int
-    """From 1, in the order in which points were chosen."""
+    """One-based position in the search."""
     label: str
     row: Row
     means: Mapping[str, Interval]
-    """Per metric of the aim, over the replicates of the search; nothing where it failed."""
+    """Interval of each metric over the search replicates. Empty if the trial failed."""
     value: float | None
-    """The mean of the goal's metric; None where it failed."""
+    """Mean of the objective metric, or None if the trial failed."""
     excess: tuple[float, ...] = ()
-    """Per constraint by how much it is broken; 0 or less where it is kept."""
+    """Violation of each constraint; at most 0 if it is met."""
     reason: str | None = None
 
     @property
     def is_feasible(self) -> bool:
-        """Whether it has a result that keeps all constraints."""
+        """Whether the trial has a result that meets all constraints."""
         return self.value is not None and all(part <= 0 for part in self.excess)
 
 
 def trial_of(
     number: int, label: str, row: Row, records: Sequence[RunRecord], aim: Aim, replicates: int
 ) -> Trial:
-    """Return what the runs of a point say: the first `replicates` of them, the others are for the end."""
+    """Evaluate a point on its first `replicates` runs. Later runs are reserved for confirmation."""
     runs = [r for r in records if r.replicate < replicates]
-    found = [r.metrics for r in runs if r.metrics]  # also of runs that validation quarantines later
+    results = [r.metrics for r in runs if r.metrics]  # includes runs quarantined later
     reason = None
-    if len(found) < replicates:
+    if len(results) < replicates:
         error = next((f": {r.error}" for r in runs if not r.metrics and r.error), "")
-        reason = f"{replicates - len(found)} of {replicates} runs without a result{error}"
+        reason = f"{replicates - len(results)} of {replicates} runs without a result{error}"
     for metric in aim.metrics:
-        missing = sum(metrics.get(metric) is None for metrics in found)
+        missing = sum(metrics.get(metric) is None for metrics in results)
         if missing and reason is None:
             reason = f"{metric} is undefined in {missing} of {replicates} runs"
     if reason is not None:
         return Trial(number, label, row, {}, None, reason=reason)
-    means = {metric: interval([m[metric] for m in found]) for metric in aim.metrics}
+    means = {metric: interval([m[metric] for m in results]) for metric in aim.metrics}
     excess = tuple(c.excess(means[c.metric].mean or 0.0) for c in aim.constraints)
     return Trial(number, label, row, means, means[aim.metric].mean, excess)
 
 
 def best_trial(trials: Iterable[Trial], aim: Aim) -> Trial | None:
-    """Return the best trial that keeps all constraints, of equal ones the first."""
-    allowed = [trial for trial in trials if trial.is_feasible]
-    return max(allowed, key=lambda trial: gain_of(trial, aim), default=None)
+    """Return the best feasible trial. Ties go to the earliest."""
+    feasible = [trial for trial in trials if trial.is_feasible]
+    return max(feasible, key=lambda trial: gain_of(trial, aim), default=None)
 
 
 def gain_of(trial: Trial, aim: Aim) -> float:
-    """Return the value of a trial with a result so that more is better."""
+    """Return a trial's value, signed so that higher is better."""
     assert trial.value is not None
     return trial.value if aim.better == Direction.HIGHER else -trial.value
 
 
 def best_so_far(trials: Sequence[Trial], aim: Aim) -> list[float | None]:
-    """Return the best value after each trial; None before any that is allowed."""
+    """Return the best value after each trial, with None before the first feasible one."""
     best: Trial | None = None
-    course = []
+    history = []
     for trial in trials:
         best = best_trial([best, trial] if best else [trial], aim)
-        course.append(best.value if best else None)
-    return course
+        history.append(best.value if best else None)
+    return history

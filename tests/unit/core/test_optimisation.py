@@ -71,7 +71,7 @@ def test_search_finds_better_points_than_chance():
     space, chosen, drawn = Space(configured().factors), [], []
     for seed in range(1, 9):
         chosen.append(min(t.value for t in search(configured(), seed)))
-        drawn.append(min(map(valley, space.by_chance(lambda _: True, 40, seed))))
+        drawn.append(min(map(valley, space.sample_new(lambda _: True, 40, seed))))
     assert median(chosen) < 0.6 * median(drawn)
     assert sum(a < b for a, b in zip(chosen, drawn, strict=True)) >= 6
 
