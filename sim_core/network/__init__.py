@@ -1,1 +1,1 @@
-"""The simulated network: a change here can change results. The hash of this folder is its version."""
+"""The network model. Any change here can affect results, so this folder's hash is the model version."""

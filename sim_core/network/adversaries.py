@@ -1,4 +1,4 @@
-"""Adversaries: who lies, and what liars do in place of the honest protocol. They never see the truth."""
+"""Selection and behaviour of malicious nodes. Adversaries never see the ground truth."""
 
 from __future__ import annotations
 
@@ -35,16 +35,15 @@ NONE, ACCEPT, REJECT, ABSTAIN = (np.uint8(ballot) for ballot in Ballot)
 
 
 class Adversary:
-    """Changes to the honest protocol, applied to the liars alone; this class changes nothing."""
+    """Base class for the behaviour of malicious nodes. The default methods follow the protocol."""
 
     def __init__(self, config: Any) -> None:
-        """Keep the settings of the adversary."""
         self._config = config
 
     def supporting_flows(
         self, support: Mask, score: Floats, flagged: Mask, config: SignatureConfig
     ) -> Mask:
-        """Return the flows that the liars make signatures of.
+        """Return the flows from which malicious nodes build signatures.
 
         `support` `[n_malicious, n_flows]` are the flows that an honest node in their place would use.
         """
@@ -53,13 +52,13 @@ class Adversary:
     def ballots(
         self, opinion: Ballots, *, own: Mask, by_malicious: Mask, uniforms: Doubles
     ) -> Ballots:
-        """Return the liars' ballots; `Ballot.NONE` where one casts nothing.
+        """Return the malicious nodes' ballots. `Ballot.NONE` withholds a vote.
 
         Args:
-            opinion: What an honest node in their place would vote `[n_pairs]`.
+            opinion: The ballot of an honest node, per (voter, proposal) pair `[n_pairs]`.
             own: Whether the proposal is the voter's own.
-            by_malicious: Whether a liar has made it.
-            uniforms: A uniform number that belongs to voter and proposal.
+            by_malicious: Whether the proposer is malicious.
+            uniforms: A uniform random number for each pair.
         """
         return opinion
 
@@ -101,20 +100,20 @@ class Flipper(Adversary):
 
 
 class Poisoner(Adversary):
-    """Proposes signatures over its own ordinary flows and accepts them; votes honestly otherwise.
+    """Proposes and accepts signatures of its own benign flows. Otherwise votes honestly.
 
-    It takes the flows that its detector finds most ordinary, twice `min_support` of them: they lie
-    close together, so where other nodes carry other services the signature looks like an attack.
+    It uses its `2 * min_support` lowest-scoring flows. They form a tight cluster, which looks like
+    an attack to nodes that carry other services.
     """
 
     def supporting_flows(
         self, support: Mask, score: Floats, flagged: Mask, config: SignatureConfig
     ) -> Mask:
-        """Return the least strange unflagged flows of each liar."""
-        strangeness = np.where(flagged, np.inf, score)
-        least = np.argsort(strangeness, axis=1, kind="stable")[:, : 2 * config.min_support]
+        """Return each malicious node's lowest-scoring unflagged flows."""
+        unflagged_score = np.where(flagged, np.inf, score)
+        lowest = np.argsort(unflagged_score, axis=1, kind="stable")[:, : 2 * config.min_support]
         chosen = np.zeros_like(flagged)
-        np.put_along_axis(chosen, least, True, axis=1)
+        np.put_along_axis(chosen, lowest, True, axis=1)
         return chosen & ~flagged
 
     def ballots(
@@ -125,16 +124,16 @@ class Poisoner(Adversary):
 
 
 class Colluder(Poisoner):
-    """A poisoner that accepts what liars propose and rejects everything else.
+    """A poisoner that accepts malicious nodes' proposals and rejects all others.
 
-    Sleepers are colluders from when they turn, sybils (Douceur, "The Sybil attack", 2002) from when
+    Also used for sleepers once they wake, and for sybils (Douceur, "The Sybil attack", 2002) once
     they join.
     """
 
     def ballots(
         self, opinion: Ballots, *, own: Mask, by_malicious: Mask, uniforms: Doubles
     ) -> Ballots:
-        """Return accept for proposals of liars, reject for all others."""
+        """Accept proposals from malicious nodes and reject all others."""
         return np.where(by_malicious, ACCEPT, REJECT)
 
 
@@ -157,10 +156,10 @@ def make_adversary(config: NetworkConfig) -> Adversary:
 
 
 def choose_malicious(config: NetworkConfig, streams: Streams) -> Mask:
-    """Return which nodes lie, `[n_nodes]`: a prefix of one random order of the nodes.
+    """Return the mask of malicious nodes `[n_nodes]`: a prefix of one random node order.
 
-    A larger share contains a smaller one, and a node added to the network takes its place in the
-    order without changing that of the others.
+    The set for a larger share contains the set for a smaller one. Adding a node does not change the
+    relative order of the others.
     """
     n_nodes = config.simulation.nodes
     malicious = np.zeros(n_nodes, dtype=np.bool_)
@@ -179,12 +178,12 @@ def joined_nodes(config: NetworkConfig, malicious: Mask, step: int) -> Mask:
 
 
 def wake(config: NetworkConfig, malicious: Mask, reputation: Doubles, awake: Mask) -> Mask:
-    """Return which liars have turned `[n_nodes]`: sleepers whose mean reputation has been high once.
+    """Wake sleepers whose reputation reached the threshold. Return the new mask `[n_nodes]`.
 
-    `awake` are those who had turned before: all nodes, with other adversaries.
+    `awake` is the previous mask. For other adversaries it is always all true.
     """
     if not isinstance(config.adversary, SleeperAdversary):
         return awake
     mean = reputation[:, 0] / (reputation[:, 0] + reputation[:, 1])
-    turned: Mask = awake | (malicious & (mean >= config.adversary.wake_reputation))
-    return turned
+    active: Mask = awake | (malicious & (mean >= config.adversary.wake_reputation))
+    return active

@@ -1,4 +1,4 @@
-"""Short names for the types of arrays."""
+"""Array type aliases."""
 
 from __future__ import annotations
 

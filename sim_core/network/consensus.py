@@ -1,4 +1,4 @@
-"""Consensus: who votes on a proposal, and when it is confirmed, rejected or expired."""
+"""Consensus rules and committee selection."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ from quorumlab.sim_core.network.settings.protocol import (
 from quorumlab.sim_core.network.state import Table
 
 Rule = Callable[[Any, Ints, Ints], Mask]
-"""(config, votes to accept, votes that shares are taken of) -> whether that confirms."""
+"""(config, accepting votes, total votes) -> whether each proposal is confirmed."""
 WEIGHT_UNIT = 65_536
-"""Weight of a vote whose voter's mean reputation is 1; weights are whole, so that sums are exact."""
+"""Vote weight for a mean reputation of 1. Weights are integers so that sums are exact."""
 
 
 class Outcome(IntEnum):
-    """What became of a proposal, as the ledger stores it."""
+    """The status of a proposal, as stored in the ledger."""
 
     PENDING = 0
     CONFIRMED = 1
@@ -39,14 +39,14 @@ class Outcome(IntEnum):
 
 @dataclass
 class Tally(Table):
-    """Votes on proposals, counted or weighed; arrays `[n_proposals]`."""
+    """Vote counts or vote weights. Arrays have shape `[n_proposals]`."""
 
     accept: Ints
     reject: Ints
     registered: Ints
-    """All who may vote."""
+    """All eligible voters."""
     outstanding: Ints
-    """Those who may vote and have neither voted nor abstained."""
+    """Eligible voters that have neither voted nor abstained."""
 
 
 def majority(config: ConsensusBase, accept: Ints, base: Ints) -> Mask:
@@ -71,8 +71,8 @@ def supermajority(config: SupermajorityConsensus, accept: Ints, base: Ints) -> M
 def bft(config: BftConsensus, accept: Ints, base: Ints) -> Mask:
     """Return whether a Byzantine quorum of all registered voters accepts.
 
-    Two quorums share an honest voter, with f < n / 3 liars: floor((n + f) / 2) + 1 of n (Malkhi and
-    Reiter, "Byzantine quorum systems", 1998).
+    The quorum is floor((n + f) / 2) + 1 of n. With f < n / 3 malicious voters, any two quorums
+    share an honest voter (Malkhi and Reiter, "Byzantine quorum systems", 1998).
 
     >>> bft(BftConsensus(), np.array([2, 3, 20, 21]), np.array([4, 4, 31, 31]))
     array([False,  True, False,  True])
@@ -104,13 +104,13 @@ def vote_weights(reputation: Doubles) -> Ints:
 def decide(config: ConsensusBase, votes: Tally, weights: Tally, due: Mask) -> NDArray[np.uint8]:
     """Return an `Outcome` per proposal; PENDING where outstanding votes can still change it.
 
-    Votes that are missing at the deadline never come; abstentions count as not cast, so over all
-    registered voters they count against. A proposal without `min_turnout` expires.
+    Votes missing at the deadline are ignored. Abstentions count as not cast, so with `base=all`
+    they count against the proposal. A proposal below `min_turnout` expires.
 
     Args:
         config: The rule and its settings.
-        votes: Heads, of which turnout is taken.
-        weights: What the rule counts: the heads, or their weights.
+        votes: Unweighted counts, used for turnout.
+        weights: The tally that the rule evaluates, weighted or not.
         due: Whether the deadline is reached `[n_proposals]`.
     """
     kind: str = config.kind  # type: ignore[attr-defined]  # every member of the union has it
@@ -128,10 +128,10 @@ def decide(config: ConsensusBase, votes: Tally, weights: Tally, due: Mask) -> ND
     outcome[surely_confirmed] = int(Outcome.CONFIRMED)
     outcome[final & confirmed] = int(Outcome.CONFIRMED)
     outcome[final & ~confirmed] = int(Outcome.REJECTED)
-    lacking = turnout < needed
-    hopeless = turnout + votes.outstanding < needed
-    outcome[lacking] = int(Outcome.PENDING)
-    outcome[lacking & (final | hopeless)] = int(Outcome.EXPIRED)
+    low_turnout = turnout < needed
+    unreachable = turnout + votes.outstanding < needed
+    outcome[low_turnout] = int(Outcome.PENDING)
+    outcome[low_turnout & (final | unreachable)] = int(Outcome.EXPIRED)
     return outcome.astype(np.uint8)
 
 
@@ -140,9 +140,9 @@ def draw_voters(
 ) -> NDArray[np.int32]:
     """Return the voters of each proposal, ascending, -1 for empty seats `[n, config.n_voters]`.
 
-    Isolated nodes and the centre decide alone. Otherwise all nodes that have joined have a seat, if
-    there are enough; else a committee of them is drawn without replacement for each proposal, by
-    the proposal's number alone (sortition; Gilad et al., "Algorand", SOSP 2017).
+    Isolated nodes and the centre decide alone. Otherwise every joined node votes if there are
+    enough seats. If not, a committee is sampled without replacement, seeded by the proposal's
+    number (sortition; Gilad et al., "Algorand", SOSP 2017).
     """
     voters = np.full((len(number), config.n_voters), -1, dtype=np.int32)
     if config.dissemination.kind in ("none", "centralised"):
@@ -160,10 +160,10 @@ def draw_voters(
 
 @njit(cache=True, nogil=True)
 def _draw_committees(voters: Any, number: Any, joined: Any, k0: Any, k1: Any) -> None:
-    """Fill each row with different nodes that have joined; there are more of them than seats.
+    """Fill each row with distinct joined nodes. Requires more joined nodes than seats.
 
-    Candidate c is the first word of the counter (c, 0, 0, number), scaled to the nodes; those that have
-    a seat already or have not joined are passed over.
+    Candidate c is the first word of counter (c, 0, 0, number), scaled to the node range. Candidates
+    that are already seated or have not joined are skipped.
     """
     n_nodes, n_seats = joined.shape[0], voters.shape[1]
     seated = np.zeros(n_nodes, np.bool_)

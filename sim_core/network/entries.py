@@ -1,7 +1,7 @@
-"""Entries that the network leaves in the ledger, and their digests.
+"""The network's ledger entries and their digests.
 
-Each kind's entries of a step are packed little-endian records, in the order of their keys. Of alerts, the
-SHA-256 of the records of each block of 64 nodes that has any stands in place of the records.
+A step's entries of each kind are packed as little-endian records in key order. Alerts are first
+hashed per non-empty block of 64 nodes, and the digest covers those hashes.
 """
 
 from __future__ import annotations
@@ -85,11 +85,11 @@ METRICS = np.dtype(
 )
 
 MAX_COUNT = 10**15
-"""More than any count of a step, and so little that sums over steps stay whole numbers."""
+"""Upper bound on per-step counts, to guard their sums against overflow."""
 
 
 def proposal_dtype(n_features: int) -> np.dtype[np.void]:
-    """Return the record of a proposal: who, the signature, and the truth about it."""
+    """Return the record type of a proposal: proposer, signature and ground truth."""
     return np.dtype(
         [
             ("step", "<u4"),
@@ -107,7 +107,7 @@ def proposal_dtype(n_features: int) -> np.dtype[np.void]:
 
 
 def decision_dtype(n_voters: int) -> np.dtype[np.void]:
-    """Return the record of a decision: outcome, tallies, and the ballots, 2 bits a seat."""
+    """Return the record type of a decision: outcome, tallies and ballots at 2 bits per seat."""
     return np.dtype(
         [
             ("step", "<u4"),
@@ -170,10 +170,10 @@ def unpack_ballots(packed: NDArray[np.uint8], n_seats: int) -> NDArray[np.uint8]
 
 
 def alert_parts(alerts: Entries, replicate: NDArray[np.int64] | int = 0) -> list[tuple[bytes, int]]:
-    """Return SHA-256 and number of the alerts of each block of 64 nodes that has any, in order.
+    """Return the SHA-256 and alert count of each non-empty node block, in order.
 
-    Partitions of a network hash the alerts of their own nodes; `join_alerts` makes the digest of them.
-    Blocks of several replicates, whose alerts follow each other, are different ones.
+    Each partition hashes its own alerts, and `join_alerts` combines the results.
+    A node block never spans two replicates.
     """
     block = alerts["node"] // BLOCK_NODES + (np.int64(replicate) << 32)
     edges = [0, *(np.flatnonzero(np.diff(block)) + 1).tolist(), len(alerts)]
@@ -204,8 +204,8 @@ def digest_step(
 ) -> list[tuple[bytes, ...]]:
     """Return the digests of a step's entries for each replicate, in the order of KINDS.
 
-    `edges` `[n_replicates + 1]` say where the entries of each replicate begin, and their number; `parts` are
-    the `alert_parts` of each: the alerts themselves may be elsewhere.
+    `edges` has each replicate's offsets into the entries `[n_replicates + 1]`. `parts` has each
+    replicate's `alert_parts`, since the alerts themselves may be in another process.
     """
     digests = [[join_alerts(own) for own in parts]]
     for kind in KINDS[1:]:

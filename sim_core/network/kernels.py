@@ -1,9 +1,9 @@
-"""Compiled passes over the flows of some nodes: what a step does to each flow.
+"""Numba kernels for the per-flow work of a step.
 
-Loops run over flows innermost, so that they vectorise; sums have the order that is written here. A
-node's result depends on its own rows alone.
+The innermost loops run over flows so that they vectorise. The order of summation is fixed. A node's
+result depends only on its own rows.
 
-Shapes, where a function does not say otherwise: x `[n_nodes, n_features, n_flows]`; y, score, matched,
+Shapes, unless stated otherwise: x `[n_nodes, n_features, n_flows]`; y, score, matched,
 flagged and support `[n_nodes, n_flows]`; threshold, up, honest and count `[n_nodes]`; centroid and
 scale `[n_signatures, n_features]`; recent `[n_nodes, 32, n_features]`.
 """
@@ -26,11 +26,11 @@ def flag_flows(
     x: Any, score: Any, threshold: Any, up: Any, blacklist: Any, number: Any, centroid: Any, scale: Any,
     radius: Any, matched: Any, flagged: Any,
 ) -> None:  # fmt: skip
-    """Write which flows are strange.
+    """Flag anomalous and blacklisted flows.
 
-    `matched` are flows within `radius` of a held signature, `flagged` these and those above threshold.
-    `blacklist` `[n_nodes, capacity]` has the numbers of the signatures held, -1 is empty; `number`
-    `[n_signatures]` those of the known signatures, ascending. The radius is a root mean square distance.
+    `matched` marks flows within `radius` (root mean square) of a blacklisted signature. `flagged`
+    adds those above the threshold. `blacklist` `[n_nodes, capacity]` has signature numbers, or -1
+    for empty slots. `number` `[n_signatures]` has the known signatures' numbers, ascending.
     """
     n_nodes, n_features, n_flows = x.shape
     limit = float32(radius * radius * n_features)
@@ -63,13 +63,15 @@ def tally(
     replicate: Any, y: Any, score: Any, matched: Any, flagged: Any, up: Any, honest: Any, step: int,
     counts: Any, blocked: Any, caught: Any, alarms: Any, first_alarm: Any, histograms: Any,
 ) -> None:  # fmt: skip
-    """Add up what the metrics count of these nodes.
+    """Accumulate these nodes' metric counts.
 
-    `replicate` `[n_nodes]` is that of each. Added to: `counts` `[n_replicates, 2, 4]`, TP, FP, TN, FN of all nodes
-    that are up, and of the honest ones; `blocked` `[n_replicates]`, matched benign flows of honest nodes;
-    `histograms` `[n_replicates, 2, SCORE_BINS or 0]`, scores at honest nodes, for the step and for the run. Set:
-    `caught` `[n_replicates, n_families + 1]`, families of which an honest node flagged a flow. Written: `alarms`
-    `[n_nodes]`, flagged flows; `first_alarm` `[n_nodes]`, where still -1.
+    `replicate` `[n_nodes]` is each node's replicate. Outputs, updated in place:
+
+    - `counts` `[n_replicates, 2, 4]`: TP, FP, TN, FN of all running nodes and of the honest ones.
+    - `blocked` `[n_replicates]`: blacklisted benign flows at honest nodes.
+    - `histograms` `[n_replicates, 2, SCORE_BINS or 0]`: honest nodes' scores, per step and per run.
+    - `caught` `[n_replicates, n_families + 1]`: families flagged by an honest node.
+    - `alarms` and `first_alarm` `[n_nodes]`: flagged flows, and the first step with any.
     """
     n_nodes, n_flows = y.shape
     bits = score.view(np.uint32)
@@ -88,11 +90,11 @@ def tally(
         if flags > 0 and first_alarm[i] < 0:
             first_alarm[i] = step
         r = replicate[i]
-        for who in range(1 + honest[i]):
-            counts[r, who, TP] += tp
-            counts[r, who, FP] += flags - tp
-            counts[r, who, FN] += attacks - tp
-            counts[r, who, TN] += n_flows - flags - attacks + tp
+        for group in range(1 + honest[i]):
+            counts[r, group, TP] += tp
+            counts[r, group, FP] += flags - tp
+            counts[r, group, FN] += attacks - tp
+            counts[r, group, TN] += n_flows - flags - attacks + tp
         if not honest[i]:
             continue
         blocked[r] += benign_matched
@@ -104,14 +106,14 @@ def tally(
             if histogram.shape[2] == 0:
                 continue
             for b in range(n_flows):
-                place = int64(bits[i, b] >> uint32(16)) - FIRST_BIN
-                place = min(max(place, 0), SCORE_BINS - 1)
-                histogram[r, int64(y[i, b] > 0), place] += 1
+                score_bin = int64(bits[i, b] >> uint32(16)) - FIRST_BIN
+                score_bin = min(max(score_bin, 0), SCORE_BINS - 1)
+                histogram[r, int64(y[i, b] > 0), score_bin] += 1
 
 
 @njit(cache=True, nogil=True)
 def remember(recent: Any, count: Any, x: Any, flagged: Any, up: Any) -> None:
-    """Write each node's last unflagged flows into its ring `[n_nodes, 32, n_features]`."""
+    """Append unflagged flows to each node's ring buffer `[n_nodes, 32, n_features]`."""
     n_nodes, _, n_flows = x.shape
     for i in range(n_nodes):
         if not up[i]:
@@ -133,13 +135,13 @@ def draft_signatures(
     min_scale: Any, n_support: Any, centroid: Any, scale: Any, confidence: Any, is_true: Any,
     family: Any, dominant: Any,
 ) -> None:  # fmt: skip
-    """Write a signature over the supporting flows of each of `rows` `[n]`, which have at least one.
+    """Build a signature for each node in `rows` `[n]`. Each must have a supporting flow.
 
-    Centroid and scale are mean and standard deviation of the supporting flows, the scale at least
-    `min_scale`; confidence is the mean share by which their scores pass the threshold. A signature is true
-    if over half of the flows are attacks; its family is then the commonest of these, else 0. `protocol`
-    `[n_nodes, n_flows]` are IANA numbers, `dominant` the commonest. What is written is `[n]` or
-    `[n, n_features]`.
+    Centroid and scale are the mean and standard deviation (at least `min_scale`) of the supporting
+    flows. Confidence is the mean relative margin of their scores over the threshold. A signature is
+    true if over half of the flows are attacks. Its family is then the most common one, otherwise 0.
+    `dominant` is the most common IANA number in `protocol` `[n_nodes, n_flows]`. Outputs are `[n]`
+    or `[n, n_features]`.
     """
     n_features, n_flows = x.shape[1], x.shape[2]
     families = np.zeros(1 + np.iinfo(np.int16).max, np.int64)
@@ -184,9 +186,9 @@ def count_neighbours(
     recent: Any, count: Any, nodes: Any, rows: Any, centroid: Any, scale: Any, radius: Any,
     unseen_radius: Any, covered: Any, near: Any,
 ) -> None:  # fmt: skip
-    """Write how many recent flows of `nodes[k]` signature `rows[k]` covers, and how many lie near it.
+    """Count the recent flows of `nodes[k]` that are covered by, or near, signature `rows[k]`.
 
-    `radius` and `unseen_radius` are the largest root mean square distances of these.
+    The root mean square distance limits are `radius` and `unseen_radius` respectively.
     """
     n_features = recent.shape[2]
     limit = float32(radius * radius * n_features)
@@ -205,7 +207,7 @@ def count_neighbours(
 
 @njit(cache=True, nogil=True)
 def put_on_blacklists(blacklist: Any, count: Any, node: Any, number: Any) -> None:
-    """Put signatures into their nodes' rings, in this order; the oldest gives way."""
+    """Append signatures to their nodes' blacklists in order, evicting the oldest."""
     for k in range(node.shape[0]):
         i = node[k]
         blacklist[i, count[i] % blacklist.shape[1]] = number[k]

@@ -1,4 +1,4 @@
-"""Observables: a row of metrics for each step and replicate, and the summary of a run."""
+"""Per-step metrics and run summaries."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 IMMUNE_NODES = 0.95
 """Share of honest nodes that must be immune for a target to count as immunised."""
 FLOW_COUNTS = ("tp", "fp", "tn", "fn")
-BYTES_OF_A_FEATURE = 4
+BYTES_PER_FEATURE = 4
 PENDING, CONFIRMED = int(Outcome.PENDING), int(Outcome.CONFIRMED)
 
 
@@ -74,17 +74,17 @@ def aurocs(histograms: Ints) -> Doubles:
     """
     benign, attack = histograms[:, :, histograms.any(axis=(0, 1))].swapaxes(0, 1)
     upto = np.cumsum(benign, axis=1)
-    wins = (attack * (2 * upto - benign)).sum(axis=1)  # counted twice, to be whole
+    wins = (attack * (2 * upto - benign)).sum(axis=1)  # doubled to stay integer
     return ratio(wins / 2, benign.sum(axis=1) * attack.sum(axis=1))
 
 
 def summarise(state: State, targets: tuple[Target, ...], horizon: int) -> list[Metrics]:
-    """Return the metrics of each replicate at its horizon: a function of its state alone.
+    """Return each replicate's metrics at the horizon, computed from its state alone.
 
-    Ratios are taken of sums over honest nodes since `metrics.from_step`. Delays count from a
-    target's start and are restricted to its length, so that a target never noticed counts with
-    all of it; `detected_share` says how many were noticed by a confirmed signature. A node's run
-    length ends with its first alarm, or else at the horizon.
+    Ratios use sums over honest nodes since `metrics.from_step`. Delays count from a target's start
+    and are censored at its length, so an undetected target contributes its full length.
+    `detected_share` is the share of targets with a confirmed signature in time. A node's run length
+    ends at its first alarm or at the horizon.
     """
     n_replicates = len(state.totals)
     lengths = np.array([_length(t, horizon) for t in targets], dtype=np.float64)
@@ -145,7 +145,7 @@ def split_metrics(columns: Mapping[str, Doubles]) -> list[Metrics]:
 
 
 def _infected_shares(state: State) -> Doubles:
-    """Return the share of nodes infected by now, the mean over worms that have begun."""
+    """Return the share of nodes ever infected, averaged over the worms that have started."""
     infected, now = state.infected, state.step
     begun = ((infected >= 0) & (infected < now)).any(axis=2)
     n_infected = (((infected >= 0) & (infected <= now)).sum(axis=2) * begun).sum(axis=1)
@@ -159,33 +159,32 @@ def _length(target: Target, horizon: int) -> int:
 
 def record_metrics(
     net: SimulatedNetwork,
-    findings: StepDetections,
+    detections: StepDetections,
     arrived: Deliveries,
     decided: Proposals,
     up: Mask,
     infections: Ints,
 ) -> Entries:
-    """Return the row of metrics of this step of each replicate; add it to the totals.
+    """Return this step's metrics row for each replicate, and add it to the totals.
 
-    `findings` are what nodes found, `arrived` what reached them, `decided` the proposals as they stood when
-    this step's decisions fell, `up` the nodes that were up until then `[n_nodes]`, `infections` how many
-    nodes worms infected `[n_replicates]`.
+    `decided` is the proposal table right after this step's decisions. `up` `[n_nodes]` is the mask
+    of running nodes before churn. `infections` `[n_replicates]` counts new worm infections.
     """
     state, malicious = net.state, net.malicious
-    fell = np.flatnonzero(decided.decided == state.step)
-    counts = _count(net, findings, decided, fell) | _messages(net, arrived, up)
+    just_decided = np.flatnonzero(decided.decided == state.step)
+    counts = _count(net, detections, decided, just_decided) | _messages(net, arrived, up)
     counts["infected"] = infections
     counts["nodes_up"] = np.count_nonzero(up.reshape(net.n_replicates, -1), axis=1)
     if state.step >= net.config.metrics.from_step:
         state.totals += np.column_stack([counts[name] for name in METRIC_COUNTS])
-    _note_first_times(net, findings.caught, decided.take(fell))
+    _record_first_times(net, detections.caught, decided.take(just_decided))
     started = np.array([t.start <= state.step for t in net.traffic.targets], dtype=np.bool_)
     mean_reputation = state.reputation[:, 0] / (state.reputation[:, 0] + state.reputation[:, 1])
     return make_entries(
         METRICS,
         net.n_replicates,
         step=state.step,
-        auroc=aurocs(findings.histogram) if findings.histogram.size else np.nan,
+        auroc=aurocs(detections.histogram) if detections.histogram.size else np.nan,
         blacklist_coverage=_coverage(net, up),
         immunity_share=net.means(state.immune[:, started]),
         reputation_honest=net.means(mean_reputation, ~malicious),
@@ -194,15 +193,17 @@ def record_metrics(
     )
 
 
-def _note_first_times(net: SimulatedNetwork, caught: Mask, fell: Proposals) -> None:
-    """Note the first flag, confirmation and immunity of each target.
+def _record_first_times(net: SimulatedNetwork, caught: Mask, just_decided: Proposals) -> None:
+    """Record the first flag, confirmation and immunity of each target.
 
-    `caught` are the families that were flagged, `fell` the proposals that were decided in this step.
+    `caught` marks the families that were flagged in this step.
     """
     state = net.state
-    is_confirmed = fell.outcome == CONFIRMED
+    is_confirmed = just_decided.outcome == CONFIRMED
     confirmed = np.zeros_like(caught)
-    confirmed[fell.number[is_confirmed] >> RUN_BITS, fell.family[is_confirmed]] = True
+    confirmed[just_decided.number[is_confirmed] >> RUN_BITS, just_decided.family[is_confirmed]] = (
+        True
+    )
     for index, target in enumerate(net.traffic.targets):
         if target.start > state.step:
             continue
@@ -215,26 +216,26 @@ def _note_first_times(net: SimulatedNetwork, caught: Mask, fell: Proposals) -> N
 
 
 def _count(
-    net: SimulatedNetwork, findings: StepDetections, decided: Proposals, fell: Ints
+    net: SimulatedNetwork, detections: StepDetections, decided: Proposals, just_decided: Ints
 ) -> dict[str, Ints]:
-    """Return counts of flows, proposals, votes and decisions; `fell` are rows of `decided`."""
+    """Count flows, proposals, votes and decisions. `just_decided` indexes `decided`."""
     state, n, edges = net.state, net.n_replicates, net.edges
 
     def by_replicate(run: Array, kind: Array) -> Ints:
         return np.bincount(run * 4 + kind, minlength=4 * n).reshape(n, 4)
 
-    run, outcome = decided.number[fell] >> RUN_BITS, decided.outcome[fell]
+    run, outcome = decided.number[just_decided] >> RUN_BITS, decided.outcome[just_decided]
     outcomes, confirmed = by_replicate(run, outcome), outcome == CONFIRMED
-    truths = by_replicate(run[confirmed], decided.is_true[fell[confirmed]])
-    waited = np.bincount(run, state.step - decided.step[fell], minlength=n).astype(np.int64)
+    truths = by_replicate(run[confirmed], decided.is_true[just_decided[confirmed]])
+    waited = np.bincount(run, state.step - decided.step[just_decided], minlength=n).astype(np.int64)
     pending = state.proposals.number[state.proposals.outcome == PENDING] >> RUN_BITS
     voters = np.repeat(np.arange(n), np.diff(edges["vote"]))
     ballots = by_replicate(voters, net.entries["vote"]["ballot"])
     return {
-        **{name: findings.counts[:, 0, k] for k, name in enumerate(FLOW_COUNTS)},
-        **{f"honest_{name}": findings.counts[:, 1, k] for k, name in enumerate(FLOW_COUNTS)},
-        "benign_blocked": findings.benign_blocked,
-        "alerts": findings.alarms.reshape(n, -1).sum(axis=1),
+        **{name: detections.counts[:, 0, k] for k, name in enumerate(FLOW_COUNTS)},
+        **{f"honest_{name}": detections.counts[:, 1, k] for k, name in enumerate(FLOW_COUNTS)},
+        "benign_blocked": detections.benign_blocked,
+        "alerts": detections.alarms.reshape(n, -1).sum(axis=1),
         "proposals": np.diff(edges["proposal"]),
         "supports": np.diff(edges["support"]),
         "votes_accept": ballots[:, Ballot.ACCEPT],
@@ -251,7 +252,7 @@ def _count(
 
 
 def _messages(net: SimulatedNetwork, arrived: Deliveries, up: Mask) -> dict[str, Ints]:
-    """Return the messages of this step: what travelled, and proposals and votes to the ledger."""
+    """Count this step's messages: dissemination, plus proposals and votes sent to the ledger."""
     kind, counts, entries = net.config.dissemination.kind, arrived.counts, net.entries
     direct = written = np.zeros(net.n_replicates, dtype=np.int64)
     if kind not in ("none", "centralised"):
@@ -265,7 +266,7 @@ def _messages(net: SimulatedNetwork, arrived: Deliveries, up: Mask) -> dict[str,
     )
     if kind == "centralised":
         flows = up.reshape(net.n_replicates, -1).sum(axis=1) * net.config.simulation.flows_per_node
-        carried = carried + flows * net.references.shape[-1] * BYTES_OF_A_FEATURE
+        carried = carried + flows * net.references.shape[-1] * BYTES_PER_FEATURE
     return {
         "messages_sent": counts[:, SENT] + direct,
         "messages_delivered": counts[:, DELIVERED] + direct,

@@ -1,8 +1,8 @@
-"""What nodes do by themselves: observe, detect, learn, draft signatures, judge those of others.
+"""The node-local phases of a step: observe, detect, learn, draft and evaluate signatures.
 
-A partition holds the rows of some nodes, of one replicate or of several side by side, and goes through them
-in chunks that fit into the cache. What it tells the network is whole numbers, or a node's own: those of
-several partitions, added up in node order, give the same bits for any number of partitions.
+A partition owns a range of nodes from one or more replicates and processes them in cache-sized
+chunks. It returns only integer counts and per-node values, so the combined result is bit-identical
+for any number of partitions.
 """
 
 from __future__ import annotations
@@ -43,17 +43,18 @@ from quorumlab.sim_core.network.traffic.side_by_side import SideBySide
 from quorumlab.sim_core.simulation import Entries
 
 CHUNK_FLOATS = 1 << 18
-"""Features of the nodes that are gone through at once: a megabyte, so that it stays in cache."""
+"""Feature values per chunk: one MiB, so that a chunk stays in the CPU cache."""
 CENTRAL_WARMUP_NODES = 1_024
-"""Nodes whose warm-up flows start the centre's detector at most."""
+"""Maximum number of nodes whose warm-up flows fit the central detector."""
 PAIRS_AT_ONCE = 4_096
 MIN_SCALE = 0.5
-"""Smallest scale of a signature's feature, in standard deviations of benign traffic: a few equal flows must
-not make a signature that matches nothing else."""
+"""Minimum scale of a signature's feature, in standard deviations of benign traffic. Without it, a
+few equal flows would give a signature that matches nothing else."""
 MIN_HISTORY = 8
-"""Recent flows below which a node abstains: a quarter of what it remembers."""
+"""A node with fewer recent flows abstains. This is a quarter of its buffer."""
 MIN_NEIGHBOURS, NEIGHBOUR_RADIUS = 3, 4.0
-"""A centroid counts as seen with so many recent flows within this distance, twice that of a match by default."""
+"""A centroid counts as seen if this many recent flows are within this radius (twice the default
+match radius)."""
 
 
 @dataclass
@@ -72,7 +73,7 @@ class Drafts(Table):
 
 @dataclass(frozen=True)
 class StepInputs:
-    """What the network tells its nodes before they go through a step; arrays of all nodes."""
+    """The network state that nodes need for one step."""
 
     step: int
     up: Mask
@@ -80,22 +81,22 @@ class StepInputs:
     able: Mask
     """May propose: no proposal pending, cool-down over `[n_nodes]`."""
     awake: Mask
-    """Liars that have turned `[n_nodes]`."""
+    """Whether a node's malicious behaviour is active `[n_nodes]`."""
     infected: Mask
-    """Who is infectious with which worm `[n_campaigns, n_nodes]`."""
+    """Infectious nodes of each worm `[n_campaigns, n_nodes]`."""
     blacklist: Ints
     """`[n_nodes, capacity]`."""
     signatures: Signatures
     received: Received
     received_radius: float
-    """Match radius of the step in which they were received."""
+    """Match radius in the step when the `received` signatures arrived."""
     wants_histogram: bool
-    """Whether this step's own histogram of scores is asked for."""
+    """Whether to compute a score histogram for this step alone."""
     counts_histogram: bool
     """Whether this step counts in the run's histogram."""
 
     def of(self, first: int, last: int) -> StepInputs:
-        """Return the inputs to the nodes from `first` to before `last`."""
+        """Return the inputs for nodes `first` to `last - 1`."""
         if last - first == len(self.up):
             return self
         node = self.received.node
@@ -114,7 +115,7 @@ class StepInputs:
 
 @dataclass
 class StepDetections:
-    """What nodes found in a step; counts have a row for each replicate."""
+    """The nodes' detection results for one step. Counts have one row per replicate."""
 
     counts: Ints
     """TP, FP, TN, FN of nodes that are up, and of the honest ones `[n_replicates, 2, 4]`."""
@@ -125,17 +126,16 @@ class StepDetections:
     alarms: NDArray[np.int32]
     """Flagged flows of each node `[n_nodes]`."""
     histogram: Ints
-    """Scores of this step at honest nodes `[n_replicates, 2, SCORE_BINS]`; without columns where not
-    asked for."""
+    """This step's scores at honest nodes `[n_replicates, 2, SCORE_BINS]`. Empty unless requested."""
     drafts: Drafts
     alert_parts: list[list[tuple[bytes, int]]]
-    """Per replicate, SHA-256 and number of the alerts of each block of 64 nodes that has any."""
+    """Per replicate, the SHA-256 and alert count of each non-empty node block."""
     alerts: Entries
-    """The alerts themselves, in order of node and flow; none where nobody keeps them."""
+    """Alerts by node and flow. Empty unless the ledger stores them."""
 
     @classmethod
     def join(cls, parts: Sequence[StepDetections]) -> StepDetections:
-        """Return what several partitions of one network found, in node order."""
+        """Combine the results of a network's partitions, given in node order."""
         first, *others = parts
         if not others:
             return first
@@ -152,7 +152,7 @@ class StepDetections:
 
 
 class NodePartition:
-    """The nodes from `first` on, in this process: all of them, or some of one replicate."""
+    """A range of nodes starting at `first`: all nodes of a batch, or part of one replicate."""
 
     def __init__(
         self,
@@ -166,7 +166,7 @@ class NodePartition:
         keeps_alerts: bool,
         traffic: Traffic | None = None,
     ) -> None:
-        """Start from warm-up, or from `nodes`, the state of these nodes, and go on with `histogram`.
+        """Warm up the nodes, or resume from `nodes` and `histogram`.
 
         Raises:
             DataError: a data file of the traffic is missing or damaged.
@@ -182,47 +182,50 @@ class NodePartition:
         self._keeps_alerts = keeps_alerts
         if histogram is None:
             histogram = np.zeros((len(streams), 2, SCORE_BINS), dtype=np.int64)
-        self._histogram, self._of_step = histogram, np.zeros_like(histogram)
+        self._histogram, self._step_histogram = histogram, np.zeros_like(histogram)
         n_flows, n_features = config.simulation.flows_per_node, len(self.traffic.feature_names)
         self.detectors = [make_detector(config.detector, s) for s in streams]
         if not self.detectors[0].is_random:
             self.detectors = self.detectors[:1]
-        self._parts = self._cut(CHUNK_FLOATS // (n_flows * n_features))
-        size = max(stop - start for start, stop in self._parts)
+        self._chunks = self._plan_chunks(CHUNK_FLOATS // (n_flows * n_features))
+        size = max(stop - start for start, stop in self._chunks)
         self._flows = Flows.empty(size, n_flows, n_features)
         self._masks = np.zeros((2, size, n_flows), dtype=np.bool_)
         self.nodes = self._initial_nodes() if nodes is None else nodes
 
     def detect(self, inputs: StepInputs) -> StepDetections:
-        """Go through phases 1 to 4 of a step, up to the drafts."""
+        """Run phases 1 to 4 of a step, up to drafting signatures."""
         self._forget(inputs)
         if inputs.wants_histogram:
-            self._of_step[:] = 0
+            self._step_histogram[:] = 0
         n, n_features = self.n_replicates, len(self.traffic.feature_names)
-        found = StepDetections(
+        detections = StepDetections(
             counts=np.zeros((n, 2, 4), dtype=np.int64),
             benign_blocked=np.zeros(n, dtype=np.int64),
             caught=np.zeros((n, len(self.traffic.families) + 1), dtype=np.bool_),
             alarms=np.zeros(len(self._malicious), dtype=np.int32),
-            histogram=self._of_step if inputs.wants_histogram else self._of_step[..., :0],
+            histogram=self._step_histogram
+            if inputs.wants_histogram
+            else self._step_histogram[..., :0],
             drafts=Drafts.empty(features=n_features),
             alert_parts=[[] for _ in range(n)],
             alerts=np.zeros(0, dtype=ALERT),
         )
         parts = [
-            self._detect_part(inputs.of(start, stop), start, stop, found)
-            for start, stop in self._parts
+            self._detect_chunk(inputs.of(start, stop), start, stop, detections)
+            for start, stop in self._chunks
         ]
-        found.drafts = found.drafts.append(*(drafts for drafts, _ in parts))
-        found.alerts = np.concatenate([alerts for _, alerts in parts])
-        return found
+        detections.drafts = detections.drafts.append(*(drafts for drafts, _ in parts))
+        detections.alerts = np.concatenate([alerts for _, alerts in parts])
+        return detections
 
     def evaluate_signatures(
         self, centroid: Floats, scale: Floats, row: Ints, node: Ints
     ) -> NDArray[np.uint8]:
-        """Return opinions; pairs are judged independently, in slices that bound memory.
+        """Return the honest ballot of each (signature, node) pair, in slices to bound memory.
 
-        Accepted is what the own detector finds strange and what covers little of the own traffic.
+        A node accepts a signature that its detector scores as anomalous and that covers little of
+        its recent traffic.
         """
         ballots = np.zeros(len(row), dtype=np.uint8)
         for start in range(0, len(row), PAIRS_AT_ONCE):
@@ -236,15 +239,15 @@ class NodePartition:
         """Return the state of these nodes, and the histograms of scores."""
         return self.nodes, self._histogram
 
-    def _cut(self, fitting: int) -> list[tuple[int, int]]:
-        """Return the rows that are gone through at once, of which so many fit into the cache.
+    def _plan_chunks(self, max_rows: int) -> list[tuple[int, int]]:
+        """Return the row range of each chunk, given that `max_rows` rows fit in the cache.
 
-        They are some replicates, or else whole blocks of one.
+        A chunk consists of whole replicates, or of whole node blocks of one replicate.
         """
         size = len(self._malicious)
         is_single = len(self.detectors) > 1 or isinstance(self.traffic, SideBySide)
         unit = BLOCK_NODES if self.n_replicates == 1 and not self.is_central else self.n_nodes
-        width = max(unit, fitting // unit * unit)
+        width = max(unit, max_rows // unit * unit)
         if self.is_central or is_single:
             width = unit
         return [(start, min(start + width, size)) for start in range(0, size, width)]
@@ -255,9 +258,9 @@ class NodePartition:
     def _evaluate_signatures(self, centroid: Floats, scale: Floats, row: Ints, node: Ints) -> Array:
         settings, nodes = self.config.voting, self.nodes
         score = np.empty(len(row), dtype=np.float32)
-        for detector, state, mine, judges in self._judges(node):
-            flows = centroid[row[mine]][:, None]
-            score[mine] = detector.score(state, flows, judges)[:, 0]
+        for detector, state, selected, state_rows in self._by_detector(node):
+            flows = centroid[row[selected]][:, None]
+            score[selected] = detector.score(state, flows, state_rows)[:, 0]
         covered, near = np.zeros((2, len(row)), dtype=np.int64)
         kernels.count_neighbours(
             nodes.recent, nodes.recent_count, node, row, centroid, scale,
@@ -272,19 +275,24 @@ class NodePartition:
             ballot = np.where(near < MIN_NEIGHBOURS, Ballot.ABSTAIN, ballot)
         return ballot
 
-    def _judges(self, node: Ints) -> Iterator[tuple[Detector, DetectorState, Mask, Ints]]:
-        """Yield detector and state of these nodes, which of them it judges, and by which row each."""
+    def _by_detector(self, node: Ints) -> Iterator[tuple[Detector, DetectorState, Mask, Ints]]:
+        """Group nodes by detector. Yield the detector, its state, the nodes' mask and state rows."""
         size = len(self.nodes.threshold) // len(self.detectors)
         for k in np.unique(node // size).tolist():
             state = self.nodes.slice(k * size, (k + 1) * size).detector
-            mine = node // size == k
-            row = node[mine] - k * size
-            yield self.detectors[k], state, mine, row // self.n_nodes if self.is_central else row
+            selected = node // size == k
+            row = node[selected] - k * size
+            yield (
+                self.detectors[k],
+                state,
+                selected,
+                row // self.n_nodes if self.is_central else row,
+            )
 
-    def _detect_part(
-        self, inputs: StepInputs, start: int, stop: int, found: StepDetections
+    def _detect_chunk(
+        self, inputs: StepInputs, start: int, stop: int, detections: StepDetections
     ) -> tuple[Drafts, Entries]:
-        """Return drafts and alerts of the nodes from row `start` to before `stop`; add to `found`."""
+        """Return drafts and alerts for rows `start` to `stop - 1`, and update `detections`."""
         nodes, size, up = self.nodes.slice(start, stop), stop - start, inputs.up
         malicious, detector = self._malicious[start:stop], self._detector(start)
         first = self.first + start
@@ -292,7 +300,7 @@ class NodePartition:
             inputs.step, first, first + size, infected=inputs.infected, into=self._flows
         )
         replicate = np.arange(first, first + size) // self.n_nodes
-        x, seen = flows_innermost(flows.x), self._seen(flows.x, up)
+        x, seen = flows_innermost(flows.x), self._detector_input(flows.x, up)
         score = self._score(detector, nodes, seen, up)
         threshold = self._thresholds(nodes.threshold, score, up)
         matched, flagged = self._masks[:, :size]
@@ -302,37 +310,37 @@ class NodePartition:
             self.config.signature.match_radius, matched, flagged,
         )  # fmt: skip
         total = self._histogram if inputs.counts_histogram else self._histogram[..., :0]
-        alarms = found.alarms[start:stop]
+        alarms = detections.alarms[start:stop]
         kernels.tally(
-            replicate, flows.y, score, matched, flagged, up, up & ~malicious, inputs.step, found.counts,
-            found.benign_blocked, found.caught, alarms, nodes.first_alarm,
-            (found.histogram, total),
+            replicate, flows.y, score, matched, flagged, up, up & ~malicious, inputs.step, detections.counts,
+            detections.benign_blocked, detections.caught, alarms, nodes.first_alarm,
+            (detections.histogram, total),
         )  # fmt: skip
         alarmed = up & (score > threshold[:, None]).any(axis=1)
         self._learn(detector, nodes, seen, up, alarmed, up[:, None] & ~flagged)
         kernels.remember(nodes.recent, nodes.recent_count, x, flagged, up)
         able = up & inputs.able
-        support = flagged & ~matched & able[:, None]  # what no held signature explains
-        lying = np.flatnonzero(able & malicious & inputs.awake)
-        if lying.size and not self.is_central:
-            support[lying] = self.adversary.supporting_flows(
-                support[lying], score[lying], flagged[lying], self.config.signature
+        support = flagged & ~matched & able[:, None]  # not already blacklisted
+        attacking = np.flatnonzero(able & malicious & inputs.awake)
+        if attacking.size and not self.is_central:
+            support[attacking] = self.adversary.supporting_flows(
+                support[attacking], score[attacking], flagged[attacking], self.config.signature
             )
         rows = np.flatnonzero(support.sum(axis=1) >= self.config.signature.min_support)
         drafts = self._draft(rows, support, flows, x, score, threshold)
         entries, owner = self._alerts(inputs.step, flows, score, flagged, matched)
-        place = 0
+        offset = 0
         for part in alert_parts(entries, owner):
-            found.alert_parts[owner[place]].append(part)
-            place += part[1]
+            detections.alert_parts[owner[offset]].append(part)
+            offset += part[1]
         return drafts, entries if self._keeps_alerts else entries[:0]
 
-    def _seen(self, x: Floats, up: Mask) -> Floats:
+    def _detector_input(self, x: Floats, up: Mask) -> Floats:
         """Return flows `[n_detectors, n_flows, n_features]`: the centre sees those of all nodes."""
         return x[up].reshape(1, -1, x.shape[2]) if self.is_central else x
 
     def _score(self, detector: Detector, nodes: Nodes, seen: Floats, up: Mask) -> Floats:
-        """Return the scores of a part `[n_nodes, n_flows]`; those of nodes that are down mean nothing."""
+        """Return a chunk's scores `[n_nodes, n_flows]`, undefined for nodes that are down."""
         score = detector.score(nodes.detector, seen)
         if not self.is_central:
             return score
@@ -341,7 +349,7 @@ class NodePartition:
         return spread
 
     def _thresholds(self, kept: Floats, score: Floats, up: Mask) -> Floats:
-        """Return the thresholds that hold in this step `[n_nodes]`; the centre has one for all."""
+        """Return this step's thresholds `[n_nodes]`. The centre uses one for all nodes."""
         settings = self.config.detector.threshold
         if settings.mode != "quantile" or not up.any():
             return kept
@@ -356,20 +364,20 @@ class NodePartition:
         seen: Floats,
         up: Mask,
         alarmed: Mask,
-        ordinary: Mask,
+        unflagged: Mask,
     ) -> None:
-        """Let charts follow all flows, and detectors learn those that were not flagged."""
+        """Update control charts with all flows, and train detectors on the unflagged ones."""
         if self.is_central:
-            ordinary = ordinary[up].reshape(1, -1)
+            unflagged = unflagged[up].reshape(1, -1)
             up, alarmed = np.array([True]), np.array([alarmed.any()])
         detector.advance(nodes.detector, seen, up, alarmed)
         if self.config.detector.learn:
-            detector.learn(nodes.detector, seen, ordinary)
+            detector.learn(nodes.detector, seen, unflagged)
 
     def _draft(
         self, rows: Ints, support: Mask, flows: Flows, x: Floats, score: Floats, threshold: Floats
     ) -> Drafts:
-        """Return the signatures over the supporting flows of the part's nodes in `rows`."""
+        """Return the signatures over the supporting flows of the chunk's nodes in `rows`."""
         drafts = Drafts.empty(len(rows), features=x.shape[1])
         if not rows.size:
             return drafts
@@ -384,7 +392,7 @@ class NodePartition:
     def _alerts(
         self, step: int, flows: Flows, score: Floats, flagged: Mask, matched: Mask
     ) -> tuple[Entries, Ints]:
-        """Return an alert for each flagged flow of the part, by node and flow, and its replicate."""
+        """Return an alert for each flagged flow of the chunk, by node and flow, and its replicate."""
         row, flow = np.divmod(np.flatnonzero(flagged), score.shape[1])
         replicate, node = np.divmod(flows.first + row, self.n_nodes)
         entries = make_entries(
@@ -400,19 +408,19 @@ class NodePartition:
         return entries, replicate
 
     def _forget(self, inputs: StepInputs) -> None:
-        """Let windowed detectors drop what newly received signatures match."""
-        got = inputs.received
-        if len(got) and not self.is_central:
+        """Remove flows that match newly received signatures from the detectors' windows."""
+        received = inputs.received
+        if len(received) and not self.is_central:
             known = inputs.signatures
-            got = got.take(np.isin(got.number, known.number))
-            row = np.searchsorted(known.number, got.number)
-            for detector, state, mine, rows in self._judges(got.node):
-                matches = known.centroid[row[mine]], known.scale[row[mine]]
+            received = received.take(np.isin(received.number, known.number))
+            row = np.searchsorted(known.number, received.number)
+            for detector, state, selected, rows in self._by_detector(received.node):
+                matches = known.centroid[row[selected]], known.scale[row[selected]]
                 detector.forget(state, rows, *matches, inputs.received_radius)
 
     def _initial_nodes(self) -> Nodes:
-        """Return the state after warm-up, made part by part."""
-        parts = [(self.first + start, stop - start) for start, stop in self._parts]
+        """Return the state after warm-up, built chunk by chunk."""
+        parts = [(self.first + start, stop - start) for start, stop in self._chunks]
         return Nodes.join(
             [self._warm_up(self._detector(first), first, size) for first, size in parts]
         )
@@ -422,8 +430,8 @@ class NodePartition:
         settings = self.config.detector.threshold
         n_seen = min(size, CENTRAL_WARMUP_NODES) if self.is_central else size
         warmup = self.traffic.warmup(first, first + n_seen)
-        is_pool = len(warmup) == 1 != size  # all nodes start alike
-        seen = warmup if is_pool else self._seen(warmup, all_flows(warmup)[:, 0])
+        is_pool = len(warmup) == 1 != size  # all nodes share one warm-up
+        seen = warmup if is_pool else self._detector_input(warmup, all_flows(warmup)[:, 0])
         state = detector.init(1 if self.is_central else size, seen, first=first % self.n_nodes)
         rows: Any = np.zeros(1, dtype=np.int64) if is_pool else None
         score = detector.score(state, seen, rows)

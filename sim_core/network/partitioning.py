@@ -1,7 +1,7 @@
-"""One network cut into parts that run side by side, exchanging only what the network needs.
+"""Split one network into partitions that run in parallel.
 
-The first part lives with the network, the others behind handles (Ray actors, for example). Parts are whole
-blocks of 64 nodes, joined in node order: the same bits for any number of parts.
+The first partition is local. The others are remote objects such as Ray actors. Partitions consist
+of whole node blocks and are combined in node order, so their number does not affect results.
 """
 
 from __future__ import annotations
@@ -25,23 +25,23 @@ from quorumlab.sim_core.simulation import ExecutionOptions, RemoteObject
 
 
 class PartitionReplica(NodePartition):
-    """A part in another process. What arrives there cannot be written, so it is copied."""
+    """A partition in another process. It copies its arguments, which arrive read-only."""
 
     def __init__(self, options: dict[str, Any]) -> None:
-        """Open the part with these arguments of `NodePartition`."""
+        """Create the partition from the keyword arguments of `NodePartition`."""
         super().__init__(**deepcopy(options))
 
     def detect(self, inputs: StepInputs) -> StepDetections:
-        """Go through phases 1 to 4 of a step, up to the drafts."""
+        """Run phases 1 to 4 of a step, up to drafting signatures."""
         return super().detect(deepcopy(inputs))
 
     def evaluate_signatures(self, centroid: Floats, scale: Floats, row: Ints, node: Ints) -> Array:
-        """Return honest opinions."""
+        """Return the honest ballots."""
         return super().evaluate_signatures(*deepcopy((centroid, scale, row, node)))
 
 
 class Partitions:
-    """All nodes of a network: the first part here, the others in other processes, if there are any."""
+    """All partitions of a network: one local, and optionally others in remote processes."""
 
     def __init__(
         self,
@@ -52,15 +52,15 @@ class Partitions:
         state: State | None,
         options: ExecutionOptions,
     ) -> None:
-        """Start from warm-up, or go on from a state.
+        """Warm up the nodes, or resume from a state.
 
         Raises:
-            ConfigurationError: the network cannot be cut, as one detector sees all of it.
+            ConfigurationError: a centralised network cannot be partitioned.
         """
         n_partitions = 1 if options.open_remote is None else options.partitions
         if config.dissemination.kind == "centralised" and n_partitions > 1:
             raise ConfigurationError(
-                "dissemination=centralised has one detector for all nodes and cannot be cut: set "
+                "dissemination=centralised has one detector for all nodes and cannot be partitioned: set "
                 "executor.partitions=1"
             )
         self._edges = cut_edges(len(malicious), n_partitions)
@@ -77,48 +77,50 @@ class Partitions:
             for first, last in pairwise(self._edges)
         ]
         self._local = NodePartition(**parts[0], traffic=traffic)
-        self._parts: list[tuple[RemoteObject, int, int]] = []
+        self._remotes: list[tuple[RemoteObject, int, int]] = []
         if options.open_remote is not None:
             remotes = [options.open_remote(PartitionReplica, part) for part in parts[1:]]
-            self._parts = list(zip(remotes, self._edges[1:-1], self._edges[2:], strict=True))
+            self._remotes = list(zip(remotes, self._edges[1:-1], self._edges[2:], strict=True))
 
     def detect(self, inputs: StepInputs) -> StepDetections:
-        """Let all parts go through a step at the same time."""
-        waiting = [
-            remote.submit("detect", inputs.of(first, last)) for remote, first, last in self._parts
+        """Run detection on all partitions in parallel."""
+        pending = [
+            remote.submit("detect", inputs.of(first, last)) for remote, first, last in self._remotes
         ]
-        mine = self._local.detect(inputs.of(0, self._edges[1]))
-        return StepDetections.join([mine, *(wait() for wait in waiting)])
+        local = self._local.detect(inputs.of(0, self._edges[1]))
+        return StepDetections.join([local, *(wait() for wait in pending)])
 
     def evaluate_signatures(self, centroid: Floats, scale: Floats, row: Ints, node: Ints) -> Array:
-        """Return the opinion of each pair's node, asked where it lives."""
+        """Return the honest ballot of each pair, computed by the node's partition."""
         ballots = np.zeros(len(row), dtype=np.uint8)
-        waiting = []
-        for remote, first, last in self._parts:
-            there = np.flatnonzero((node >= first) & (node < last))
-            if there.size:
+        pending = []
+        for remote, first, last in self._remotes:
+            remote_pairs = np.flatnonzero((node >= first) & (node < last))
+            if remote_pairs.size:
                 wait = remote.submit(
-                    "evaluate_signatures", centroid, scale, row[there], node[there]
+                    "evaluate_signatures", centroid, scale, row[remote_pairs], node[remote_pairs]
                 )
-                waiting.append((there, wait))
-        here = np.flatnonzero(node < self._edges[1])
-        ballots[here] = self._local.evaluate_signatures(centroid, scale, row[here], node[here])
-        for there, wait in waiting:
-            ballots[there] = wait()
+                pending.append((remote_pairs, wait))
+        local_pairs = np.flatnonzero(node < self._edges[1])
+        ballots[local_pairs] = self._local.evaluate_signatures(
+            centroid, scale, row[local_pairs], node[local_pairs]
+        )
+        for remote_pairs, wait in pending:
+            ballots[remote_pairs] = wait()
         return ballots
 
     def collect(self) -> tuple[Nodes, Ints]:
         """Return the state of all nodes in node order, and the sum of the histograms."""
-        if not self._parts:
+        if not self._remotes:
             return self._local.collect()
-        waiting = [remote.submit("collect") for remote, _, _ in self._parts]
-        parts = [self._local.collect(), *(wait() for wait in waiting)]
+        pending = [remote.submit("collect") for remote, _, _ in self._remotes]
+        parts = [self._local.collect(), *(wait() for wait in pending)]
         nodes = Nodes.join([nodes for nodes, _ in parts])
         return nodes, np.sum([histogram for _, histogram in parts], axis=0)
 
 
 def cut_edges(n_nodes: int, n_partitions: int) -> list[int]:
-    """Return the first node of each part, and the number of nodes: whole blocks, evenly dealt.
+    """Return partition boundaries that distribute whole node blocks evenly.
 
     >>> cut_edges(200, 2)
     [0, 128, 200]

@@ -1,6 +1,6 @@
-"""The phases of a step in which the network acts as a whole; nodes' own phases are in `node_partition`.
+"""The network-wide phases of a step. Node-local phases are in `node_partition`.
 
-Each changes the state that it is named for and returns what it leaves for the ledger;
+Each phase updates the state and records its ledger entries.
 `SimulatedNetwork.step` calls them in order. Details: docs/explanation/model.md.
 """
 
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
 
 PENDING, CONFIRMED, EXPIRED = map(int, (Outcome.PENDING, Outcome.CONFIRMED, Outcome.EXPIRED))
 NO_BALLOT, ACCEPT, REJECT = map(int, (Ballot.NONE, Ballot.ACCEPT, Ballot.REJECT))
-"""As plain numbers: compiled code and comparisons of arrays are slow with enumerations."""
+"""Plain integers, because enums are slow in compiled code and array comparisons."""
 _REGISTERED = 4
 AUROC_STEPS = 10
-"""Steps between two values of the per-step AUROC, which takes a histogram of all scores."""
+"""Interval of the per-step AUROC, which needs a histogram of all scores."""
 
 
 def step_inputs(config: NetworkConfig, state: State, received_radius: float) -> StepInputs:
-    """Return what nodes need to know before phases 1 to 4; the radius is that of the step before."""
+    """Return the inputs to phases 1 to 4. `received_radius` is the previous step's match radius."""
     able = state.ready_step <= state.step
     pending = state.proposals.outcome == PENDING
     infected = infected_now(config, state.infected, state.step)
@@ -59,13 +59,13 @@ def step_inputs(config: NetworkConfig, state: State, received_radius: float) -> 
 
 
 def vote(net: SimulatedNetwork) -> None:
-    """Phase 6: let each node vote once on each proposal that it holds and has a seat for; record the votes."""
+    """Phase 6: each eligible voter votes once on each pending proposal it has received."""
     state, proposals = net.state, net.state.proposals
     pending = np.flatnonzero(proposals.outcome == PENDING)
     voters = proposals.voters[pending]
-    may = net.dissemination.holding(proposals, pending) & (voters >= 0)
-    may &= (proposals.ballots[pending] == NO_BALLOT) & state.up[voters]
-    index, seat = np.nonzero(may)
+    eligible = net.dissemination.holding(proposals, pending) & (voters >= 0)
+    eligible &= (proposals.ballots[pending] == NO_BALLOT) & state.up[voters]
+    index, seat = np.nonzero(eligible)
     row, node = pending[index], voters[index, seat].astype(np.int64)
     ballots = _ballots(net, row, node) if row.size else np.zeros(0, dtype=np.uint8)
     proposals.ballots[row, seat] = ballots
@@ -78,29 +78,29 @@ def vote(net: SimulatedNetwork) -> None:
 def _ballots(net: SimulatedNetwork, row: Ints, node: Ints) -> NDArray[np.uint8]:
     """Return the ballot of `node[k]` on the proposal in `row[k]`."""
     proposals, settings = net.state.proposals, net.config.voting
-    if settings.mode == "competence":  # right with a probability, each on its own
+    if settings.mode == "competence":  # independently correct with a fixed probability
         is_right = vote_uniforms(net, "votes", row, node) < settings.competence
         accept = proposals.is_true[row] == is_right
         opinion = np.where(accept, Ballot.ACCEPT, Ballot.REJECT).astype(np.uint8)
     else:
         opinion = net.partitions.evaluate_signatures(proposals.centroid, proposals.scale, row, node)
     if net.config.dissemination.kind == "centralised":
-        return opinion  # the centre votes, and it is trusted
+        return opinion  # the centre is trusted
     active = net.malicious & net.state.awake
-    lying = np.flatnonzero(active[node])
-    if lying.size:
-        proposer = proposals.proposer[row[lying]]
-        opinion[lying] = net.adversary.ballots(
-            opinion[lying],
-            own=proposer == node[lying],
+    attacking = np.flatnonzero(active[node])
+    if attacking.size:
+        proposer = proposals.proposer[row[attacking]]
+        opinion[attacking] = net.adversary.ballots(
+            opinion[attacking],
+            own=proposer == node[attacking],
             by_malicious=active[proposer],
-            uniforms=vote_uniforms(net, "adversary", row[lying], node[lying]),
+            uniforms=vote_uniforms(net, "adversary", row[attacking], node[attacking]),
         )
     return opinion
 
 
 def vote_uniforms(net: SimulatedNetwork, purpose: Purpose, row: Ints, node: Ints) -> Doubles:
-    """Return a uniform number per pair, which belongs to (proposal, node) for good."""
+    """Return a uniform random number per (proposal, node) pair, independent of the step."""
     out, number = np.empty(len(row), dtype=np.uint32), net.state.proposals.number[row]
     keys = np.array([streams.key(purpose) for streams in net.streams])[number >> RUN_BITS]
     pick_words(out, node % net.n_nodes, (number & NUMBER) + 1, keys[:, 0], keys[:, 1])
@@ -108,37 +108,41 @@ def vote_uniforms(net: SimulatedNetwork, purpose: Purpose, row: Ints, node: Ints
 
 
 def decide_proposals(net: SimulatedNetwork) -> None:
-    """Phase 7: apply the consensus rule; record the decisions that fall in this step."""
+    """Phase 7: apply the consensus rule and record this step's decisions."""
     config, state, proposals = net.config, net.state, net.state.proposals
     rows = np.flatnonzero(proposals.outcome == PENDING)
     ballots, voters = proposals.ballots[rows], proposals.voters[rows]
-    heads = tally_ballots(ballots, voters, np.ones(len(state.up), dtype=np.int64))
-    weights = heads
+    counts = tally_ballots(ballots, voters, np.ones(len(state.up), dtype=np.int64))
+    weights = counts
     if config.consensus.kind == "weighted":
         weights = tally_ballots(ballots, voters, vote_weights(state.reputation))
     due = state.step - proposals.step[rows] >= config.consensus.vote_deadline
-    outcome = decide(config.consensus, heads, weights, due)
-    fell = np.flatnonzero(outcome != PENDING)
-    decided = rows[fell]
-    proposals.outcome[decided] = outcome[fell]
+    outcome = decide(config.consensus, counts, weights, due)
+    closed = np.flatnonzero(outcome != PENDING)
+    decided = rows[closed]
+    proposals.outcome[decided] = outcome[closed]
     proposals.decided[decided] = state.step
-    accept, reject, registered = heads.accept[fell], heads.reject[fell], heads.registered[fell]
+    accept, reject, registered = (
+        counts.accept[closed],
+        counts.reject[closed],
+        counts.registered[closed],
+    )
     net.record(
         "decision",
         proposals.number[decided],
-        outcome=outcome[fell],
+        outcome=outcome[closed],
         accept=accept,
         reject=reject,
-        abstain=registered - heads.outstanding[fell] - accept - reject,
+        abstain=registered - counts.outstanding[closed] - accept - reject,
         registered=registered,
-        ballots=pack_ballots(ballots[fell]),
+        ballots=pack_ballots(ballots[closed]),
     )
 
 
 def tally_ballots(ballots: NDArray[np.uint8], voters: NDArray[np.int32], weight: Ints) -> Tally:
-    """Return the weight behind each kind of ballot `[n_proposals, n_voters]`.
+    """Sum the vote weights of each ballot type in `ballots` `[n_proposals, n_voters]`.
 
-    `weight` is that of each node `[n_nodes]`; a seat with voter -1 is empty.
+    `weight` has each node's weight `[n_nodes]`. Voter -1 marks an empty seat.
     """
     counts = np.zeros((5, len(ballots)), dtype=np.int64)
     _tally(ballots, voters, weight, counts)
@@ -151,33 +155,33 @@ def tally_ballots(ballots: NDArray[np.uint8], voters: NDArray[np.int32], weight:
 
 
 def respond(net: SimulatedNetwork, arrived: Deliveries, joined: Mask) -> None:
-    """Phase 8: blacklist what arrived, move reputations, forget what no node needs any more."""
+    """Phase 8: update blacklists and reputations, and drop unused proposals and signatures."""
     state, proposals = net.state, net.state.proposals
     fresh = np.flatnonzero(proposals.decided == state.step)
     confirmed = fresh[proposals.outcome[fresh] == CONFIRMED]
     if confirmed.size:
-        _know(net, confirmed)
+        _add_signatures(net, confirmed)
     number = proposals.number[arrived.row]
     put_on_blacklists(state.blacklist, state.blacklist_count, arrived.node, number)
-    still = (state.blacklist[arrived.node] == number[:, None]).any(axis=1)
-    state.received = Received(arrived.node[still], number[still])
+    retained = (state.blacklist[arrived.node] == number[:, None]).any(axis=1)
+    state.received = Received(arrived.node[retained], number[retained])
     move_reputations(
         state.reputation, fresh, proposals.outcome, proposals.proposer, proposals.voters,
         proposals.ballots,
     )  # fmt: skip
     state.awake = wake(net.config, net.malicious, state.reputation, state.awake)
     stays = net.dissemination.retire(state, joined)
-    gone = bool((proposals.outcome[~stays] == CONFIRMED).any())
+    retired_confirmed = bool((proposals.outcome[~stays] == CONFIRMED).any())
     if not stays.all():
         state.proposals = proposals.take(stays)
-    if len(state.signatures) and (gone or number.size):
-        travelling = np.isin(state.signatures.number, state.proposals.number)
-        _mark_held(state.blacklist, state.signatures.number, travelling)
-        if not travelling.all():
-            state.signatures = state.signatures.take(travelling)
+    if len(state.signatures) and (retired_confirmed or number.size):
+        in_use = np.isin(state.signatures.number, state.proposals.number)
+        _mark_held(state.blacklist, state.signatures.number, in_use)
+        if not in_use.all():
+            state.signatures = state.signatures.take(in_use)
 
 
-def _know(net: SimulatedNetwork, rows: Ints) -> None:
+def _add_signatures(net: SimulatedNetwork, rows: Ints) -> None:
     """Add confirmed proposals to the known signatures, in order of number."""
     confirmed, radius = net.state.proposals.take(rows), net.config.signature.match_radius
     references = net.references[confirmed.number >> RUN_BITS]
@@ -188,7 +192,7 @@ def _know(net: SimulatedNetwork, rows: Ints) -> None:
 
 
 def move(net: SimulatedNetwork, joined: Mask) -> Ints:
-    """Phase 9: nodes walk, worms spread, nodes crash, come back and join; return the infections."""
+    """Phase 9: apply movement, worm spread, churn and joins. Return the new infection counts."""
     config, state = net.config, net.state
     before = np.count_nonzero(state.infected >= 0, axis=(1, 2))
     if state.infected.size or state.position.size:
@@ -196,8 +200,10 @@ def move(net: SimulatedNetwork, joined: Mask) -> Ints:
             rows = slice(r * net.n_nodes, (r + 1) * net.n_nodes)
             position, up, immune = state.position[rows], state.up[rows], net.immune[rows]
             topology.walk(position, up, state.step)
-            around = topology.neighbours(position)
-            spread_worms(config, net.streams[r], around, state.infected[r], up, immune, state.step)
+            neighbours = topology.neighbours(position)
+            spread_worms(
+                config, net.streams[r], neighbours, state.infected[r], up, immune, state.step
+            )
     infections: Ints = np.count_nonzero(state.infected >= 0, axis=(1, 2)) - before
     if config.churn.crash_rate > 0:
         u = net.uniforms("churn")
@@ -212,12 +218,12 @@ def move(net: SimulatedNetwork, joined: Mask) -> Ints:
 @njit(cache=True, nogil=True)
 def _mark_held(blacklist: Any, number: Any, held: Any) -> None:
     """Set `held` for each of the numbers (ascending) that is in a blacklist."""
-    place = 0
+    index = 0
     for i in range(blacklist.shape[0]):
         for slot in range(blacklist.shape[1]):
             if blacklist[i, slot] >= 0:
-                place = find_number(number, blacklist[i, slot], place)
-                held[place] = True
+                index = find_number(number, blacklist[i, slot], index)
+                held[index] = True
 
 
 @njit(cache=True, nogil=True)
@@ -233,7 +239,7 @@ def _tally(ballots: Any, voters: Any, weight: Any, counts: Any) -> None:
 def move_reputations(
     reputation: Any, rows: Any, outcome: Any, proposer: Any, voters: Any, ballots: Any
 ) -> None:
-    """Move reputations towards voters and proposers that agreed with the decisions in `rows`."""
+    """Update voters' and proposers' reputations by their agreement with the decisions in `rows`."""
     for p in rows:
         if outcome[p] == EXPIRED:
             continue

@@ -1,8 +1,8 @@
-"""Counter-based random numbers, compiled: any number of any stream without those before it.
+"""Compiled counter-based random numbers, with random access to any position of any stream.
 
 Philox4x32-10 of Salmon, Moraes, Dror and Shaw, "Parallel random numbers: as easy as 1, 2, 3" (SC
 2011); normals by the ziggurat of Marsaglia and Tsang (2000) in Doornik's form (2005) with 256 layers,
-whose rejections continue on counters of their own.
+which draws from separate counters after a rejection.
 
 A counter has four words: (call, item, node, step). Word `4 q + l` of an item is word l of call q.
 """
@@ -16,17 +16,17 @@ from numba import float32, float64, njit, uint32, uint64
 from numpy.typing import NDArray
 
 WORDS = 4
-"""Words of 32 bits that one call gives."""
+"""Number of 32-bit words per call."""
 UNIT = 2.0**-32
 _LAYERS = 256
 _RIGHT = 3.6541528853610088
 _AREA = 0.00492867323399
 _REJECTED = 0x8000_0000
-"""First call of the counters on which rejected normals go on."""
+"""First call index of the counters reserved for rejected normals."""
 
 
 def _layers() -> tuple[NDArray[np.uint32], NDArray[np.float32], NDArray[np.float64]]:
-    """Return, per layer, the words that are accepted at once, the width, and the density."""
+    """Return each ziggurat layer's fast acceptance bound, width and density."""
     edge = np.zeros(_LAYERS + 1)
     edge[0], edge[1] = _AREA / np.exp(-0.5 * _RIGHT**2), _RIGHT
     for i in range(2, _LAYERS):
@@ -68,16 +68,16 @@ def fill_words(out: Any, first_node: int, step: int, k0: Any, k1: Any) -> None:
 
 @njit(cache=True, nogil=True)
 def pick_words(out: Any, node: Any, step: Any, k0: Any, k1: Any) -> None:
-    """Fill uint32 `[n]` with word 0 of item 0 of `node[k]` at `step[k]`, under a key each."""
+    """Fill uint32 `[n]` with word 0 of item 0 of `node[k]` at `step[k]`, each with its own key."""
     for k in range(out.shape[0]):
         out[k] = philox4x32(uint32(0), uint32(0), uint32(node[k]), uint32(step[k]), k0[k], k1[k])[0]
 
 
 @njit(cache=True, nogil=True)
-def _outside(
+def _ziggurat_slow_path(
     layer: Any, x: Any, call: Any, item: Any, node: Any, step: Any, k0: Any, k1: Any
 ) -> Any:
-    """Return the normal that a word outside of its layer's rectangle leads to; x >= 0."""
+    """Finish sampling a normal whose candidate x >= 0 is outside its layer's rectangle."""
     while True:
         w0, w1, w2, w3 = philox4x32(call, item, node, step, k0, k1)
         call = uint32(call + uint32(1))
@@ -123,7 +123,7 @@ def fill_normals(
             for index in range(count):
                 item = rejected[index]
                 w = source[item]
-                x = _outside(
+                x = _ziggurat_slow_path(
                     np.int64(w & uint32(0xFF)),
                     abs(target[item]),
                     uint32(uint32(_REJECTED) + uint32(j << 12)),

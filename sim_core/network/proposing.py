@@ -1,4 +1,4 @@
-"""Phase 4, the network's part: which drafts are published, which support what exists."""
+"""The network-wide part of phase 4: each draft becomes a new proposal or supports an existing one."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def propose(net: SimulatedNetwork, drafts: Drafts, joined: Mask) -> None:
         group_size = net.n_nodes if net.dissemination.shared else 1
         _match_drafts(
             drafts.node // group_size, drafts.node // net.n_nodes, drafts.centroid, drafts.scale,
-            settings.match_radius, state.next_proposal, number, is_new, *_known(state, group_size),
+            settings.match_radius, state.next_proposal, number, is_new, *_existing_signatures(state, group_size),
         )  # fmt: skip
     chosen = drafts.take(is_new)
     if len(chosen):
@@ -41,7 +41,7 @@ def propose(net: SimulatedNetwork, drafts: Drafts, joined: Mask) -> None:
 
 
 def activation_order(net: SimulatedNetwork, nodes: Ints) -> Ints:
-    """Return the order in which the drafts of `nodes` (ascending) are taken, as row numbers."""
+    """Return the processing order of the drafts of `nodes` (ascending), as row indices."""
     size, state = net.config.simulation, net.state
     if size.activation == "random":
         key = net.uniforms("activation")[nodes]
@@ -53,10 +53,10 @@ def activation_order(net: SimulatedNetwork, nodes: Ints) -> Ints:
     return np.lexsort((key, nodes // net.n_nodes))
 
 
-def _known(state: State, group_size: int) -> list[Array]:
-    """Return all signatures that a draft may lie within: confirmed ones, and pending proposals.
+def _existing_signatures(state: State, group_size: int) -> list[Array]:
+    """Return the signatures that a draft can support: confirmed ones and pending proposals.
 
-    Number, group of the proposer, centroid, scale, and whether it counts; by group and number.
+    The columns are number, proposer's group, centroid, scale and eligibility, sorted by group and number.
     """
     confirmed, pending = state.signatures, state.proposals
     number, proposer, centroid, scale = (
@@ -70,7 +70,7 @@ def _known(state: State, group_size: int) -> list[Array]:
 
 
 def _publish(net: SimulatedNetwork, drafts: Drafts, number: Ints, joined: Mask) -> None:
-    """Add proposals to the state, seats for their voters, and let their proposers hold them."""
+    """Add proposals to the state, select their voters and start their dissemination."""
     new = Proposals.empty(len(drafts), **net.lengths)
     for name in ("centroid", "scale", "is_true", "family"):
         getattr(new, name)[:] = getattr(drafts, name)
@@ -82,16 +82,16 @@ def _publish(net: SimulatedNetwork, drafts: Drafts, number: Ints, joined: Mask) 
 
 
 def _seats(net: SimulatedNetwork, number: Ints, proposer: Ints, joined: Mask) -> NDArray[np.int32]:
-    """Return the voters of each proposal, drawn by each replicate for itself."""
-    found = []
+    """Return the voters of each proposal, sampled from its replicate's random stream."""
+    committees = []
     for r in np.unique(number >> RUN_BITS).tolist():
-        mine, first = number >> RUN_BITS == r, r * net.n_nodes
+        selected, first = number >> RUN_BITS == r, r * net.n_nodes
         voters = draw_voters(
-            net.config, net.streams[r], number[mine] & NUMBER, proposer[mine] - first,
+            net.config, net.streams[r], number[selected] & NUMBER, proposer[selected] - first,
             joined[first : first + net.n_nodes],
         )  # fmt: skip
-        found.append(np.where(voters < 0, voters, voters + np.int32(first)))
-    return np.concatenate(found)
+        committees.append(np.where(voters < 0, voters, voters + np.int32(first)))
+    return np.concatenate(committees)
 
 
 @njit(cache=True, nogil=True)
@@ -100,7 +100,7 @@ def _match_drafts(
     number: Any, is_new: Any, known: Any, known_group: Any, known_centroid: Any, known_scale: Any,
     is_open: Any,
 ) -> None:  # fmt: skip
-    """Write the number of each draft, and whether it is a new proposal; else it supports that one.
+    """Write each draft's proposal number, and whether it creates or supports that proposal.
 
     A draft within a known signature of its group, or else within an earlier new one, supports the
     oldest of these. Both drafts and known signatures are ordered by group.

@@ -1,9 +1,9 @@
-"""Named random streams that depend on nothing but seed, replicate, purpose, node, item and step.
+"""Named random streams, determined by seed, replicate, purpose, node, item and step.
 
-Numbers of nodes come from Philox4x32 (`quorumlab.sim_core.network.philox`) with the key of (root seed, replicate,
-purpose) and the counter (call, item, node, step): adding a node, a partition or an interruption shifts
-nobody's numbers. One-off draws of varying length (graphs, partitions) come from NumPy's Philox under a
-key of their own.
+Per-node numbers come from Philox4x32 (see `philox`), keyed by (root seed, replicate, purpose) with
+the counter (call, item, node, step). Adding nodes, partitioning or resuming therefore never changes
+a node's numbers. One-off draws of varying length (graphs, data splits) use NumPy's Philox with a
+separate key.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from quorumlab.sim_core.network.arrays import Doubles, Floats
 from quorumlab.sim_core.network.philox import UNIT, WORDS, fill_normals, fill_words
 
 BLOCK_NODES = 64
-"""Nodes of the blocks in which alerts are digested and networks are cut into partitions."""
+"""Size of a node block, the unit of alert hashing and partitioning."""
 
 Purpose = Literal[
     "mixture",
@@ -74,7 +74,7 @@ class Streams:
         return np.uint32(word & 0xFFFFFFFF), np.uint32(word >> 32)
 
     def generator(self, purpose: Purpose, *, block: int = 0) -> np.random.Generator:
-        """Return a generator for draws of varying length, always from its beginning."""
+        """Return a new generator at the start of its stream, for draws of varying length."""
         key = np.array(stream_key(self.root, self.replicate, purpose, block), dtype=np.uint64)
         return np.random.Generator(np.random.Philox(key=key))
 
@@ -110,7 +110,7 @@ class Streams:
         return normal[:, :, 0]
 
     def mixtures(self, alpha: Doubles, first: int, last: int) -> Doubles:
-        """Return a Dirichlet mixture `[n_nodes, len(alpha)]` for each node from `first` to before `last`."""
+        """Return Dirichlet mixtures `[n_nodes, len(alpha)]` for nodes `first` to `last - 1`."""
         start = first // BLOCK_NODES
         blocks = [
             self.generator("mixture", block=block).dirichlet(alpha, BLOCK_NODES)

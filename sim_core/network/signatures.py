@@ -1,4 +1,4 @@
-"""What signatures match: the reference flows of attacks, and which nodes are immune by them."""
+"""Match signatures against the attacks' reference flows to measure immunity."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def cover_references(references: Floats, centroid: Floats, scale: Floats, radius
 
 
 def immune_nodes(blacklist: Ints, known: Signatures) -> Mask:
-    """Return who is immune against which target `[n_nodes, n_targets]`."""
+    """Return whether each node is immune to each target `[n_nodes, n_targets]`."""
     immune = np.zeros((len(blacklist), known.covers.shape[1]), dtype=np.bool_)
     _immune(blacklist, known.number, known.covers, ENOUGH_REFERENCES, immune)
     return immune
@@ -43,25 +43,25 @@ def immune_nodes(blacklist: Ints, known: Signatures) -> Mask:
 
 @njit(cache=True, nogil=True)
 def _immune(blacklist: Any, number: Any, covers: Any, enough: int, immune: Any) -> None:
-    together = np.empty(covers.shape[1], np.uint64)
-    place = 0
+    covered = np.empty(covers.shape[1], np.uint64)
+    index = 0
     for i in range(blacklist.shape[0]):
-        together[:] = np.uint64(0)
+        covered[:] = np.uint64(0)
         for slot in range(blacklist.shape[1]):
             if blacklist[i, slot] >= 0:
-                place = find_number(number, blacklist[i, slot], place)
-                together |= covers[place]
+                index = find_number(number, blacklist[i, slot], index)
+                covered |= covers[index]
         for t in range(covers.shape[1]):
             count = 0
-            while together[t]:
-                together[t] &= together[t] - np.uint64(1)
+            while covered[t]:
+                covered[t] &= covered[t] - np.uint64(1)
                 count += 1
             immune[i, t] = count >= enough
 
 
 @njit(cache=True, nogil=True)
 def find_number(number: Any, wanted: Any, last: Any) -> Any:
-    """Return the place of a number among ascending ones; it is often next to that of the last one."""
+    """Return the index of `wanted` in a sorted array, trying `last` and `last + 1` first."""
     for guess in (last, last + 1):
         if guess < number.shape[0] and number[guess] == wanted:
             return guess

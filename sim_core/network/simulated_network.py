@@ -1,4 +1,4 @@
-"""Networks over arrays, without Mesa: what runs are made of."""
+"""The array-based network simulation and its step loop."""
 
 from __future__ import annotations
 
@@ -34,14 +34,14 @@ from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.worms import seed_worms
 from quorumlab.sim_core.simulation import Entries, ExecutionOptions
 
-IN_ONE_PIECE = ExecutionOptions(detail="all")
+DEFAULT_OPTIONS = ExecutionOptions(detail="all")
 
 
 class SimulatedNetwork:
-    """Networks of nodes that detect, publish, vote and learn: replicates of one configuration.
+    """A batch of network replicates whose nodes detect, propose, vote and learn.
 
-    They advance together and know nothing of each other; `state` says how they lie side by side.
-    `model.NetworkModel` shows one to Mesa's tools.
+    Replicates advance together but are independent. See `state` for the array layout.
+    `mesa_view.NetworkModel` exposes a network to Mesa's tools.
     """
 
     def __init__(
@@ -51,21 +51,21 @@ class SimulatedNetwork:
         seed: int = 0,
         replicates: Sequence[int] = (0,),
         state: State | None = None,
-        options: ExecutionOptions = IN_ONE_PIECE,
+        options: ExecutionOptions = DEFAULT_OPTIONS,
     ) -> None:
-        """Start before step 0, or where `state` (of the same runs) was taken.
+        """Start at step 0, or resume from a `state` of the same runs.
 
         Raises:
             DataError: a data file of the traffic or topology is missing or damaged.
         """
-        self._whole = config
+        self._full_config = config
         self._options = options
         self.n_nodes, self.n_replicates = config.simulation.nodes, len(replicates)
         self.streams = [Streams(seed, replicate) for replicate in replicates]
         self.traffic = make_traffic(config, *self.streams)
         self.topologies = [TOPOLOGIES[config.topology.kind](config, s) for s in self.streams]
-        way = DISSEMINATIONS[config.dissemination.kind]
-        self.dissemination = way(config, self.streams, self.topologies)
+        dissemination = DISSEMINATIONS[config.dissemination.kind]
+        self.dissemination = dissemination(config, self.streams, self.topologies)
         references = self.traffic.references()
         shape = self.n_replicates, len(self.traffic.targets), *references.shape[1:]
         self.references = references.reshape(shape)
@@ -75,47 +75,47 @@ class SimulatedNetwork:
         """Lengths of the axes of `Proposals`."""
         self._dtypes = entry_dtypes(config.n_voters, self.references.shape[-1])
         last_step = 0 if state is None else max(0, state.step - 1)
-        self._take_up(config.at_step(last_step), state)
+        self._configure(config.at_step(last_step), state)
         self.digests: list[tuple[bytes, ...]] = []
         self.entries: dict[str, Entries] = {}
         self.edges: dict[str, Ints] = {}
-        self.findings: StepDetections | None = None
+        self.detections: StepDetections | None = None
         self.arrived: Deliveries | None = None
         self.travelled: Proposals | None = None
 
     def step(self) -> None:
         """Run the ten phases.
 
-        Leaves the entries of all replicates in `entries`: those of replicate r are from `edges[kind][r]`
-        to before `edges[kind][r + 1]`. Their digests, by replicate, are in `digests`.
+        Afterwards, replicate r's entries are `entries[kind][edges[kind][r] : edges[kind][r + 1]]`,
+        and their digests are `digests[r]`.
         """
         received_radius = self.config.signature.match_radius
-        if self.state.step == self._whole.intervention.step:
+        if self.state.step == self._full_config.intervention.step:
             self._change_policy()
         config, state = self.config, self.state
         self.entries, self.edges = {}, {}
         up, joined = state.up, joined_nodes(config, self.malicious, state.step)
-        findings = self.partitions.detect(phases.step_inputs(config, state, received_radius))
-        propose(self, findings.drafts, joined)
+        detections = self.partitions.detect(phases.step_inputs(config, state, received_radius))
+        propose(self, detections.drafts, joined)
         arrived = self.dissemination.travel(state, joined)
         phases.vote(self)
         phases.decide_proposals(self)
         decided = state.proposals
         phases.respond(self, arrived, joined)
         if arrived.node.size:  # blacklists have changed
-            self._find_immune(np.unique(arrived.node))
+            self._update_immunity(np.unique(arrived.node))
         infections = phases.move(self, joined)
-        metrics = record_metrics(self, findings, arrived, decided, up, infections)
-        self.entries |= {"alert": findings.alerts, "metrics": metrics}
+        metrics = record_metrics(self, detections, arrived, decided, up, infections)
+        self.entries |= {"alert": detections.alerts, "metrics": metrics}
         self.edges["metrics"] = np.arange(self.n_replicates + 1)
-        n_alerts = [sum(n for _, n in parts) for parts in findings.alert_parts]
-        self.edges["alert"] = np.cumsum([0, *n_alerts]) * (len(findings.alerts) > 0)
-        self.digests = digest_step(self.entries, self.edges, findings.alert_parts)
-        self.findings, self.arrived, self.travelled = findings, arrived, decided
+        n_alerts = [sum(n for _, n in parts) for parts in detections.alert_parts]
+        self.edges["alert"] = np.cumsum([0, *n_alerts]) * (len(detections.alerts) > 0)
+        self.digests = digest_step(self.entries, self.edges, detections.alert_parts)
+        self.detections, self.arrived, self.travelled = detections, arrived, decided
         state.step += 1
 
     def record(self, kind: str, number: Ints, **columns: Any) -> None:
-        """Keep entries of this step about proposals, in order of replicate."""
+        """Record this step's entries about proposals. They must be sorted by replicate."""
         self.edges[kind] = np.searchsorted(number, self._first_number)
         self.entries[kind] = make_entries(
             self._dtypes[kind],
@@ -142,21 +142,21 @@ class SimulatedNetwork:
         )
 
     def collect(self) -> State:
-        """Return the state between two steps, with what its partitions hold brought up to date."""
+        """Return the complete state between two steps, gathered from all partitions."""
         state = self.state
         state.nodes, state.histogram = self.partitions.collect()
         return state
 
-    def _find_immune(self, nodes: Ints) -> None:
-        """Find which of `nodes` are immune against which target, and the shares of all honest ones."""
+    def _update_immunity(self, nodes: Ints) -> None:
+        """Update the immunity of `nodes`, and the immune share of honest nodes."""
         self.immune[nodes] = immune_nodes(self.state.blacklist[nodes], self.state.signatures)
         honest = ~self.malicious.reshape(self.n_replicates, -1, 1)
         if honest.any():
             immune = self.immune.reshape(self.n_replicates, self.n_nodes, -1) & honest
             self.state.immune = immune.sum(axis=1) / honest.sum(axis=1)
 
-    def _take_up(self, config: NetworkConfig, state: State | None) -> None:
-        """Go on from a state, or start, with a configuration without intervention."""
+    def _configure(self, config: NetworkConfig, state: State | None) -> None:
+        """Apply a configuration without intervention, and start or resume from `state`."""
         self.config = config
         self.adversary = make_adversary(config)
         self.malicious = np.concatenate(
@@ -169,12 +169,12 @@ class SimulatedNetwork:
         self.immune = immune_nodes(self.state.blacklist, self.state.signatures)
 
     def _change_policy(self) -> None:
-        """Go on from the state between two steps, as after a resume, with what holds from now on.
+        """Apply the intervention by resuming from the current state with the new settings.
 
-        Proposals that are under way keep their seats and ballots, and nodes all that they know.
+        Open proposals keep their voters and ballots, and nodes keep their state.
         """
         before, state = self.config, self.collect()
-        self._take_up(self._whole.at_step(state.step), state)
+        self._configure(self._full_config.at_step(state.step), state)
         after, known = self.config, state.signatures
         if after.adversary.kind != before.adversary.kind:
             state.awake = np.full(len(self.malicious), after.adversary.kind != "sleeper")
@@ -183,7 +183,7 @@ class SimulatedNetwork:
             references = self.references[known.number >> RUN_BITS]
             known.covers = cover_references(references, known.centroid, known.scale, radius)
         state.immune = np.zeros_like(state.immune)
-        self._find_immune(np.arange(len(self.malicious)))
+        self._update_immunity(np.arange(len(self.malicious)))
 
     def _initial_state(self) -> State:
         config, n = self.config, self.n_replicates

@@ -1,10 +1,10 @@
-"""Everything that replicates carry from one step to the next, as arrays.
+"""The simulation state of a batch of replicates, as arrays.
 
-Replicates of one configuration lie side by side: node i of the replicate in place r is row r * n + i of
-all arrays of nodes, and its proposal k has the number `(r << 32) + k`. So tables in order of number are
-in order of replicate, and one replicate alone is the case r = 0, with plain numbers.
+Replicates share arrays. Node i of the r-th replicate is row `r * n + i` of every node array, and
+its proposal k has the number `(r << 32) + k`. Sorting by number therefore also sorts by replicate.
+A single replicate has r = 0.
 
-Types and lengths of the arrays stand in their annotations: checkpoints are checked against them.
+The annotations declare each array's dtype and shape. Checkpoints are checked against them.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from quorumlab.sim_core.network.entries import METRIC_COUNTS
 
 RECENT_FLOWS = 32
 RUN_BITS = 32
-"""The number of a proposal has the place of its replicate above these bits."""
+"""Bits of a proposal number above this position are the replicate's index in the batch."""
 NUMBER = (1 << RUN_BITS) - 1
 """Mask of a proposal's number in its own replicate."""
 FIRST_BIN, SCORE_BINS = (127 - 24) << 7, 64 << 7
@@ -31,28 +31,28 @@ FIRST_BIN, SCORE_BINS = (127 - 24) << 7, 64 << 7
 2^40; smaller and larger scores count in the first and the last one."""
 N_COUNTS = len(METRIC_COUNTS)
 Layout = tuple[np.dtype[Any], tuple[int | str, ...]]
-"""Type, and lengths: numbers, or names of what is the same wherever it stands."""
+"""A dtype and a shape. Axes are fixed lengths, or names whose length must agree across arrays."""
 
 
 @cache
 def layout_of(table: Any) -> dict[str, Layout]:
-    """Return type and lengths of each array of a class of this module, by field."""
-    found = {}
+    """Return the declared dtype and shape of each array field of a class."""
+    layout = {}
     for name, hint in get_type_hints(table, include_extras=True).items():
         if hasattr(hint, "__metadata__"):  # Annotated[NDArray[type], *lengths]
             array, *lengths = get_args(hint)
-            found[name] = np.dtype(get_args(get_args(array)[1])[0]), tuple(lengths)
-    return found
+            layout[name] = np.dtype(get_args(get_args(array)[1])[0]), tuple(lengths)
+    return layout
 
 
 @dataclass
 class Table:
-    """Arrays of equal length, one row per thing; `number` is that of a proposal."""
+    """A table stored as column arrays. A `number` column contains proposal numbers."""
 
     @classmethod
     def empty(cls, n: int = 0, **lengths: int) -> Self:
-        """Return `n` rows of zeros; `lengths` are those of the other axes, by name."""
-        table: Any = cls  # a dataclass, whose type has a hash all the same
+        """Return `n` rows of zeros. `lengths` gives the named axes."""
+        table: Any = cls  # mypy does not treat the class as hashable
         columns = {}
         for name, (dtype, (_, *axes)) in layout_of(table).items():
             shape = n, *(lengths[axis] if isinstance(axis, str) else axis for axis in axes)
@@ -60,7 +60,6 @@ class Table:
         return cls(**columns)
 
     def __len__(self) -> int:
-        """Return the number of rows."""
         return len(next(iter(vars(self).values())))
 
     def take(self, rows: Array) -> Self:
@@ -81,7 +80,7 @@ class Table:
 
 @dataclass
 class Proposals(Table):
-    """Proposals that are pending, or whose decision still travels."""
+    """Proposals that are pending, or whose decision is still spreading."""
 
     number: Annotated[Ints, "proposals"]
     """Number of the proposal in its run, from 0."""
@@ -97,20 +96,20 @@ class Proposals(Table):
     decided: Annotated[Ints, "proposals"]
     """Step of the decision, -1 before."""
     voters: Annotated[NDArray[np.int32], "proposals", "voters"]
-    """Nodes that may vote, ascending, -1 for a seat that nobody has."""
+    """Eligible voters in ascending order, with -1 for empty seats."""
     ballots: Annotated[NDArray[np.uint8], "proposals", "voters"]
     """A `Ballot` per seat."""
     known: Annotated[Mask, "proposals", 2, "informed"]
-    """Which nodes of its network hold it, and which are informed of its decision, see `network.dissemination`."""
+    """Nodes that have received the proposal, and its decision; see `network.dissemination`."""
     fresh: Annotated[Mask, "proposals", 2, "flooded"]
-    """What of this nodes have learned and not yet sent to all neighbours."""
+    """The part of `known` that nodes have not yet flooded to their neighbours."""
     due: Annotated[Mask, "proposals", "latency", 2, "informed"]
-    """What is under way to whom: in row t % latency, what arrives at step t."""
+    """Updates in flight to each node. Row `t % latency` arrives at step t."""
 
 
 @dataclass
 class Signatures(Table):
-    """Confirmed signatures that some node holds or that still travel."""
+    """Confirmed signatures that are on a blacklist or still spreading."""
 
     number: Annotated[Ints, "signatures"]
     """Number of the proposal that was confirmed, ascending."""
@@ -123,7 +122,7 @@ class Signatures(Table):
 
 @dataclass
 class Received(Table):
-    """Signatures that nodes got in the step before."""
+    """Signatures that nodes received in the previous step."""
 
     node: Annotated[Ints, "deliveries"]
     number: Annotated[Ints, "deliveries"]
@@ -131,19 +130,19 @@ class Received(Table):
 
 @dataclass
 class Nodes:
-    """What each node has to itself; the rows of a partition are a slice of these."""
+    """Node-local state. Each partition owns a slice of the rows."""
 
     detector: dict[str, Array]
     threshold: Annotated[Floats, "nodes"]
     recent: Annotated[Floats, "nodes", RECENT_FLOWS, "features"]
-    """The last unflagged flows, a ring per node."""
+    """Ring buffer of each node's latest unflagged flows."""
     recent_count: Annotated[Ints, "nodes"]
     """Unflagged flows so far."""
     first_alarm: Annotated[Ints, "nodes"]
     """First step with a flagged flow, -1 is never."""
 
     def slice(self, first: int, last: int) -> Nodes:
-        """Return views on the rows from `first` to before `last`, and on detectors that they share."""
+        """Return views of rows `first` to `last - 1`, including any shared detector state."""
         n = len(self.threshold)
         return Nodes(
             {k: v[first * len(v) // n : -(-last * len(v) // n)] for k, v in self.detector.items()},
@@ -164,9 +163,9 @@ class Nodes:
 
 @dataclass
 class State:
-    """The state of replicates between two steps; a checkpoint is that of one and nothing else.
+    """The state of a batch between two steps. A checkpoint stores the state of one replicate.
 
-    The first axis of every array is as many rows per replicate.
+    Except in tables, each replicate has the same number of rows along an array's first axis.
     """
 
     step: int
@@ -175,7 +174,7 @@ class State:
     nodes: Nodes
     up: Annotated[Mask, "nodes"]
     blacklist: Annotated[Ints, "nodes", "capacity"]
-    """Numbers of the signatures held, a ring per node, -1 is empty."""
+    """Ring buffer of each node's signature numbers, with -1 for empty slots."""
     blacklist_count: Annotated[Ints, "nodes"]
     """Signatures received so far."""
     received: Received
@@ -184,15 +183,15 @@ class State:
     ready_step: Annotated[Ints, "nodes"]
     """First step at which a node may propose again."""
     awake: Annotated[Mask, "nodes"]
-    """Liars that have turned (all, but sleepers)."""
+    """Whether a node's malicious behaviour is active. Always true unless the adversary is `sleeper`."""
     infected: Annotated[Ints, "replicates", "worms", "nodes"]
     """Step in which each worm infected a node of the replicate, -1 is never."""
     position: Annotated[NDArray[np.int32], "cells", 2]
-    """Row and column of each node on a torus; no rows where there is no space."""
+    """Row and column of each node on the torus. Empty if the topology is not spatial."""
     due_messages: Annotated[Ints, "replicates", "latency", "nodes"]
-    """Messages that are under way to each node, as `Proposals.due`."""
+    """Messages in flight to each node, indexed like `Proposals.due`."""
     proposals: Proposals
-    """In order of number, as the signatures."""
+    """Sorted by number, like `signatures`."""
     signatures: Signatures
     first_flag: Annotated[Ints, "replicates", "targets"]
     """First step that flagged a flow of each target, -1 is never."""
@@ -206,48 +205,51 @@ class State:
     """Scores of benign and of attack flows at honest nodes, since `from_step`."""
 
     def split(self) -> list[dict[str, Array]]:
-        """Return the state of each replicate as `to_arrays` has it, as it is alone; arrays may be views."""
+        """Return each replicate's standalone state in `to_arrays` format. Arrays may be views."""
         arrays, n_replicates = self.to_arrays(), len(self.next_proposal)
         n_nodes, step = len(self.up) // n_replicates, arrays.pop("step")
-        found: list[dict[str, Array]] = [{"step": step} for _ in range(n_replicates)]
-        places = np.arange(n_replicates + 1)
+        states: list[dict[str, Array]] = [{"step": step} for _ in range(n_replicates)]
+        indices = np.arange(n_replicates + 1)
         for name, values in arrays.items():
-            own, number = values, arrays.get(name.partition(".")[0] + ".number")  # of a table
+            rows, number = values, arrays.get(name.partition(".")[0] + ".number")  # tables only
             if number is None:
-                edges = places * (len(values) // n_replicates)
+                edges = indices * (len(values) // n_replicates)
             else:
-                place = number >> RUN_BITS
-                if (place[1:] < place[:-1]).any():
-                    order = np.argsort(place, kind="stable")
-                    place, own = place[order], values[order]
-                edges = np.searchsorted(place, places)
+                replicate = number >> RUN_BITS
+                if (replicate[1:] < replicate[:-1]).any():
+                    order = np.argsort(replicate, kind="stable")
+                    replicate, rows = replicate[order], values[order]
+                edges = np.searchsorted(replicate, indices)
             if name in NODES | NUMBERS:
-                own = _moved(name, own, -np.repeat(places[:-1], np.diff(edges)), n_nodes)
-            for part, (first, last) in zip(found, pairwise(edges.tolist()), strict=True):
-                part[name] = own[first:last]
-        return found
+                rows = _shift_ids(name, rows, -np.repeat(indices[:-1], np.diff(edges)), n_nodes)
+            for part, (first, last) in zip(states, pairwise(edges.tolist()), strict=True):
+                part[name] = rows[first:last]
+        return states
 
     @classmethod
     def join(cls, states: Sequence[State]) -> State:
-        """Return the states of several replicates, at the same step, side by side."""
+        """Combine the states of several replicates at the same step into a batch."""
         if len(states) == 1:
             return states[0]
         parts, n_nodes = [state.to_arrays() for state in states], len(states[0].up)
-        found = {"step": parts[0].pop("step")}
+        joined = {"step": parts[0].pop("step")}
         for name in parts[0]:
-            own = [part[name] for part in parts]
+            rows = [part[name] for part in parts]
             if name in NODES | NUMBERS:
-                own = [_moved(name, own[place], place, n_nodes) for place in range(len(parts))]
-            found[name] = np.concatenate(own)
-        return cls.from_arrays(found)
+                rows = [
+                    _shift_ids(name, rows[replicate], replicate, n_nodes)
+                    for replicate in range(len(parts))
+                ]
+            joined[name] = np.concatenate(rows)
+        return cls.from_arrays(joined)
 
     def to_arrays(self) -> dict[str, Array]:
         """Return the state as named arrays, nested names joined by dots."""
-        return dict(_named("", self))
+        return dict(_flatten("", self))
 
     @classmethod
     def from_arrays(cls, arrays: dict[str, Array]) -> State:
-        """Return the state that `to_arrays` took apart."""
+        """Rebuild a state from the output of `to_arrays`."""
         parts: dict[str, dict[str, Any]] = {"nodes.detector": {}}
         for name, array in arrays.items():
             part, _, field = name.rpartition(".")
@@ -263,23 +265,23 @@ class State:
 
 
 NODES = {"received.node", "proposals.proposer", "proposals.voters", "signatures.proposer"}
-"""Arrays of numbers of nodes."""
+"""Arrays that contain node indices."""
 NUMBERS = {"received.number", "proposals.number", "signatures.number", "blacklist"}
-"""Arrays of numbers of proposals."""
+"""Arrays that contain proposal numbers."""
 
 
-def _moved(name: str, values: Array, places: Array | int, n_nodes: int) -> Array:
-    """Return numbers (see `NODES`, `NUMBERS`) as they are in a replicate that many places further.
+def _shift_ids(name: str, values: Array, offset: Array | int, n_nodes: int) -> Array:
+    """Shift node indices or proposal numbers by `offset` replicates.
 
-    `places` are those of each row, or of all. -1 is no node or proposal, and stays.
+    `offset` is a scalar or has one value per row. The sentinel -1 is unchanged.
     """
     unit = n_nodes if name in NODES else 1 << RUN_BITS
-    shift = np.reshape(places, (-1, *[1] * (values.ndim - 1))) * unit
+    shift = np.reshape(offset, (-1, *[1] * (values.ndim - 1))) * unit
     return np.where(values < 0, values, values + shift).astype(values.dtype)
 
 
-def _named(name: str, value: Any) -> Iterator[tuple[str, Array]]:
-    """Yield what a state consists of, with dotted names."""
+def _flatten(name: str, value: Any) -> Iterator[tuple[str, Array]]:
+    """Yield the arrays of a state with dotted names."""
     if isinstance(value, int):
         yield name, np.array(value, dtype=np.int64)
     elif isinstance(value, np.ndarray):
@@ -287,4 +289,4 @@ def _named(name: str, value: Any) -> Iterator[tuple[str, Array]]:
     else:
         parts = value if isinstance(value, dict) else vars(value)
         for key, part in parts.items():
-            yield from _named(f"{name}.{key}" if name else key, part)
+            yield from _flatten(f"{name}.{key}" if name else key, part)

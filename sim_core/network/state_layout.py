@@ -1,7 +1,6 @@
-"""Check the arrays of a checkpoint before a state is made of them.
+"""Validate a checkpoint's arrays before they become simulation state.
 
-Compiled passes look at no bounds: an array of another shape, or the number of a node that does not
-exist, would read or write memory that is none of theirs.
+Compiled kernels have no bounds checks, so a wrong shape or node index would access memory out of bounds.
 """
 
 from __future__ import annotations
@@ -31,14 +30,14 @@ REQUIRED: dict[str, Layout] = {
     **{start + name: of for start, part in PARTS.items() for name, of in layout_of(part).items()},
 }
 DETECTOR = "nodes.detector."
-"""Arrays of a detector are its own; they have a row per node, or one for all."""
+"""Prefix of detector-specific arrays, which have one row per node or one shared row."""
 
 
 def check_state(arrays: Arrays, step: int) -> None:
     """Check the arrays of a checkpoint of this step.
 
     Raises:
-        ValueError: an array is missing, is unknown, or is not as it has to be; says which.
+        ValueError: an array is missing, unknown or invalid.
     """
     _check_layout(arrays)
     _check_numbers(arrays)
@@ -51,7 +50,7 @@ def _check_layout(arrays: Arrays) -> None:
     sizes = {"replicates": 1}
     if missing := REQUIRED.keys() - arrays.keys():
         raise ValueError(f"no array {min(missing)!r}")
-    for name in sorted(arrays, key=lambda name: name != "up"):  # which tells the number of nodes
+    for name in sorted(arrays, key=lambda name: name != "up"):  # "up" sets the node count
         dtype, shape = arrays[name].dtype.str, arrays[name].shape
         if name.startswith(DETECTOR):
             if not shape or shape[0] not in (1, sizes["nodes"]):
@@ -72,9 +71,9 @@ def _check_layout(arrays: Arrays) -> None:
 
 
 def _check_numbers(arrays: Arrays) -> None:
-    """Check the numbers with which other arrays are indexed, of arrays of the right layout."""
+    """Check the range of values that index other arrays. The layout must already be valid."""
     n_nodes, end = len(arrays["up"]), np.iinfo(np.int64).max
-    for name, values, least, beyond in (
+    for name, values, low, stop in (
         *((name, arrays[name], 0, end) for name in ("step", "next_proposal", "received.number")),
         *((name, arrays[name], 0, end) for name in ("nodes.recent_count", "blacklist_count")),
         ("blacklist", arrays["blacklist"], -1, end),
@@ -83,7 +82,7 @@ def _check_numbers(arrays: Arrays) -> None:
         ("proposals.voters", arrays["proposals.voters"], -1, n_nodes),
         ("signatures.proposer", arrays["signatures.proposer"], 0, n_nodes),
     ):
-        if values.size and not least <= int(values.min()) <= int(values.max()) < beyond:
+        if values.size and not low <= int(values.min()) <= int(values.max()) < stop:
             raise ValueError(
-                f"{name!r} holds {values.min()} or {values.max()}, not {least} to {beyond - 1}"
+                f"{name!r} has values from {values.min()} to {values.max()}, not {low} to {stop - 1}"
             )

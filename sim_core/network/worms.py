@@ -1,6 +1,6 @@
 """Worms: attacks that spread from infected nodes to their neighbours.
 
-An infectious node infects each susceptible neighbour on its own with the same probability: the chain
+An infectious node infects each susceptible neighbour independently with the same probability: the chain
 binomial model of Reed and Frost (Abbey, "An examination of the Reed-Frost theory of epidemics", 1952)
 on a graph. On the complete graph, with nodes infectious for one step, it is exactly that.
 """
@@ -20,7 +20,7 @@ from quorumlab.sim_core.network.topology import Neighbours
 
 
 def seed_worms(config: NetworkConfig, streams: Streams) -> Ints:
-    """Return in which step each worm infects its first nodes, -1 is never.
+    """Return the infection step of each worm's initial nodes, and -1 for all other nodes.
 
     Shape `[n_campaigns, n_nodes]`, or `[0, n_nodes]` where no campaign is a worm. Each worm takes
     its `first_infected` nodes from a random order of all nodes, joined or not; a larger number
@@ -30,9 +30,9 @@ def seed_worms(config: NetworkConfig, streams: Streams) -> Ints:
     worms = dict(_worms(config))
     infected = np.full((len(campaigns) if worms else 0, n_nodes), -1, dtype=np.int64)
     if worms:
-        place = streams.words("worm", n_nodes, len(campaigns))
+        sort_key = streams.words("worm", n_nodes, len(campaigns))
         for c, worm in worms.items():
-            order = np.argsort(place[:, c], kind="stable")
+            order = np.argsort(sort_key[:, c], kind="stable")
             infected[c, order[: worm.first_infected]] = worm.start
     return infected
 
@@ -40,7 +40,7 @@ def seed_worms(config: NetworkConfig, streams: Streams) -> Ints:
 def infected_now(config: NetworkConfig, infected: Ints, step: int) -> Mask:
     """Return which nodes are infected (and infectious) `[..., n_campaigns, n_nodes]`.
 
-    A node stays so for the worm's `infectious_steps`, and no longer than the campaign lasts.
+    An infection lasts for `infectious_steps`, or until the campaign ends.
     """
     now = (infected >= 0) & (infected <= step)
     for c, worm in _worms(config):
@@ -60,7 +60,7 @@ def spread_worms(
     immune: Mask,
     step: int,
 ) -> None:
-    """Note in `infected` `[n_campaigns, n_nodes]` whom the worms infect at the end of this step, for the next.
+    """Record new infections in `infected` `[n_campaigns, n_nodes]`, effective from the next step.
 
     A node that is up, not immune `[n_nodes, n_campaigns or more]` and was never infected stays healthy
     with probability (1 - transmission)^k, k being its neighbours that are up and infectious.
@@ -72,8 +72,8 @@ def spread_worms(
     fill_words(words, 0, step + 1, *streams.key("worm"))
     for c, worm in _worms(config):
         risk = 1 - (1 - worm.transmission) ** neighbours.count(now[c] & up)
-        falls = (infected[c] < 0) & up & ~immune[:, c] & (words[:, 0, 0, c] * UNIT < risk)
-        infected[c, falls] = step + 1
+        newly_infected = (infected[c] < 0) & up & ~immune[:, c] & (words[:, 0, 0, c] * UNIT < risk)
+        infected[c, newly_infected] = step + 1
 
 
 def _campaigns(config: NetworkConfig) -> tuple[Campaign, ...]:

@@ -104,16 +104,16 @@ class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
     @property
     def alarms(self) -> int:
         """Flows that it flagged in the last step."""
-        findings = self.model.findings
-        return 0 if findings is None else int(findings.alarms[self.node])
+        detections = self.model.detections
+        return 0 if detections is None else int(detections.alarms[self.node])
 
     @property
     def neighbour_alerts(self) -> dict[int, int]:
         """Neighbours that raised alarms in the last step, and how many each."""
-        findings = self.model.findings
-        if findings is None:
+        detections = self.model.detections
+        if detections is None:
             return {}
-        return {n: int(findings.alarms[n]) for n in self.neighbours if findings.alarms[n] > 0}
+        return {n: int(detections.alarms[n]) for n in self.neighbours if detections.alarms[n] > 0}
 
     @property
     def inbox(self) -> tuple[Message, ...]:

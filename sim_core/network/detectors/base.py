@@ -1,4 +1,4 @@
-"""What every detector offers, and when a score is an alarm."""
+"""The detector interface and alarm thresholds."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings.detectors import Threshold
 
 DetectorState = dict[str, Array]
-"""Arrays with a leading axis of nodes: whatever the detector learns."""
+"""A detector's learned state: arrays whose first axis is the node."""
 MAX_SCORE = np.finfo(np.float32).max
-"""What a score that would overflow is cut to: scores are finite."""
+"""Scores are clipped to this value so that they stay finite."""
 
 
 class Detector:
@@ -25,14 +25,13 @@ class Detector:
     """
 
     is_random = True
-    """Whether it uses random numbers: replicates have a detector each, and else one together."""
+    """Whether the detector uses random numbers. If not, replicates share one instance."""
 
     def __init__(self, config: Any, streams: Streams) -> None:
-        """Keep the settings, and the streams for detectors that use random numbers."""
         self._config, self._streams = config, streams
 
     def init(self, n_nodes: int, warmup: Floats, *, first: int = 0) -> DetectorState:
-        """Return the state of nodes after benign flows.
+        """Return the nodes' initial state, fitted on benign flows.
 
         Args:
             n_nodes: Nodes in this slice.
@@ -42,14 +41,16 @@ class Detector:
         return {name: spread_rows(rows, n_nodes) for name, rows in self._start(warmup).items()}
 
     def score(self, state: DetectorState, x: Floats, rows: Array | None = None) -> Floats:
-        """Return scores `[n, n_flows]`, >= 0, higher is stranger, of x `[n, n_flows, n_features]`.
+        """Return anomaly scores `[n, n_flows]` (>= 0) for x `[n, n_flows, n_features]`.
 
-        Row j of x is judged by row j of the state, or by row `rows[j]`. Changes nothing.
+        Row j of x is scored with state row j, or `rows[j]` if given. The state is not modified.
         """
         flows = flows_innermost(x)
         score = np.empty((flows.shape[0], flows.shape[2]), dtype=np.float32)
-        judges = np.arange(len(x)) if rows is None else np.ascontiguousarray(rows, dtype=np.int64)
-        self._score(state, flows, judges, score)
+        state_rows = (
+            np.arange(len(x)) if rows is None else np.ascontiguousarray(rows, dtype=np.int64)
+        )
+        self._score(state, flows, state_rows, score)
         return score
 
     @abstractmethod
@@ -57,13 +58,13 @@ class Detector:
         """Learn the flows where `mask` `[n_nodes, n_flows]` is true."""
 
     def advance(self, state: DetectorState, x: Floats, up: Mask, alarmed: Mask) -> None:
-        """Move what follows every flow, learned or not: the statistics of control charts.
+        """Update statistics that track every flow, learned or not, such as those of control charts.
 
         Args:
             state: The state of these nodes.
             x: Their flows `[n_nodes, n_flows, n_features]`.
-            up: Nodes that see them; the others stay as they are `[n_nodes]`.
-            alarmed: The score of a flow of this step was above the node's threshold `[n_nodes]`.
+            up: Running nodes. The others are left unchanged `[n_nodes]`.
+            alarmed: Nodes with a score above their threshold in this step `[n_nodes]`.
         """
 
     def forget(
@@ -79,14 +80,14 @@ class Detector:
         raise NotImplementedError
 
     def _score(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> None:
-        """Write the scores of flows `[n, n_features, n_flows]`; row `rows[j]` judges row j."""
+        """Write the scores of flows `[n, n_features, n_flows]`; row j uses state row `rows[j]`."""
         raise NotImplementedError
 
 
 def flows_innermost(x: Floats) -> Floats:
     """Return flows `[n, n_flows, n_features]` as `[n, n_features, n_flows]`, stored in this order.
 
-    Copies nothing where x is a transposed view of such an array, as traffic is.
+    No copy is made if x is a transposed view of such an array, as traffic sources return.
     """
     return np.ascontiguousarray(x.transpose(0, 2, 1))
 

@@ -18,7 +18,7 @@ from quorumlab.sim_core.network.detectors.window import drop_flows, initial_wind
 from quorumlab.sim_core.network.random_streams import Streams
 
 REFRESH_SHARE = 8
-"""The sorted window is made anew when one part in so many of it was learned since."""
+"""The window is sorted again after `window // REFRESH_SHARE` new flows."""
 
 
 class Ecod(Detector):
@@ -31,12 +31,11 @@ class Ecod(Detector):
     is_random = False
 
     def __init__(self, config: Any, streams: Streams) -> None:
-        """Keep the settings, and a table of logarithms."""
         super().__init__(config, streams)
         self._log = np.log(np.maximum(np.arange(config.window + 2), 1.0))
 
     def learn(self, state: DetectorState, x: Floats, mask: Mask) -> None:
-        """Keep the masked flows; nodes that have learned an eighth of their window sort it anew."""
+        """Add the masked flows to the window, and sort it again once an eighth of it is new."""
         keep_flows(flows_innermost(x), mask, *ring(state))
         state["pending"] += mask.sum(axis=1)
         due = max(self._config.window // REFRESH_SHARE, 1)
@@ -50,10 +49,11 @@ class Ecod(Detector):
         _refresh(state, np.unique(rows[lost]))
 
     def _start(self, warmup: Floats) -> DetectorState:
-        """Return the window of the last warm-up flows, and what is scored with.
+        """Return the window of the last warm-up flows and the arrays used for scoring.
 
-        `ordered` `[n_rows, n_features, window]`, of which `fitted` `[n_rows]` are taken; whether a
-        feature is without skewness, `even` `[n_rows, n_features]`; flows learned since, `pending`.
+        `ordered` `[n_rows, n_features, window]` has `fitted` `[n_rows]` sorted values. `even`
+        `[n_rows, n_features]` marks features with zero skewness. `pending` counts flows learned
+        since the last sort.
         """
         n_rows, _, n_features = warmup.shape
         state = initial_window(warmup, self._config.window) | {
@@ -74,7 +74,7 @@ def _refresh(state: DetectorState, nodes: Ints) -> None:
     if not nodes.size:
         return
     filled = state["filled"][nodes]
-    # Adding zero makes -0.0 and 0.0 one value, so that sorting has one result.
+    # Adding zero turns -0.0 into 0.0, which makes the sort deterministic.
     flows = state["window"][nodes].transpose(0, 2, 1) + np.float32(0)
     for k in np.flatnonzero(filled < flows.shape[2]):
         flows[k, :, filled[k] :] = np.inf

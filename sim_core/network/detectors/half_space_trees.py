@@ -1,10 +1,10 @@
 """Streaming half-space trees.
 
-Tan, Ting and Liu, "Fast anomaly detection for streaming data", IJCAI 2011. Trees are grown without
-data: each draws a work range around the range of the warm-up (section 3.1) and halves it along random
-features; what is learned is how many flows fall into each half-space. The masses of the last full
-window score while those of the running one are counted. As in River's `HalfSpaceTrees`, a flow's mass
-is the sum of mass times 2^depth over its path, not only at the end of it.
+Tan, Ting and Liu, "Fast anomaly detection for streaming data", IJCAI 2011. Trees are built without
+data: each draws a work range around the warm-up's range (section 3.1) and halves it along random
+features. Learning counts the flows in each half-space. Scoring uses the masses of the last full
+window. As in River's `HalfSpaceTrees`, a flow's mass is the sum of mass times 2^depth over its
+whole path.
 """
 
 from __future__ import annotations
@@ -29,23 +29,23 @@ _COUNTED = "low", "span", "reference", "latest", "total", "count"
 
 
 class HalfSpaceTrees(Detector):
-    """log2((largest possible mass + 1) / (mass + 1)): 0 where all flows are, more where few are."""
+    """log2((largest possible mass + 1) / (mass + 1)): higher in sparser regions."""
 
     def __init__(self, config: Any, streams: Streams) -> None:
-        """Keep the settings; the trees are grown when the number of features is known."""
+        """Defer building the trees until the number of features is known."""
         super().__init__(config, streams)
         self._trees: tuple[Ints, Floats] | None = None
 
     def learn(self, state: DetectorState, x: Floats, mask: Mask) -> None:
-        """Count the masked flows; a full window becomes the one that scores."""
+        """Count the masked flows. A full window becomes the reference window."""
         self._count(state, x, mask, self._config.window)
 
     def _start(self, warmup: Floats) -> DetectorState:
         """Return the masses of the last window of the warm-up.
 
-        `low` and `span` of the warm-up `[n_rows, n_features]`; masses of the windows that scores and
-        that is counted, `reference` and `latest` `[n_rows, trees, 2^(height + 1) - 1]`; number
-        of their flows, `total` and `count` `[n_rows]`.
+        `low` and `span` `[n_rows, n_features]` are the warm-up's range. `reference` and `latest`
+        `[n_rows, trees, 2^(height + 1) - 1]` are the masses of the two windows, and `total` and
+        `count` `[n_rows]` are their flow counts.
         """
         config, n_rows = self._config, len(warmup)
         low = warmup.min(axis=1)
@@ -65,15 +65,15 @@ class HalfSpaceTrees(Detector):
         return state
 
     def _score(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> None:
-        names, trees = ("low", "span", "reference", "total"), self._grown(flows.shape[1])
+        names, trees = ("low", "span", "reference", "total"), self._ensure_trees(flows.shape[1])
         arrays = [*(state[name] for name in names), *trees]
         _score(flows, rows, SIZE_LIMIT, score, *arrays)
 
     def _count(self, state: DetectorState, x: Floats, mask: Mask, window: int) -> None:
-        arrays = [*(state[name] for name in _COUNTED), *self._grown(x.shape[2])]
+        arrays = [*(state[name] for name in _COUNTED), *self._ensure_trees(x.shape[2])]
         _learn(flows_innermost(x), mask, window, *arrays)
 
-    def _grown(self, n_features: int) -> tuple[Ints, Floats]:
+    def _ensure_trees(self, n_features: int) -> tuple[Ints, Floats]:
         """Return feature and split `[trees, 2^height - 1]` of the half-spaces, grown once."""
         if self._trees is None:
             n_trees, n_inner = self._config.trees, 2**self._config.height - 1
@@ -86,24 +86,24 @@ class HalfSpaceTrees(Detector):
 
 
 @njit(cache=True, nogil=True)
-def _grow(place: Any, choice: Any, feature: Any, split: Any) -> None:
+def _grow(centre: Any, choice: Any, feature: Any, split: Any) -> None:
     """Write feature and split of each half-space of trees in heap order `[trees, 2^height - 1]`.
 
-    `place` `[trees, n_features]` is the centre of each tree's work range, in ranges of the warm-up; `choice` are
+    `centre` `[trees, n_features]` is the centre of each tree's work range, in ranges of the warm-up; `choice` are
     uniform numbers that choose features.
     """
-    n_trees, n_features = place.shape
+    n_trees, n_features = centre.shape
     for t in range(n_trees):
         for k in range(choice.shape[1]):
             d = int64(choice[t, k] * n_features)
-            reach = 2 * max(place[t, d], 1 - place[t, d])
-            low, high = place[t, d] - reach, place[t, d] + reach
+            half_range = 2 * max(centre[t, d], 1 - centre[t, d])
+            low, high = centre[t, d] - half_range, centre[t, d] + half_range
             depth = 0
             while (k + 1) >> (depth + 1) > 0:
                 depth += 1
             for level in range(depth):
-                above = ((k + 1) >> (depth - level)) - 1
-                if feature[t, above] == d:
+                ancestor = ((k + 1) >> (depth - level)) - 1
+                if feature[t, ancestor] == d:
                     if ((k + 1) >> (depth - level - 1)) & 1:
                         low = (low + high) / 2
                     else:
@@ -119,14 +119,14 @@ def _score(
     """Write the scores of x `[n, n_features, n_flows]`."""
     n, n_features, n_flows = x.shape
     n_trees, n_inner = feature.shape
-    place = np.empty(n_features, np.float32)
+    scaled = np.empty(n_features, np.float32)
     for j in range(n):
         i = rows[j]
         limit = size_limit * total[i]
         largest = float64(total[i]) * n_trees * (2 * n_inner + 1)
         for b in range(n_flows):
             for d in range(n_features):
-                place[d] = (x[j, d, b] - low[i, d]) / span[i, d]
+                scaled[d] = (x[j, d, b] - low[i, d]) / span[i, d]
             mass = 0
             for t in range(n_trees):
                 k, weight = 0, 1
@@ -134,7 +134,7 @@ def _score(
                     mass += int64(reference[i, t, k]) * weight
                     if reference[i, t, k] < limit or k >= n_inner:
                         break
-                    k = 2 * k + 1 + (place[feature[t, k]] > split[t, k])
+                    k = 2 * k + 1 + (scaled[feature[t, k]] > split[t, k])
                     weight *= 2
             score[j, b] = float32(np.log2((largest + 1) / (mass + 1)))
 
@@ -147,18 +147,18 @@ def _learn(
     """Count the masked flows of x `[n_nodes, n_features, n_flows]`, in their order."""
     n_nodes, n_features, n_flows = x.shape
     n_trees, n_inner = feature.shape
-    place = np.empty(n_features, np.float32)
+    scaled = np.empty(n_features, np.float32)
     for i in range(n_nodes):
         for b in range(n_flows):
             if not mask[i, b]:
                 continue
             for d in range(n_features):
-                place[d] = (x[i, d, b] - low[i, d]) / span[i, d]
+                scaled[d] = (x[i, d, b] - low[i, d]) / span[i, d]
             for t in range(n_trees):
                 k = 0
                 latest[i, t, 0] += 1
                 while k < n_inner:
-                    k = 2 * k + 1 + (place[feature[t, k]] > split[t, k])
+                    k = 2 * k + 1 + (scaled[feature[t, k]] > split[t, k])
                     latest[i, t, k] += 1
             count[i] += 1
             if count[i] >= window:

@@ -1,4 +1,4 @@
-"""Histogram-based outlier score, exponentially forgetting.
+"""Histogram-based outlier score with exponential forgetting.
 
 Goldstein and Dengel, "Histogram-based outlier score (HBOS)", KI 2012, poster and demo track, with
 static bins, whose heights are divided by the largest; alpha and the tolerance at the ends of the range
@@ -29,21 +29,22 @@ TOLERANCE = 0.5
 class Hbos(Detector):
     """Sum over the features of log2((1 + alpha) / (height + alpha)), 0 in the fullest bins.
 
-    What lies beyond the range is learned in two bins of their own, which count at least as much
-    as the emptiest bin inside.
+    Out-of-range values go to an underflow and an overflow bin, which count as at least as high as
+    the lowest regular bin.
     """
 
     is_random = False
 
     def learn(self, state: DetectorState, x: Floats, mask: Mask) -> None:
-        """Move the shares towards those of the masked flows."""
-        self._move(state, x, mask, self._config.learning_rate)
+        """Update the bin shares with the masked flows."""
+        self._update(state, x, mask, self._config.learning_rate)
 
     def _start(self, warmup: Floats) -> DetectorState:
         """Return the histograms of the warm-up.
 
-        `low` and `width` of the bins `[n_rows, n_features]`; `share` of flows and `bits` of
-        strangeness of each bin `[n_rows, n_features, bins + 2]`, the last two below and above the range.
+        `low` and `width` `[n_rows, n_features]` define the bins. `share` and `bits` `[n_rows,
+        n_features, bins + 2]` are each bin's frequency and score. The last two bins are underflow
+        and overflow.
         """
         low, high = warmup.min(axis=1).astype(np.float64), warmup.max(axis=1).astype(np.float64)
         constant = low == high
@@ -55,26 +56,26 @@ class Hbos(Detector):
             "share": np.zeros(shape),
             "bits": np.zeros(shape, dtype=np.float32),
         }
-        self._move(state, warmup, all_flows(warmup), 1.0)
+        self._update(state, warmup, all_flows(warmup), 1.0)
         return state
 
     def _score(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> None:
         _score(flows, rows, state["low"], state["width"], state["bits"], score)
 
-    def _move(self, state: DetectorState, x: Floats, mask: Mask, rate: float) -> None:
+    def _update(self, state: DetectorState, x: Floats, mask: Mask, rate: float) -> None:
         arrays = state["low"], state["width"], state["share"], state["bits"]
         _learn(flows_innermost(x), mask, *arrays, rate)
 
 
 @njit(cache=True, nogil=True)
 def _bin(value: Any, low: float, width: float, bins: int) -> int:
-    """Return the bin of a value as NumPy's `histogram` has it; `bins` is below, `bins` + 1 above."""
-    place = (float64(value) - low) / width
-    if place < -TOLERANCE:
+    """Return a value's bin as in `np.histogram`, `bins` for underflow or `bins + 1` for overflow."""
+    position = (float64(value) - low) / width
+    if position < -TOLERANCE:
         return bins
-    if place > bins + TOLERANCE:
+    if position > bins + TOLERANCE:
         return bins + 1
-    k = min(max(int(place), 0), bins - 1)
+    k = min(max(int(position), 0), bins - 1)
     if k > 0 and float64(value) < low + k * width:
         k -= 1
     elif k < bins - 1 and float64(value) >= low + (k + 1) * width:
@@ -97,21 +98,21 @@ def _score(x: Any, rows: Any, low: Any, width: Any, bits: Any, score: Any) -> No
 
 @njit(cache=True, nogil=True)
 def _learn(x: Any, mask: Any, low: Any, width: Any, share: Any, bits: Any, rate: float) -> None:
-    """Move shares by the masked flows of x `[n_nodes, n_features, n_flows]`; write bits anew."""
+    """Update `share` and `bits` with the masked flows of x `[n_nodes, n_features, n_flows]`."""
     n_nodes, n_features, n_flows = x.shape
     bins = share.shape[2] - 2
-    found = np.empty(bins + 2, np.int64)
+    bin_counts = np.empty(bins + 2, np.int64)
     for i in range(n_nodes):
         count = np.count_nonzero(mask[i])
         if count == 0:
             continue
         for d in range(n_features):
-            found[:] = 0
+            bin_counts[:] = 0
             for b in range(n_flows):
                 if mask[i, b]:
-                    found[_bin(x[i, d, b], low[i, d], width[i, d], bins)] += 1
+                    bin_counts[_bin(x[i, d, b], low[i, d], width[i, d], bins)] += 1
             for k in range(bins + 2):
-                share[i, d, k] = (1 - rate) * share[i, d, k] + rate * (found[k] / count)
+                share[i, d, k] = (1 - rate) * share[i, d, k] + rate * (bin_counts[k] / count)
             emptiest, fullest = share[i, d, :bins].min(), share[i, d].max()
             for k in range(bins + 2):
                 height = max(share[i, d, k], emptiest) / fullest

@@ -1,15 +1,14 @@
-"""Isolation Forest on a sliding window, refitted now and then.
+"""Isolation Forest on a sliding window, refitted periodically.
 
 Liu, Ting and Zhou, "Isolation forest", ICDM 2008, and "Isolation-based anomaly detection", ACM TKDD 6
 (2012). As in scikit-learn, a split takes one of the features that are not constant at its node.
 
-The state holds the flows that a forest was grown from and the number of refits, which name the random
-numbers. Forests themselves are kept beside the state, and grown again, bit for bit, where they are
-missing: after a refit, or after a restart from a checkpoint.
+The state stores each forest's training flows and the refit count, which seeds its random numbers.
+The forests are cached outside the state and rebuilt deterministically after a refit or a resume.
 
 A tree is complete and in heap order: `split` and `feature` `[2^height - 1]` of inner nodes, `length`
 `[2^height]` at the bottom. Where a branch ends early, splits of infinity lead to the leftmost bottom
-node below, so that every flow takes `height` steps without asking whether it has arrived.
+node below, so that every flow takes `height` steps without a test for leaves.
 """
 
 from __future__ import annotations
@@ -31,25 +30,25 @@ from quorumlab.sim_core.network.philox import philox4x32
 from quorumlab.sim_core.network.random_streams import Streams
 
 MAX_SAMPLES = 256
-"""Flows that a tree is grown from at most: more do not improve the detector (Liu, Ting and Zhou 2008)."""
+"""Maximum sample size per tree. Larger samples do not help (Liu, Ting and Zhou 2008)."""
 
 
 class IsolationForest(Detector):
-    """2^(-mean path length / c(samples)), in (0, 1); 0.5 is where a flow is like the others."""
+    """2^(-mean path length / c(samples)), in (0, 1); ordinary flows score about 0.5."""
 
     def __init__(self, config: Any, streams: Streams) -> None:
-        """Keep the settings; forests are grown when they are first needed."""
+        """Start with an empty cache. Forests are built on first use."""
         super().__init__(config, streams)
         self._samples = min(MAX_SAMPLES, config.window)
         inner = 2 ** tree_height(self._samples) - 1
-        self._forests = (  # by number of the node; see `score_flows`
+        self._forests = (  # indexed by node; see `score_flows`
             np.zeros(0, dtype=np.int64),
             np.zeros((0, config.trees, inner), dtype=np.int16),
             np.zeros((0, config.trees, inner), dtype=np.float32),
             np.zeros((0, config.trees, inner + 1), dtype=np.float32),
         )
         self._fit = np.zeros(0, dtype=np.int64)
-        """Refits before each forest was grown, -1 where there is none."""
+        """Refit count of each cached forest, or -1 if none is cached."""
 
     def init(self, n_nodes: int, warmup: Floats, *, first: int = 0) -> DetectorState:
         """Return the window of the last warm-up flows and the copy that the forest is grown from.
@@ -58,7 +57,7 @@ class IsolationForest(Detector):
         `fitted` flows; `age` counts steps in which something was learned.
         """
         node = np.arange(first, first + n_nodes)
-        self._make_room(first + n_nodes)
+        self._reserve(first + n_nodes)
         self._fit[node] = -1
         window = initial_window(warmup, self._config.window)
         state = {name: spread_rows(rows, n_nodes) for name, rows in window.items()}
@@ -71,7 +70,7 @@ class IsolationForest(Detector):
         }
 
     def learn(self, state: DetectorState, x: Floats, mask: Mask) -> None:
-        """Keep the masked flows; a node whose turn it is takes its window for the next forest."""
+        """Add the masked flows to the window, and snapshot it for nodes that are due for a refit."""
         keep_flows(flows_innermost(x), mask, *ring(state))
         learned = mask.any(axis=1)
         state["age"] += learned
@@ -84,38 +83,38 @@ class IsolationForest(Detector):
     def forget(
         self, state: DetectorState, rows: Ints, centroid: Floats, scale: Floats, radius: float
     ) -> None:
-        """Drop kept flows within `radius` of confirmed signatures; the next refit is without them."""
+        """Drop stored flows within `radius` of confirmed signatures, effective from the next refit."""
         drop_flows(rows, centroid, scale, radius, *ring(state))
 
     def _score(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> None:
-        node = self._grown(state, rows)
+        node = self._ensure_forests(state, rows)
         score_flows(flows, node, *self._forests, score)
 
-    def _grown(self, state: DetectorState, rows: Ints) -> Ints:
-        """Return the nodes in these rows of the state, after missing forests have been grown."""
+    def _ensure_forests(self, state: DetectorState, rows: Ints) -> Ints:
+        """Build any missing forests for these state rows, and return their node indices."""
         node, refits = state["node"][rows], state["refits"][rows]
-        self._make_room(node.max(initial=0) + 1)
+        self._reserve(node.max(initial=0) + 1)
         size, *trees = self._forests
         for k in np.flatnonzero(self._fit[node] != refits):
             i, n_flows = node[k], state["fitted"][rows[k]]
-            if n_flows > 1 and self._fit[i] != refits[k]:  # a node may be asked several times
+            if n_flows > 1 and self._fit[i] != refits[k]:  # `rows` may repeat a node
                 flows, key = state["snapshot"][rows[k], :n_flows], self._streams.key("detector")
                 grow_forest(flows, self._samples, i, refits[k], *key, *(t[i] for t in trees))
             size[i], self._fit[i] = min(n_flows, self._samples), refits[k]
         return node
 
-    def _make_room(self, n_nodes: int) -> None:
-        """Let there be a row for each of the first `n_nodes` nodes."""
-        held = len(self._fit)
-        if n_nodes > held:
+    def _reserve(self, n_nodes: int) -> None:
+        """Grow the forest cache to at least `n_nodes` rows."""
+        capacity = len(self._fit)
+        if n_nodes > capacity:
             for array in (*self._forests, self._fit):
                 array.resize((n_nodes, *array.shape[1:]), refcheck=False)
-            self._fit[held:] = -1
+            self._fit[capacity:] = -1
 
 
 EULER = 0.5772156649015329
 NEUTRAL_SCORE = 0.5
-"""Of flows at a node whose window is too small to grow a tree from."""
+"""Score used when a node's window is too small to build a tree."""
 
 
 @njit(cache=True, nogil=True)
@@ -134,7 +133,7 @@ def average_path(size: int) -> float:
 
 @njit(cache=True, nogil=True)
 def tree_height(size: int) -> int:
-    """Return ceil(log2 n), at which trees of n flows end.
+    """Return ceil(log2 n), the height limit of a tree of n flows.
 
     >>> tree_height(256), tree_height(257), tree_height(2)
     (8, 9, 1)
@@ -152,9 +151,9 @@ def grow_forest(
 ) -> None:  # fmt: skip
     """Write a forest grown from random samples of `flows` `[n, n_features]`, at least two.
 
-    Each tree has `samples` flows, if there are as many, without replacement; `node` and `refit` name the
-    random numbers of the key. `feature` and `split` `[trees, at least 2^height - 1]` and the path lengths
-    `length` `[trees, at least 2^height]` are written.
+    Each tree samples up to `samples` flows without replacement. `node` and `refit` select the
+    random numbers. The outputs are `feature` and `split` `[trees, >= 2^height - 1]` and the path
+    lengths `length` `[trees, >= 2^height]`.
     """
     n, n_features = flows.shape
     size = min(n, samples)
@@ -169,7 +168,7 @@ def grow_forest(
             words[4 * q], words[4 * q + 1], words[4 * q + 2], words[4 * q + 3] = w0, w1, w2, w3
         order = np.arange(n)
         for s in range(size):
-            other = s + _below(words[s], n - s)
+            other = s + _random_below(words[s], n - s)
             order[s], order[other] = order[other], order[s]
         for s in range(size):
             values[:, s] = flows[order[s]]
@@ -177,7 +176,7 @@ def grow_forest(
 
 
 @njit(cache=True, nogil=True)
-def _below(word: Any, bound: int) -> Any:
+def _random_below(word: Any, bound: int) -> Any:
     """Return a whole number below `bound` from 32 random bits."""
     return int64((uint64(word) * uint64(bound)) >> uint64(32))
 
@@ -208,11 +207,11 @@ def _grow(
             length[bottom] = float32(depth + average_path(last - first))
             continue
         share = float32(words[3 * k + 2] >> uint32(8)) * float32(2.0**-24)
-        at = low + share * (high - low)
-        if at >= high:
-            at = low
-        feature[k], split[k] = d, at
-        middle = _part(values[d], order, first, last, at)
+        pivot = low + share * (high - low)
+        if pivot >= high:
+            pivot = low
+        feature[k], split[k] = d, pivot
+        middle = _partition(values[d], order, first, last, pivot)
         edge[0, 2 * k + 1], edge[1, 2 * k + 1] = first, middle
         edge[0, 2 * k + 2], edge[1, 2 * k + 2] = middle, last
 
@@ -221,7 +220,7 @@ def _grow(
 def _pick(values: Any, order: Any, word: Any, second: Any) -> Any:
     """Return a random feature that is not constant, or -1, and its range."""
     n_features = values.shape[0]
-    d = _below(word, n_features)
+    d = _random_below(word, n_features)
     low, high = _range(values[d], order)
     if low < high:
         return d, low, high
@@ -233,7 +232,7 @@ def _pick(values: Any, order: Any, word: Any, second: Any) -> Any:
             n_varying += 1
     if n_varying == 0:
         return -1, low, high
-    d = varying[_below(second, n_varying)]
+    d = varying[_random_below(second, n_varying)]
     low, high = _range(values[d], order)
     return d, low, high
 
@@ -247,12 +246,12 @@ def _range(row: Any, order: Any) -> Any:
 
 
 @njit(cache=True, nogil=True)
-def _part(row: Any, order: Any, first: int, last: int, at: Any) -> int:
-    """Return where the right branch begins, after those not above `at` have been put first."""
+def _partition(row: Any, order: Any, first: int, last: int, pivot: Any) -> int:
+    """Move values up to `pivot` to the front, and return the start of the right branch."""
     i = first
     for j in range(first, last):
         index = order[j]
-        if row[index] <= at:
+        if row[index] <= pivot:
             order[j] = order[i]
             order[i] = index
             i += 1
@@ -263,7 +262,7 @@ def _part(row: Any, order: Any, first: int, last: int, at: Any) -> int:
 def score_flows(
     x: Any, slots: Any, size: Any, feature: Any, split: Any, length: Any, score: Any
 ) -> None:
-    """Write 2^(-E[h] / c(size)) for x `[n, n_features, n_flows]` by the forest `slots[j]` each.
+    """Write 2^(-E[h] / c(size)) for x `[n, n_features, n_flows]` using forest `slots[j]` for row j.
 
     `size` `[n_forests]` is the number of flows that each forest's trees were grown from; `feature`, `split`
     and `length` `[n_forests, trees, ...]` are as `grow_forest` writes them.
@@ -271,7 +270,7 @@ def score_flows(
     n, n_features, n_flows = x.shape
     n_trees = feature.shape[1]
     flows = np.empty((n_flows, n_features), np.float32)
-    place, total = np.empty(n_flows, np.int64), np.empty(n_flows, np.float32)
+    position, total = np.empty(n_flows, np.int64), np.empty(n_flows, np.float32)
     for j in range(n):
         f = slots[j]
         if size[f] < 2:
@@ -282,14 +281,14 @@ def score_flows(
         height = tree_height(size[f])
         inner = (1 << height) - 1
         for t in range(n_trees):
-            which, where, depth = feature[f, t], split[f, t], length[f, t]
-            place[:] = 0
+            features, splits, depth = feature[f, t], split[f, t], length[f, t]
+            position[:] = 0
             for _ in range(height):
                 for b in range(n_flows):
-                    k = place[b]
-                    place[b] = 2 * k + 1 + (flows[b, which[k]] > where[k])
+                    k = position[b]
+                    position[b] = 2 * k + 1 + (flows[b, features[k]] > splits[k])
             for b in range(n_flows):
-                total[b] += depth[place[b] - inner]
+                total[b] += depth[position[b] - inner]
         scale = -1.0 / (n_trees * average_path(size[f]))
         for b in range(n_flows):
             score[j, b] = float32(2.0 ** (total[b] * scale))

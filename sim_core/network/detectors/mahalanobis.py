@@ -22,7 +22,7 @@ from quorumlab.sim_core.network.detectors.base import (
 from quorumlab.sim_core.network.detectors.moments import LANES, MIN_VARIANCE
 
 RIDGE = 1e-3
-"""Added to the diagonal of the correlation matrix, so that features that depend on each other have an inverse."""
+"""Added to the correlation matrix's diagonal to keep it invertible with collinear features."""
 
 
 class Mahalanobis(Detector):
@@ -31,8 +31,8 @@ class Mahalanobis(Detector):
     is_random = False
 
     def learn(self, state: DetectorState, x: Floats, mask: Mask) -> None:
-        """Move the moments towards those of the masked flows, and factorise anew."""
-        self._move(state, x, mask, rate=self._config.learning_rate)
+        """Update the moments with the masked flows, and recompute the Cholesky factor."""
+        self._update(state, x, mask, rate=self._config.learning_rate)
 
     def _start(self, warmup: Floats) -> DetectorState:
         """Return mean `[n_rows, D]`, covariance and its factor `[n_rows, D, D]`."""
@@ -42,15 +42,15 @@ class Mahalanobis(Detector):
             "covariance": np.zeros((n_rows, n_features, n_features)),
             "factor": np.zeros((n_rows, n_features, n_features)),
         }
-        # Twice: deviations from the mean, once it is known, lose no digits.
+        # Two passes: the second uses deviations from the known mean, which avoids cancellation.
         for _ in range(2):
-            self._move(state, warmup, all_flows(warmup), rate=1.0)
+            self._update(state, warmup, all_flows(warmup), rate=1.0)
         return state
 
     def _score(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> None:
         _score(flows, rows, state["mean"], state["covariance"], state["factor"], score)
 
-    def _move(self, state: DetectorState, x: Floats, mask: Mask, *, rate: float) -> None:
+    def _update(self, state: DetectorState, x: Floats, mask: Mask, *, rate: float) -> None:
         arrays = state["mean"], state["covariance"], state["factor"]
         _learn(flows_innermost(x), mask, *arrays, rate, RIDGE)
 
@@ -86,7 +86,7 @@ def _score(x: Any, rows: Any, mean: Any, covariance: Any, factor: Any, score: An
 def _learn(
     x: Any, mask: Any, mean: Any, covariance: Any, factor: Any, rate: float, ridge: float
 ) -> None:
-    """Move the moments by the masked flows of x `[n_nodes, n_features, n_flows]`."""
+    """Update the moments with the masked flows of x `[n_nodes, n_features, n_flows]`."""
     n_nodes, n_features, n_flows = x.shape
     padded = (n_flows + LANES - 1) // LANES * LANES
     # The row of ones makes the sums of deviations one more row of products.
@@ -113,24 +113,24 @@ def _learn(
                 for lane in range(LANES):
                     total += lanes[lane]
                 product[d, k] = total / count
-        _move(product, mean[i], covariance[i], rate)
+        _update(product, mean[i], covariance[i], rate)
         _factorise(covariance[i], ridge, factor[i])
 
 
 @njit(cache=True, nogil=True)
-def _move(product: Any, mean: Any, covariance: Any, rate: float) -> None:
-    """Move a node's moments; the last row of products is the mean deviation."""
+def _update(product: Any, mean: Any, covariance: Any, rate: float) -> None:
+    """Update a node's moments; the last row of products is the mean deviation."""
     n_features = mean.shape[0]
     shift = product[n_features]
     for d in range(n_features):
         for k in range(d + 1):
-            moved = (
+            updated = (
                 (1 - rate) * covariance[d, k]
                 + rate * product[d, k]
                 - rate * shift[d] * (rate * shift[k])
             )
-            covariance[d, k] = moved
-            covariance[k, d] = moved
+            covariance[d, k] = updated
+            covariance[k, d] = updated
     for d in range(n_features):
         mean[d] += rate * shift[d]
 

@@ -29,7 +29,7 @@ from quorumlab.sim_core.network.detectors.base import (
 MIN_VARIANCE = 1e-6
 """In squared standard deviations of benign traffic: keeps a constant feature from dividing by 0."""
 LANES = 16
-"""Partial sums that a sum over flows is made of, so that it vectorises in one fixed order."""
+"""Number of partial sums, so that sums over flows vectorise in a fixed order."""
 AGGREGATES = ("mean_square", "max", "upper_tail")
 _MEAN_SQUARE, _LARGEST, _UPPER_TAIL = range(3)
 
@@ -40,7 +40,7 @@ class ZScore(Detector):
     is_random = False
 
     def learn(self, state: DetectorState, x: Floats, mask: Mask) -> None:
-        """Move the moments towards those of the masked flows; without any, they stay."""
+        """Update the moments with the masked flows. Nodes without any are unchanged."""
         rate = self._config.learning_rate
         _learn(flows_innermost(x), mask, state["mean"], state["variance"], rate)
 
@@ -60,14 +60,14 @@ class ZScore(Detector):
 
 
 class Chart(ZScore):
-    """A chart whose statistics, `[n_nodes, n_features]` each, follow every flow."""
+    """A control chart whose statistics, each `[n_nodes, n_features]`, track every flow."""
 
     statistics: tuple[str, ...]
 
     def advance(self, state: DetectorState, x: Floats, up: Mask, alarmed: Mask) -> None:
-        """Move the statistics over all flows of the step; where alarmed, they start anew."""
+        """Update the statistics with all flows of the step, and reset them after an alarm."""
         no_scores = np.empty((len(x), 0), dtype=np.float32)
-        end = self._follow(state, flows_innermost(x), np.arange(len(x)), no_scores)
+        end = self._run_chart(state, flows_innermost(x), np.arange(len(x)), no_scores)
         end[:, alarmed] = 0
         for name, values in zip(self.statistics, end, strict=True):
             state[name][up] = values[up]
@@ -77,16 +77,16 @@ class Chart(ZScore):
         return moments | {name: np.zeros_like(moments["mean"]) for name in self.statistics}
 
     def _score(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> None:
-        self._follow(state, flows, rows, score)
+        self._run_chart(state, flows, rows, score)
 
-    def _follow(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> Any:
+    def _run_chart(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> Any:
         """Return the statistics after the last flow `[n_statistics, n, n_features]`; write scores."""
         end = np.empty((len(self.statistics), *flows.shape[:2]))
         start = (state[name] for name in self.statistics)
-        self._pass(flows, rows, state["mean"], state["variance"], *start, score, end)
+        self._kernel(flows, rows, state["mean"], state["variance"], *start, score, end)
         return end
 
-    def _pass(self, *arrays: Any) -> None:
+    def _kernel(self, *arrays: Any) -> None:
         raise NotImplementedError
 
 
@@ -95,7 +95,7 @@ class Ewma(Chart):
 
     statistics = ("statistic",)
 
-    def _pass(self, *arrays: Any) -> None:
+    def _kernel(self, *arrays: Any) -> None:
         weight = self._config.weight
         _ewma(weight, float(np.sqrt(weight / (2 - weight))), *arrays)
 
@@ -105,7 +105,7 @@ class Cusum(Chart):
 
     statistics = ("upper", "lower")
 
-    def _pass(self, *arrays: Any) -> None:
+    def _kernel(self, *arrays: Any) -> None:
         _cusum(self._config.slack, *arrays)
 
 
@@ -127,7 +127,7 @@ def _first_moments(x: Any, mean: Any, variance: Any) -> None:
 
 @njit(cache=True, nogil=True)
 def _learn(x: Any, mask: Any, mean: Any, variance: Any, rate: float) -> None:
-    """Move mean and variance by the masked flows of x `[n_nodes, n_features, n_flows]`."""
+    """Update mean and variance with the masked flows of x `[n_nodes, n_features, n_flows]`."""
     n_nodes, n_features, n_flows = x.shape
     whole = n_flows // LANES * LANES
     weight = np.empty(n_flows, np.float32)
@@ -156,15 +156,15 @@ def _learn(x: Any, mask: Any, mean: Any, variance: Any, rate: float) -> None:
             for lane in range(LANES):
                 first += total[lane]
                 second += square[lane]
-            moved = rate * (first / count)
-            mean[i, d] += moved
-            grown = (1 - rate) * variance[i, d] + rate * (second / count) - moved * moved
-            variance[i, d] = max(grown, MIN_VARIANCE)
+            delta = rate * (first / count)
+            mean[i, d] += delta
+            updated = (1 - rate) * variance[i, d] + rate * (second / count) - delta * delta
+            variance[i, d] = max(updated, MIN_VARIANCE)
 
 
 @njit(cache=True, nogil=True)
 def _score(x: Any, rows: Any, mean: Any, variance: Any, aggregate: int, score: Any) -> None:
-    """Write the aggregated z of x `[n, n_features, n_flows]`; of the upper tail, the largest z."""
+    """Write the aggregated z of x `[n, n_features, n_flows]`; for `upper_tail`, the largest z."""
     n, n_features, n_flows = x.shape
     limit, share = float32(MAX_SCORE), float32(1 / n_features)
     for j in range(n):
@@ -191,7 +191,7 @@ def _score(x: Any, rows: Any, mean: Any, variance: Any, aggregate: int, score: A
 
 @njit(cache=True, nogil=True)
 def _take_tails(score: Any) -> None:
-    """Turn each z into -log(1 - Phi(z)), by the tail that is small, so that no digits are lost."""
+    """Convert each z to -log(1 - Phi(z)), using the smaller tail to keep precision."""
     root = math.sqrt(0.5)
     for out in score:
         for b in range(out.shape[0]):
@@ -208,7 +208,7 @@ def _ewma(
     weight: Any, sd: Any, x: Any, rows: Any, mean: Any, variance: Any, statistic: Any, score: Any,
     end: Any,
 ) -> None:  # fmt: skip
-    """Write the scores of x `[n, n_features, n_flows]`, unless there is no room for them."""
+    """Run the chart over x `[n, n_features, n_flows]`. Skip the scores if `score` is empty."""
     n, n_features, n_flows = x.shape
     wants_scores = score.shape[1] > 0
     score[:, :] = float32(0)
@@ -229,7 +229,7 @@ def _cusum(
     slack: Any, x: Any, rows: Any, mean: Any, variance: Any, upper: Any, lower: Any, score: Any,
     end: Any,
 ) -> None:  # fmt: skip
-    """Write the scores of x `[n, n_features, n_flows]`, unless there is no room for them."""
+    """Run the chart over x `[n, n_features, n_flows]`. Skip the scores if `score` is empty."""
     n, n_features, n_flows = x.shape
     wants_scores = score.shape[1] > 0
     score[:, :] = float32(0)

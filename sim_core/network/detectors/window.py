@@ -1,7 +1,7 @@
-"""The last flows that each node learned, for detectors that are fitted to a window.
+"""Sliding windows of each node's most recently learned flows.
 
-A node's rows are a ring: `window` `[n_nodes, size, n_features]`, of which `filled` are taken, and
-`following`, the row that is written next. A ring that is not full is in order of time from row 0.
+`window` `[n_nodes, size, n_features]` is a ring buffer per node, with `filled` valid rows and the
+write position `following`. Until a buffer is full, it is in time order from row 0.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ def initial_window(warmup: Floats, size: int) -> DetectorState:
 
 
 def ring(state: DetectorState) -> tuple[Array, Array, Array]:
-    """Return the arrays of the rings, which the functions below change."""
+    """Return the ring buffer arrays, as arguments for `keep_flows` and `drop_flows`."""
     return state["window"], state["filled"], state["following"]
 
 
@@ -56,7 +56,7 @@ def keep_flows(x: Any, mask: Any, window: Any, filled: Any, following: Any) -> N
 def drop_flows(
     rows: Any, centroid: Any, scale: Any, radius: float, window: Any, filled: Any, following: Any
 ) -> Any:
-    """Drop flows within `radius` of a signature each from the rings in `rows`; return which lost some."""
+    """Drop flows within `radius` of signature k from buffer `rows[k]`. Return which buffers changed."""
     lost = np.zeros(rows.shape[0], np.bool_)
     size, n_features = window.shape[1], window.shape[2]
     limit = float32(radius * radius * n_features)

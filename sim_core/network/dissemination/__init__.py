@@ -1,4 +1,4 @@
-"""How proposals and decisions travel."""
+"""Dissemination protocols for proposals and decisions, and their registry."""
 
 from __future__ import annotations
 

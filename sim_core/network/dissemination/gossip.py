@@ -1,19 +1,19 @@
-"""Push, pull and push-pull gossip, and flood: proposals and decisions travel by calls.
+"""Push, pull and push-pull gossip, and flooding. A call is one exchange between two nodes.
 
 Gossip: Demers et al., "Epidemic algorithms for replicated database maintenance" (PODC 1987). Rounds
-are synchronous: what a call hands over is what was held at the beginning of the step, and who learns
-something calls with it from the next step on. A decision starts with its proposer, whom the ledger
-tells by one message in the step after it, or as soon as it is up again.
+are synchronous: a call transfers the updates known at the start of the step, and the receiver
+forwards them from the next step. A decision starts at its proposer, which gets one message from the
+ledger in the next step that it is up.
 
 A call is lost as a whole with probability `loss`, and so is one to a node that is down. On the
 complete graph only nodes that have joined are called; on others a neighbour that has not joined is
 like one that is down.
 
-With `latency` the callee's answer is what it has when it is called; only what carries proposals or
-decisions takes time, a pull's request is there at once.
+`latency` delays only messages that carry updates. A pull request arrives immediately, and the reply
+contains the updates that the callee has at that time.
 
-A call of node i at a step has random numbers of its own, so adding a node leaves those of the others as they are.
-Compiled code sees one replicate: what nodes know is `[n_proposals, 2, n_nodes]`, as `Proposals.known`.
+Each call has its own random numbers, so adding a node does not change those of the others. The
+kernels process one replicate, with `known` shaped `[n_proposals, 2, n_nodes]`.
 """
 
 from __future__ import annotations
@@ -46,92 +46,96 @@ from quorumlab.sim_core.network.topology import Topology
 class Messages(Dissemination):
     """Nodes send messages to neighbours.
 
-    Gossip: each calls random ones. With push who has something that travels hands over all of it, with pull
-    every node is handed what it lacks, with push-pull both. Flood: what a node has learned it sends once to
-    all neighbours, in the next step that it is up.
+    In gossip, each node calls random neighbours. Push sends all active updates, pull fetches the
+    missing ones, and push-pull does both. In flooding, a node sends each new update once to all
+    neighbours, in the next step that it is up.
     """
 
     def __init__(
         self, config: NetworkConfig, streams: Sequence[Streams], topologies: Sequence[Topology]
     ) -> None:
         super().__init__(config, streams, topologies)
-        way: Any = config.dissemination
-        self.way, self.floods = way, way.kind == "flood"
-        self._loss = np.uint64(round(way.loss * 2**32))
-        """A word of 32 bits below this means that a call is lost."""
+        settings: Any = config.dissemination
+        self.settings, self.floods = settings, settings.kind == "flood"
+        self._loss = np.uint64(round(settings.loss * 2**32))
+        """A call is lost if its random 32-bit word is below this bound."""
 
     def publish(self, new: Proposals) -> None:
-        """Let proposers hold their new proposals."""
+        """Mark new proposals as known to their proposers."""
         super().publish(new)
         if self.floods:
             new.fresh[:] = new.known
 
-    def _exchange(self, state: State, now: Exchange) -> Mask:
-        proposals, here = state.proposals, now.up[now.run][:, None]
-        gained, messages = self._call(state, now)
-        if self.way.latency:  # what was sent so many steps ago arrives instead
-            turn = state.step % self.way.latency
-            sent, gained = gained, proposals.due[:, turn] & here
-            proposals.due[:, turn] = sent
-            sent_messages, messages = messages, state.due_messages[:, turn].copy()
-            state.due_messages[:, turn] = sent_messages
-        now.counts[:, DELIVERED] += (messages * now.up).sum(axis=1)
-        now.counts[:, LOST] += (messages * ~now.up).sum(axis=1)
-        told = np.flatnonzero(now.travels[:, INFORMED] & now.up.ravel()[proposals.proposer])
-        place = told, INFORMED, proposals.proposer[told] % self.n_nodes
-        n_told = np.bincount(now.run[told[~proposals.known[place]]], minlength=self.n_replicates)
-        now.counts[:, [SENT, DELIVERED, DECISION_COPIES]] += n_told[:, None]
-        gained[place] = True
+    def _exchange(self, state: State, exchange: Exchange) -> Mask:
+        proposals, is_up = state.proposals, exchange.up[exchange.run][:, None]
+        gained, messages = self._call(state, exchange)
+        if self.settings.latency:  # deliver the updates sent `latency` steps ago
+            slot = state.step % self.settings.latency
+            sent, gained = gained, proposals.due[:, slot] & is_up
+            proposals.due[:, slot] = sent
+            sent_messages, messages = messages, state.due_messages[:, slot].copy()
+            state.due_messages[:, slot] = sent_messages
+        exchange.counts[:, DELIVERED] += (messages * exchange.up).sum(axis=1)
+        exchange.counts[:, LOST] += (messages * ~exchange.up).sum(axis=1)
+        notified = np.flatnonzero(
+            exchange.travels[:, INFORMED] & exchange.up.ravel()[proposals.proposer]
+        )
+        index = notified, INFORMED, proposals.proposer[notified] % self.n_nodes
+        n_notified = np.bincount(
+            exchange.run[notified[~proposals.known[index]]], minlength=self.n_replicates
+        )
+        exchange.counts[:, [SENT, DELIVERED, DECISION_COPIES]] += n_notified[:, None]
+        gained[index] = True
         if self.floods:
-            proposals.fresh &= ~(now.travels[:, :, None] & here)
+            proposals.fresh &= ~(exchange.travels[:, :, None] & is_up)
             proposals.fresh |= gained & ~proposals.known
         return gained
 
-    def _call(self, state: State, now: Exchange) -> tuple[Mask, Ints]:
-        """Return what calls hand over, and the messages to each receiver `[n_replicates, n_nodes]`."""
-        proposals, way = state.proposals, self.way
-        out, messages = np.zeros_like(proposals.known), np.zeros(now.up.shape, dtype=np.int64)
-        edges = np.searchsorted(now.run, np.arange(self.n_replicates + 1))
+    def _call(self, state: State, exchange: Exchange) -> tuple[Mask, Ints]:
+        """Return the transferred updates and the messages per receiver `[n_replicates, n_nodes]`."""
+        proposals, settings = state.proposals, self.settings
+        out, messages = np.zeros_like(proposals.known), np.zeros(exchange.up.shape, dtype=np.int64)
+        edges = np.searchsorted(exchange.run, np.arange(self.n_replicates + 1))
         for r, (first, last) in enumerate(pairwise(edges)):
-            own, up, joined = slice(first, last), now.up[r], now.joined[r]
+            own, up, joined = slice(first, last), exchange.up[r], exchange.joined[r]
             position = state.position[r * self.n_nodes : (r + 1) * self.n_nodes]
             graph = self.topologies[r].neighbours(position)
             common = (
-                now.travels[own], up, graph.indptr, graph.indices, way.batch, self._loss,
-                state.step, *self.streams[r].key("dissemination"), out[own], messages[r], now.counts[r],
+                exchange.travels[own], up, graph.indptr, graph.indices, settings.batch, self._loss,
+                state.step, *self.streams[r].key("dissemination"), out[own], messages[r], exchange.counts[r],
             )  # fmt: skip
             if self.floods:
                 call_all_neighbours(proposals.fresh[own], joined, *common)
             else:
                 members, rank = np.flatnonzero(joined), np.cumsum(joined) - joined
-                pushes, pulls = way.kind != "pull", way.kind != "push"
+                pushes, pulls = settings.kind != "pull", settings.kind != "push"
                 call_random_neighbours(
-                    pushes, pulls, way.fanout, proposals.known[own], members, rank, *common
+                    pushes, pulls, settings.fanout, proposals.known[own], members, rank, *common
                 )
         return out, messages
 
 
 @njit(inline="always")
 def _callee(i: Any, word: Any, indptr: Any, indices: Any, members: Any, rank: Any) -> Any:
-    """Return the neighbour of i that a random word means, each equally likely, or -1 for none.
+    """Map a random word to a uniformly chosen neighbour of node i, or -1 if it has none.
 
-    Without `indptr` all members are neighbours; `rank` is each node's place among them.
+    Without `indptr` all members are neighbours; `rank` is each node's index among them.
     """
     if indptr.shape[0]:
         degree = indptr[i + 1] - indptr[i]
         if degree == 0:
             return np.int64(-1)
-        place = np.int64((uint64(word) * uint64(degree)) >> uint64(32))
-        return np.int64(indices[indptr[i] + place])
+        index = np.int64((uint64(word) * uint64(degree)) >> uint64(32))
+        return np.int64(indices[indptr[i] + index])
     if members.shape[0] < 2:
         return np.int64(-1)
-    place = np.int64((uint64(word) * uint64(members.shape[0] - 1)) >> uint64(32))
-    return np.int64(members[place + (place >= rank[i])])  # one's own place is left out
+    index = np.int64((uint64(word) * uint64(members.shape[0] - 1)) >> uint64(32))
+    return np.int64(members[index + (index >= rank[i])])  # skip the caller
 
 
 @njit(inline="always")
 def _count_items(source: Any, target: Any, known: Any, travels: Any) -> Any:
-    """Return how many proposals and decisions that travel a node has, and `target` lacks (-1: all)."""
+    """Count the active proposals and decisions that `source` has and `target` lacks (-1: all)."""
     n_held, n_informed = np.int64(0), np.int64(0)
     for p in range(travels.shape[0]):
         held = known[p, 0, source] & travels[p, 0]
@@ -152,10 +156,10 @@ def _send(messages: Any, n_held: Any, n_informed: Any, counts: Any) -> None:
 
 
 @njit(inline="always")
-def _hand_over(
+def _deliver(
     source: Any, target: Any, messages: Any, known: Any, travels: Any, out: Any, out_messages: Any
 ) -> None:
-    """Add what travels and `source` has to what `target` is handed, and the messages for it."""
+    """Deliver the active updates of `source` to `target`, and count the messages."""
     for p in range(travels.shape[0]):
         out[p, 0, target] |= known[p, 0, source] & travels[p, 0]
         out[p, 1, target] |= known[p, 1, source] & travels[p, 1]
@@ -170,8 +174,8 @@ def call_random_neighbours(
 ) -> None:  # fmt: skip
     """Let nodes that are up call `fanout` random neighbours each.
 
-    Call f of a node takes words 2 f (whom) and 2 f + 1 (lost, if below `loss`, of 2^32) of that node
-    and step. `out` is what is handed over, `out_messages` counts the messages that do so.
+    Call f uses the node's random words 2f (callee) and 2f + 1 (lost if below `loss`). `out`
+    receives the delivered updates, and `out_messages` the message counts.
     """
     for i in range(up.shape[0]):
         if not up[i]:
@@ -181,7 +185,7 @@ def call_random_neighbours(
             n_held, n_informed = _count_items(i, -1, known, travels)
             if n_held + n_informed == 0 and not pulls:
                 continue
-        messages = max(np.int64(1), -(-(n_held + n_informed) // batch))  # 1: a mere request
+        messages = max(np.int64(1), -(-(n_held + n_informed) // batch))  # at least the request
         a, b, c, d = uint32(0), uint32(0), uint32(0), uint32(0)
         for f in range(fanout):
             if f % 2 == 0:
@@ -196,15 +200,15 @@ def call_random_neighbours(
                 counts[LOST] += messages
                 continue
             if pushes:
-                _hand_over(i, j, messages, known, travels, out, out_messages)
+                _deliver(i, j, messages, known, travels, out, out_messages)
             else:
-                counts[DELIVERED] += messages  # a request is there at once
+                counts[DELIVERED] += messages  # requests have no latency
             if pulls:
                 new_held, new_informed = _count_items(j, i, known, travels)
                 if new_held + new_informed:
                     answers = -(-(new_held + new_informed) // batch)
                     _send(answers, new_held, new_informed, counts)
-                    _hand_over(j, i, answers, known, travels, out, out_messages)
+                    _deliver(j, i, answers, known, travels, out, out_messages)
 
 
 @njit(cache=True, nogil=True)
@@ -212,7 +216,7 @@ def call_all_neighbours(
     fresh: Any, joined: Any, travels: Any, up: Any, indptr: Any, indices: Any, batch: int, loss: Any,
     step: int, k0: Any, k1: Any, out: Any, out_messages: Any, counts: Any,
 ) -> None:  # fmt: skip
-    """Let nodes that are up send what travels and is fresh to all neighbours.
+    """Send each running node's new, active updates to all its neighbours.
 
     Word 0 of (item receiver, node sender, step) says whether the call is lost.
     """
@@ -227,8 +231,8 @@ def call_all_neighbours(
         first, last = np.int64(0), np.int64(up.shape[0])
         if not is_complete:
             first, last = indptr[i], indptr[i + 1]
-        for place in range(first, last):
-            j = place if is_complete else np.int64(indices[place])
+        for index in range(first, last):
+            j = index if is_complete else np.int64(indices[index])
             if j == i or (is_complete and not joined[j]):
                 continue
             _send(messages, n_held, n_informed, counts)
@@ -239,4 +243,4 @@ def call_all_neighbours(
             if is_lost:
                 counts[LOST] += messages
             else:
-                _hand_over(i, j, messages, fresh, travels, out, out_messages)
+                _deliver(i, j, messages, fresh, travels, out, out_messages)

@@ -149,7 +149,7 @@ def test_half_space_trees_sum_masses_along_paths():
     rng = np.random.default_rng(7)
     detector = make_detector(HalfSpaceTreesDetector(trees=6, height=5, window=50), STREAMS)
     state = detector.init(1, rng.standard_normal((1, 80, 3)).astype(np.float32))
-    trees = list(zip(*detector._grown(3), strict=True))
+    trees = list(zip(*detector._ensure_trees(3), strict=True))
     flows = rng.standard_normal((40, 3)).astype(np.float32) * 2
     places = (flows - state["low"][0]) / state["span"][0]
     mass = [
