@@ -1,4 +1,4 @@
-"""A small network in which something happens, and the settings of all kinds that contracts hold."""
+"""A small test network, and the settings variants that contract tests cover."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ SMALL: dict[str, Any] = {
         ],
     },
 }
-"""A network in which something happens within a few steps."""
+"""A network with attacks and decisions within a few steps."""
 SHORT: dict[str, dict[str, Any]] = {
     "half_space_trees": {"window": 60},
     "isolation_forest": {"window": 60, "trees": 20, "refit_every": 2},
     "ecod": {"window": 60},
 }
-"""Settings with which windows are full and trees are grown within a few steps."""
+"""Settings that fill windows and build trees within a few steps."""
 
 
 def merged(base: dict[str, Any], changes: dict[str, Any]) -> dict[str, Any]:
@@ -68,7 +68,7 @@ def variants(group: str) -> Iterator[Any]:
 
 
 def name_of(settings: Any) -> str:
-    """Return the kind of settings and what differs from its defaults, as the name of a test."""
+    """Return a test id from the kind and the non-default settings."""
     defaults = type(settings)().model_dump()
     changed = [
         f"{key}={value}"

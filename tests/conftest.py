@@ -1,4 +1,4 @@
-"""What tests share: small configurations, ledgers in a temporary folder, the real data."""
+"""Shared fixtures: small configurations, temporary ledgers and real data."""
 
 from __future__ import annotations
 
@@ -31,11 +31,11 @@ if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
 # Prefect reads it when it is first imported, and a busy machine takes longer than its 20 s.
 os.environ.setdefault("PREFECT_SERVER_EPHEMERAL_STARTUP_TIMEOUT_SECONDS", "180")
 
-# Programs that tests start have the faults that QUORUMLAB_FAULT asks for.
+# Subprocesses inject the faults listed in QUORUMLAB_FAULT.
 SITE = str(Path(__file__).with_name("startup"))
 os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [SITE, os.environ.get("PYTHONPATH")]))
 
-# `pytest --hypothesis-profile=explore` looks further than the examples that every run repeats.
+# `pytest --hypothesis-profile=explore` tries more than the fixed examples.
 settings.register_profile("repeat", deadline=None, derandomize=True, database=None, max_examples=50)
 settings.register_profile("explore", deadline=None, max_examples=2_000, database=None)
 settings.load_profile("repeat")
@@ -43,7 +43,7 @@ settings.load_profile("repeat")
 
 @pytest.fixture(scope="session")
 def make_config() -> Callable[..., NetworkConfig]:
-    """Return a function from groups that differ to a small configuration with two campaigns."""
+    """Return a factory for small configurations with two campaigns."""
 
     def make(**groups: Any) -> NetworkConfig:
         return small_config(**groups)
@@ -53,7 +53,7 @@ def make_config() -> Callable[..., NetworkConfig]:
 
 @pytest.fixture(scope="session")
 def make_model(make_config: Callable[..., NetworkConfig]) -> Callable[..., NetworkModel]:
-    """Return a function from groups that differ to a small model."""
+    """Return a factory for small models."""
 
     def make(*, seed: int = 1, replicate: int = 0, **groups: Any) -> NetworkModel:
         return NetworkModel(make_config(**groups), seed=seed, replicates=[replicate])
@@ -63,7 +63,7 @@ def make_model(make_config: Callable[..., NetworkConfig]) -> Callable[..., Netwo
 
 @pytest.fixture(scope="session")
 def make_spec(make_config: Callable[..., NetworkConfig]) -> Callable[..., RunSpec]:
-    """Return a function from groups that differ to a run's specification."""
+    """Return a factory for run specifications."""
 
     def make(
         *,
@@ -88,7 +88,7 @@ def make_spec(make_config: Callable[..., NetworkConfig]) -> Callable[..., RunSpe
 
 @pytest.fixture
 def open_ledger(tmp_path: Path) -> Iterator[Callable[..., Ledger]]:
-    """Return a function that opens the ledger of this test, each time as another driver would."""
+    """Return a function that opens this test's ledger as a new driver."""
     opened: list[Ledger] = []
 
     def make() -> Ledger:
@@ -129,7 +129,7 @@ def register() -> Callable[..., None]:
 
 @pytest.fixture(scope="session")
 def execute() -> Callable[..., list[Segment]]:
-    """Return a function that drives a run as tasks do: claim, go on, commit; returns the segments."""
+    """Return a function that claims, resumes and commits a run, and returns its segments."""
 
     def run(ledger: Ledger, spec: RunSpec) -> list[Segment]:
         claim: Claim = ledger.claim([spec])[0]

@@ -1,4 +1,4 @@
-"""Bytes that were damaged on their way."""
+"""Byte corruption for tests."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ KINDS = 5
 
 
 def damage(content: bytes, rng: random.Random, kind: int, at: int) -> bytes:
-    """Return bytes that were cut off, flipped, lengthened, shortened or overwritten at a place.
+    """Truncate, flip, insert, delete or overwrite bytes at offset `at`.
 
-    Which of these is `kind` modulo 5; the result may equal `content`.
+    `kind % 5` selects the operation. The result may equal `content`.
     """
     changed = bytearray(content)
     match kind % KINDS:

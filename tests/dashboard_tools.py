@@ -1,4 +1,4 @@
-"""The dashboard as people start it, and an experiment for it to show."""
+"""A real dashboard process and an experiment for it to show."""
 
 from __future__ import annotations
 
@@ -24,11 +24,11 @@ EXPERIMENT = (
 
 @contextmanager
 def served(program: Program, port: int | None = None) -> Iterator[str]:
-    """Give the address of a dashboard on the program's workspace; it is ended as by Ctrl-C."""
+    """Yield the URL of a dashboard on the program's workspace, then interrupt it."""
     process = program.start("dashboard", "--port", str(port or free_port()))
     assert process.stdout is not None
     try:
-        line = process.stdout.readline()  # said as soon as it answers
+        line = process.stdout.readline()  # printed once the server responds
         while line and "http://" not in line:
             line = process.stdout.readline()
         assert line, process.stderr and process.stderr.read()

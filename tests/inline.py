@@ -46,7 +46,7 @@ FORKED = (
 
 @contextmanager
 def own_environment() -> Iterator[None]:
-    """Ignore servers and settings of the user in a block, and undo what commands set in it."""
+    """Ignore the user's servers and settings, and restore the environment afterwards."""
     prefixes = ("PREFECT_", "MLFLOW_", "OTEL_", "QUORUMLAB_")
     before = dict(os.environ)
     for name in before:
@@ -80,7 +80,7 @@ class OutcomeListener(ProgressListener):
 
 @contextmanager
 def listening(listener: ProgressListener) -> Iterator[None]:
-    """Let a listener follow the experiments of a block."""
+    """Attach a listener to the experiments in the block."""
     token = LISTENER.set(listener)
     try:
         yield
@@ -128,7 +128,7 @@ class Done(NamedTuple):
 
 
 def call(*arguments: str, columns: int = 200) -> Done:
-    """Call the command line in this process, as `quorumlab WORDS` does in one of its own."""
+    """Run the command line in this process."""
     out, err = StringIO(), StringIO()
     with pytest.MonkeyPatch.context() as patch, redirect_stdout(out), redirect_stderr(err):
         patch.setattr(sys, "argv", ["quorumlab", *arguments])

@@ -1,4 +1,4 @@
-"""Laws of theory that the model reproduces: small networks, the exact values, what runs give.
+"""Theoretical results that the model must reproduce, with exact and measured values.
 
 `python -m docs.write_laws` writes them all to docs/reference/laws.md.
 """
@@ -27,7 +27,7 @@ Steps = Mapping[str, NDArray[Any]]
 
 @dataclass(frozen=True)
 class Point:
-    """A small network, and what theory says of it."""
+    """A small network and its theoretical values."""
 
     parameters: str
     exact: tuple[float, ...]
@@ -36,12 +36,12 @@ class Point:
 
 
 Measure = Callable[[Point, Metrics, Steps], tuple[Any, ...]]
-"""From a run to a pair (successes, trials), or a number that is one draw, per quantity."""
+"""Returns one (successes, trials) pair or one sample value per quantity of a run."""
 
 
 @dataclass(frozen=True)
 class Law:
-    """A law: where it is tested, and what one run says of each of its quantities."""
+    """A theoretical result, its test points and its measurement."""
 
     title: str
     """Heading of its table in docs/reference/laws.md."""
@@ -314,7 +314,7 @@ def right_alarms(_: Point, __: Metrics, steps: Steps) -> tuple[Any, ...]:
 
 
 def spared(_: Point, __: Metrics, steps: Steps) -> tuple[Any, ...]:
-    """Return how many of a run's worms infected nobody in their only step."""
+    """Return how many of a run's worms infected no node in their only step."""
     return ((int((steps["infected"] == 0).sum()), len(steps["infected"])),)
 
 

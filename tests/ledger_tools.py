@@ -1,4 +1,4 @@
-"""Ledgers for tests: made by real runs, then changed behind the program's back."""
+"""Build test ledgers from real runs and tamper with them."""
 
 from __future__ import annotations
 
@@ -61,9 +61,9 @@ def execute(ledger: Ledger, spec: RunSpec) -> None:
 
 
 def rechain(database: Path, run_id: str) -> None:
-    """Make a run's hashes fit its rows again, as whoever changed them could.
+    """Recompute a run's hashes after its rows were changed, as an attacker could.
 
-    Digests of kept kinds from their rows, every hash, the head of the run and of its summaries.
+    Updates the digests of stored kinds, all block hashes, and the run and summary heads.
     """
     with closing(sqlite3.connect(database)) as db, db:
         run, detail = db.execute(

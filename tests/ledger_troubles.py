@@ -1,4 +1,4 @@
-"""Databases that are locked, lost, full, damaged or slow: how each really happens."""
+"""Real database failures: locks, lost connections, full disks, corruption and slow queries."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ LONG_QUERY = text(
 
 
 def other(ledger: Ledger, *, autocommit: bool = True) -> psycopg.Connection[Any]:
-    """Return a connection to the same database that the program knows nothing of."""
+    """Return an independent connection to the ledger's database."""
     url = ledger.engine.url.set(drivername="postgresql")
     return psycopg.connect(url.render_as_string(), autocommit=autocommit)
 
@@ -142,7 +142,7 @@ def sqlite_damaged(scene: Scene) -> QuorumlabError:
     with ledger.engine.connect() as connection:
         page = connection.execute(find).scalar_one()
         size = connection.exec_driver_sql("PRAGMA page_size").scalar_one()
-    ledger.dispose()  # with it the log goes into the file
+    ledger.dispose()  # checkpoints the write-ahead log
     with scene.file.open("r+b") as file:
         file.seek((page - 1) * size)
         file.write(b"\xff" * size)
@@ -158,7 +158,7 @@ def sqlite_not_writable(scene: Scene) -> QuorumlabError:
 
 
 def ask_for_ever(ledger: Ledger) -> None:
-    """Ask what takes minutes."""
+    """Run a query that takes minutes."""
     with ledger.reading() as connection:
         connection.execute(LONG_QUERY).all()
 
@@ -194,7 +194,7 @@ def damaged_all_over(scene: Scene) -> QuorumlabError:
     scene.ledger().dispose()
     size = scene.file.stat().st_size
     with scene.file.open("r+b") as file:
-        file.seek(100)  # behind the head of the file
+        file.seek(100)  # past the file header
         file.write(b"\xff" * (size - 100))
     return caught(scene.ledger)
 
@@ -210,7 +210,7 @@ def older_schema(scene: Scene) -> QuorumlabError:
 
 
 def of_schema(scene: Scene, number: int) -> QuorumlabError:
-    """Return the error of opening a ledger that says so of itself."""
+    """Return the error from opening a ledger with this schema version."""
     with closing(sqlite3.connect(scene.file)) as file:
         file.execute(f"PRAGMA user_version = {number}")
     return caught(scene.ledger)

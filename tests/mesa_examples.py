@@ -1,4 +1,4 @@
-"""Mesa's own examples, in an environment with another Mesa than this program's: swept, killed, compared."""
+"""Sweep, kill and compare Mesa's examples in an environment with a different Mesa version."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ for parameters, seed in runs:
     found.append(numbers or {"agents": float(len(model.agents))})
 print(json.dumps(found))
 """
-"""What somebody without this program would write."""
+"""The equivalent script without quorumlab."""
 
 
 class Example(NamedTuple):
@@ -88,7 +88,7 @@ def environment_with_mesa(folder: Path) -> Path:
 
 
 def check_example(example: Example, python: Path, folder: Path) -> None:
-    """Sweep an example with kills at random moments; expect the rows of a sweep without, and Mesa's own numbers."""
+    """Check that a sweep with random kills matches an undisturbed sweep and plain Mesa."""
     sweep = [f"parameters.{key}={json.dumps(a)},{json.dumps(b)}" for key, a, b in example[2:]]
     command = (
         "run", "-m", "--model", f"{example.module}:{example.model}", "--python", str(python), *sweep,

@@ -63,7 +63,7 @@ class Wire:
 
     @property
     def state(self) -> Any:
-        """The part of a state that travelling needs."""
+        """The part of the state that dissemination needs."""
         return self
 
     def travel(self) -> Deliveries:
@@ -71,7 +71,7 @@ class Wire:
         return self.way.travel(self.state, self.joined)
 
     def decide(self, rows: Any, outcome: Outcome = Outcome.CONFIRMED) -> None:
-        """Let decisions fall in this step."""
+        """Decide proposals in this step."""
         self.proposals.outcome[rows] = outcome
         self.proposals.decided[rows] = self.step
 
@@ -91,10 +91,10 @@ class Wire:
 
     @property
     def held(self) -> Mask:
-        """Return who holds each proposal `[n_nodes, n]`."""
+        """Return which nodes have each proposal `[n_nodes, n]`."""
         return self.proposals.known[:, 0].T
 
     @property
     def informed(self) -> Mask:
-        """Return who is informed of each decision `[n_nodes, n]`."""
+        """Return which nodes have each decision `[n_nodes, n]`."""
         return self.proposals.known[:, 1].T

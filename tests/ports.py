@@ -1,4 +1,4 @@
-"""Ports for servers of tests."""
+"""Ports for test servers."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ import random
 import socket
 
 FIRST, LAST = 20_000, 32_000
-"""Above those of Ray's workers, below those that the kernel gives to whoever asks for any."""
+"""Above Ray's worker ports and below the ephemeral range."""
 
 
 def free_port() -> int:
-    """Return a port that nobody listens on, and that the kernel gives to nobody else."""
-    numbers = random.SystemRandom()  # tests side by side must not try the same ones
+    """Return an unused port outside the ephemeral range."""
+    numbers = random.SystemRandom()  # parallel tests must not try the same ports
     while True:
         port = numbers.randint(FIRST, LAST)
         with socket.socket() as probe:

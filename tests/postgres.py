@@ -1,4 +1,4 @@
-"""A PostgreSQL server of the tests' own: real, private, and gone when they end."""
+"""A temporary PostgreSQL server for tests."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from tests.ports import free_port
 PROGRAMS = ("initdb", "pg_ctl")
 HOW_TO_INSTALL = "PostgreSQL is not installed (Debian: apt-get install postgresql)"
 TRIES = 5
-"""Somebody else may take the port between its choice and the server's start."""
+"""Another process may take the port before the server binds it."""
 SETTINGS = {
     "fsync": "off",
     "full_page_writes": "off",
@@ -41,7 +41,7 @@ SETTINGS = {
 
 @dataclass(frozen=True)
 class Postgres:
-    """A running server; whoever may connect is trusted."""
+    """A running server with trust authentication."""
 
     port: int
     _numbers: Iterator[int] = field(default_factory=count, repr=False)
@@ -51,7 +51,7 @@ class Postgres:
         return f"postgresql+psycopg://postgres@127.0.0.1:{self.port}/{database}"
 
     def create(self, template: str = "template1") -> str:
-        """Return the address of a new database, a copy of one that nobody is connected to."""
+        """Create a database from a template that has no connections, and return its URL."""
         name = f"test_{next(self._numbers)}"
         with psycopg.connect(
             host="127.0.0.1", port=self.port, user="postgres", dbname="postgres", autocommit=True
@@ -78,7 +78,7 @@ def version(folder: Path) -> float:
 
 @contextmanager
 def postgres_server(programs: dict[str, str]) -> Iterator[Postgres]:
-    """Give a running server in a folder of its own; it is stopped and removed at the end."""
+    """Yield a running server, then stop it and remove its data."""
     owner = server_owner()
     folder = Path(tempfile.mkdtemp(prefix="pg-"))  # short, as the path of a socket must be
     try:
@@ -115,7 +115,7 @@ def start(pg_ctl: str, data: Path, owner: pwd.struct_passwd | None, folder: Path
 
 
 def server_owner() -> pwd.struct_passwd | None:
-    """Return the ordinary user who runs the server where root runs the tests: it refuses root."""
+    """Return the user to run the server as if the tests run as root, which PostgreSQL refuses."""
     if os.geteuid() != 0:
         return None
     users = {user.pw_name: user for user in pwd.getpwall()}
@@ -126,7 +126,7 @@ def run_as(owner: pwd.struct_passwd | None, command: list[str], folder: Path) ->
     """Run a program to its end.
 
     Raises:
-        RuntimeError: it failed; with what it and the server said.
+        RuntimeError: the command failed. The message includes its output and the server log.
     """
     output, log = folder / "output", folder / "log"
     with output.open("wb") as file:  # a pipe would stay open as long as the server
@@ -148,7 +148,7 @@ def run_as(owner: pwd.struct_passwd | None, command: list[str], folder: Path) ->
 
 
 def open_postgres(url: str) -> Engine:
-    """Return an engine on the ledger in a database, which is made if it is not there."""
+    """Return an engine for a database's ledger, creating the tables if needed."""
     return open_engine(Path("unused"), PostgresLedger(url=url))
 
 

@@ -29,27 +29,27 @@ PATIENCE_SECONDS = 180.0
 
 
 def call_prefect(url: str, method: str = "POST", **more: Any) -> httpx.Response:
-    """Return a server's answer, asked again as Prefect's client does while SQLite is at something else."""
+    """Send a request, retrying like Prefect's client while the server's SQLite is busy."""
     end = time.monotonic() + PATIENCE_SECONDS
     while True:
         answer = httpx.request(method, url, timeout=30, **more)
         if answer.status_code != httpx.codes.SERVICE_UNAVAILABLE or time.monotonic() > end:
             return answer
-        time.sleep(POLL_SECONDS)  # between two tries
+        time.sleep(POLL_SECONDS)
 
 
 class PrefectServer:
-    """A Prefect server of its own, which spares each command 12 seconds and can go away."""
+    """A Prefect server that commands can share and tests can kill."""
 
     def __init__(self, folder: Path) -> None:
-        """Start nothing yet; records are kept in `folder`."""
+        """Store the server's data in `folder`. Call `start` to run it."""
         self.folder = folder
         self.port = free_port()
         self.url = f"http://127.0.0.1:{self.port}/api"
         self.process: subprocess.Popen[str] | None = None
 
     def start(self) -> None:
-        """Start it, again after it was killed, and return when it answers."""
+        """Start or restart the server and wait until it responds."""
         # As `up` does: migrating takes as long as the rest.
         provide_database(self.folder / "prefect.db")
         argv = ["server", "start", "--host", "127.0.0.1", "--port", str(self.port), "--no-ui"]
@@ -65,7 +65,7 @@ class PrefectServer:
         )
 
     def kill(self) -> None:
-        """Let it be gone at once."""
+        """Kill the server."""
         if self.process is not None:
             kill_everything(self.process)
             self.process = None
@@ -88,13 +88,13 @@ def start_service(
         )
     while not _answers(health):
         assert process.poll() is None, log.read_text()
-        time.sleep(POLL_SECONDS)  # between two looks, not in place of one
+        time.sleep(POLL_SECONDS)
     return process
 
 
 @contextmanager
 def prefect_server(folder: Path) -> Iterator[str]:
-    """Give the address of a Prefect server for the length of a block."""
+    """Yield the URL of a temporary Prefect server."""
     server = PrefectServer(folder)
     try:
         server.start()
@@ -151,7 +151,7 @@ class Program:
         return process
 
     def stop_all(self) -> None:
-        """End whatever was started and is still there."""
+        """Stop all started processes that are still running."""
         for process in self.started:
             kill_everything(process)
 
@@ -180,12 +180,12 @@ class Program:
             connection.close()
 
     def wait_for(self, process: subprocess.Popen[str], condition: Callable[[], bool]) -> None:
-        """Wait until a condition holds; the program must not end before."""
+        """Wait until a condition is true. Fail if the program exits first."""
         while not condition():
             if process.poll() is not None:
                 out, err = process.communicate()
                 raise AssertionError(f"ended with {process.returncode} too early:\n{out}\n{err}")
-            time.sleep(POLL_SECONDS)  # between two looks, not in place of one
+            time.sleep(POLL_SECONDS)
 
 
 def _query_postgresql(url: str, statement: str) -> list[tuple[Any, ...]]:

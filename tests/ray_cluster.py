@@ -18,12 +18,12 @@ TOKEN = "0123456789abcdef" * 4
 PATIENCE_SECONDS = 120.0
 ANY_PORTS = ("--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0")
 PATIENT = {"RAY_agent_register_timeout_ms": "180000", "RAY_worker_register_timeout_seconds": "180"}
-"""Ray gives up a process that does not report within 30 seconds, on however busy a machine."""
+"""Ray's default registration timeout of 30 seconds is too short on a busy machine."""
 SMALL = ("--object-store-memory=80000000", "--disable-usage-stats", "--block")
 
 
 class RayCluster:
-    """A head without processors, to which drivers connect, and nodes."""
+    """A head node without CPUs, plus worker nodes."""
 
     def __init__(self, folder: Path) -> None:
         """Start the head; sockets are in `folder`, whose path has to be short."""
@@ -36,19 +36,19 @@ class RayCluster:
 
     @property
     def environment(self) -> dict[str, str]:
-        """What a program needs to be let in."""
+        """Environment variables needed to connect."""
         return {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN": TOKEN, "RAY_TMPDIR": str(self._folder)}
 
     def add_node(self) -> subprocess.Popen[str]:
-        """Let a node of one processor join, and return it."""
+        """Start and return a node with one CPU."""
         return self._start(f"--address={self.address}", "--num-cpus=1", *ANY_PORTS)
 
     def kill(self, node: subprocess.Popen[str]) -> None:
-        """Let a node be gone at once, and all that runs on it."""
+        """Kill a node and all its processes."""
         kill_everything(node)
 
     def stop(self) -> None:
-        """End all of it."""
+        """Stop the cluster."""
         for node in reversed(self._nodes):
             kill_everything(node)
 
@@ -70,13 +70,13 @@ class RayCluster:
         while "Ray runtime started" not in log.read_text():
             assert node.poll() is None, log.read_text()
             assert time.monotonic() < end, log.read_text()
-            time.sleep(POLL_SECONDS)  # between two looks
+            time.sleep(POLL_SECONDS)
         return node
 
 
 @contextmanager
 def ray_cluster() -> Iterator[RayCluster]:
-    """Give a cluster of a head alone for the length of a block."""
+    """Yield a temporary cluster with only a head node."""
     folder = Path(tempfile.mkdtemp(prefix="ray-"))
     cluster = RayCluster(folder)
     try:

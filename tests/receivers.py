@@ -1,4 +1,4 @@
-"""Real receivers of telemetry: they keep what they are sent."""
+"""Real HTTP receivers that record telemetry."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from typing import Any
 
 
 class Receiver:
-    """A server on the loopback that keeps what it is sent, and answers as it is told to."""
+    """A localhost server that records requests and sends a configurable response."""
 
     def __init__(self) -> None:
         """Begin to listen."""
@@ -40,13 +40,13 @@ class Receiver:
 
     @property
     def bodies(self) -> list[bytes]:
-        """What was sent, in order."""
+        """The request bodies, in order."""
         return [body for _, _, body in self.received]
 
 
 @contextmanager
 def receiving() -> Iterator[Receiver]:
-    """Give a receiver that answers while the block lasts."""
+    """Yield a running receiver."""
     receiver = Receiver()
     Thread(target=receiver.server.serve_forever, daemon=True).start()
     try:

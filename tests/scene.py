@@ -1,4 +1,4 @@
-"""Where troubles are made to happen: ledgers, experiments in this process, and what is told of them."""
+"""Ledgers and in-process experiments for provoking errors."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ PLAIN = (
 
 @dataclass
 class Scene:
-    """What a trouble needs in order to happen."""
+    """The resources needed to provoke an error."""
 
     folder: Path
     request: pytest.FixtureRequest
@@ -48,7 +48,7 @@ class Scene:
         return self.request.getfixturevalue(name)
 
     def ledger(self, settings: LedgerConfig | None = None) -> Ledger:
-        """Return the scene's ledger, opened anew; what is worth repeating is tried twice."""
+        """Reopen the scene's ledger, with two attempts for retryable errors."""
         settings = settings or SqliteLedger(lock_timeout_seconds=0.01)
         engine = open_engine(self.file, settings)
         self._ledgers.append(Ledger(engine, CheckpointFolder(self.folder / "files"), attempts=2))
@@ -65,7 +65,7 @@ class Scene:
         return ledger
 
     def run(self, *overrides: str, listener: OutcomeListener | None = None) -> OutcomeListener:
-        """Run a small experiment in this process; return who saw it."""
+        """Run a small experiment in this process and return its listener."""
         listener = listener or OutcomeListener()
         config, points = compose_experiment([*PLAIN, *overrides, f"workspace={self.folder}"])
         with listening(listener), suppress(RunFailed):
@@ -73,31 +73,31 @@ class Scene:
         return listener
 
     def close(self) -> None:
-        """Let go of all ledgers."""
+        """Close all ledgers."""
         for ledger in self._ledgers:
             ledger.dispose()
 
 
 def caught(work: Callable[[], object]) -> QuorumlabError:
-    """Return the error that some work ends with."""
+    """Return the error that `work` raises."""
     with pytest.raises(QuorumlabError) as found:
         work()
     return found.value
 
 
 class Cause(NamedTuple):
-    """A way in which an error really happens."""
+    """A real cause of an error."""
 
     kind: type[QuorumlabError]
     happen: Callable[[Scene], QuorumlabError | str]
-    """Lets it happen; returns the error, or what is told where work goes on."""
+    """Provokes the error and returns it, or the warning if the experiment continues."""
 
 
 CAUSES: list[Cause] = []
 
 
 def causes(kind: type[QuorumlabError]) -> Callable[[Any], Any]:
-    """Enter a function among the causes of an error."""
+    """Register a function as a cause of an error."""
 
     def enter(happen: Any) -> Any:
         CAUSES.append(Cause(kind, happen))

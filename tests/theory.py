@@ -22,13 +22,13 @@ def bft_quorum(n: int) -> int:
 
 
 def bft_confirms(n: int, malicious: int, accepting: float, *, liars_accept: bool) -> float:
-    """Return the probability that a quorum of n confirms: liars all accept, or none does."""
+    """Return the probability that a quorum of n confirms: all malicious nodes accept, or none does."""
     needed = bft_quorum(n) - (malicious if liars_accept else 0)
     return float(stats.binom.sf(needed - 1, n - malicious, accepting))
 
 
 def bft_committee_confirms(n: int, nodes: int, malicious: int, accepting: float) -> float:
-    """Return the same for a committee of n drawn from all nodes, whose liars accept."""
+    """Return the same for a committee of n drawn from all nodes, whose malicious nodes accept."""
     drawn = np.arange(n + 1)
     weight = stats.hypergeom.pmf(drawn, nodes, malicious, n)
     return float(weight @ stats.binom.sf(bft_quorum(n) - drawn - 1, n - drawn, accepting))
@@ -108,26 +108,26 @@ def final_share(reproduction: float, initial: float = 0.0) -> float:
 
 
 def shewhart_run_length(limit: float, shift: float = 0.0, features: int = 1) -> float:
-    """Return the mean number of observations up to the first alarm of a two-sided Shewhart chart."""
+    """Return the average run length (ARL) of a two-sided Shewhart chart."""
     within = special.ndtr(limit - shift) - special.ndtr(-limit - shift)
     return float(1 / (1 - within**features))
 
 
 def cusum_run_length(limit: float, slack: float, shift: float = 0.0) -> float:
-    """Return that of a two-sided CUSUM that starts at zero: 1/L = 1/L_up + 1/L_down (Kemp 1961)."""
+    """Return the ARL of a two-sided CUSUM that starts at zero: 1/L = 1/L_up + 1/L_down (Kemp 1961)."""
     up = one_sided_cusum_run_length(limit, slack, shift)
     return 1 / (1 / up + 1 / one_sided_cusum_run_length(limit, slack, -shift))
 
 
 def one_sided_cusum_run_length(limit: float, slack: float, shift: float = 0.0) -> float:
-    """Return that of the upper CUSUM, from its integral equation (Page 1954)."""
+    """Return the ARL of the upper CUSUM, from its integral equation (Page 1954)."""
     y, weight = _quadrature(0.0, limit)
     stays = (slack - np.append(0.0, y) - shift)[:, None]
     return _run_length(np.hstack([special.ndtr(stays), weight * stats.norm.pdf(y + stays)]))
 
 
 def ewma_run_length(limit: float, weight: float, shift: float = 0.0) -> float:
-    """Return that of a two-sided EWMA with asymptotic limits that starts at zero (Crowder 1987)."""
+    """Return the ARL of a two-sided EWMA with asymptotic limits that starts at zero (Crowder 1987)."""
     half = limit * np.sqrt(weight / (2 - weight))
     y, share = _quadrature(-half, half)
     observed = (y - (1 - weight) * np.append(0.0, y)[:, None]) / weight

@@ -171,13 +171,13 @@ def record_metrics(
     of running nodes before churn. `infections` `[n_replicates]` counts new worm infections.
     """
     state, malicious = net.state, net.malicious
-    just_decided = np.flatnonzero(decided.decided == state.step)
-    counts = _count(net, detections, decided, just_decided) | _messages(net, arrived, up)
+    closed = np.flatnonzero(decided.decided == state.step)
+    counts = _count(net, detections, decided, closed) | _messages(net, arrived, up)
     counts["infected"] = infections
     counts["nodes_up"] = np.count_nonzero(up.reshape(net.n_replicates, -1), axis=1)
     if state.step >= net.config.metrics.from_step:
         state.totals += np.column_stack([counts[name] for name in METRIC_COUNTS])
-    _record_first_times(net, detections.caught, decided.take(just_decided))
+    _record_first_times(net, detections.caught, decided.take(closed))
     started = np.array([t.start <= state.step for t in net.traffic.targets], dtype=np.bool_)
     mean_reputation = state.reputation[:, 0] / (state.reputation[:, 0] + state.reputation[:, 1])
     return make_entries(
@@ -193,17 +193,15 @@ def record_metrics(
     )
 
 
-def _record_first_times(net: SimulatedNetwork, caught: Mask, just_decided: Proposals) -> None:
+def _record_first_times(net: SimulatedNetwork, caught: Mask, closed: Proposals) -> None:
     """Record the first flag, confirmation and immunity of each target.
 
-    `caught` marks the families that were flagged in this step.
+    `caught` marks the families flagged in this step, and `closed` has the proposals decided in it.
     """
     state = net.state
-    is_confirmed = just_decided.outcome == CONFIRMED
+    is_confirmed = closed.outcome == CONFIRMED
     confirmed = np.zeros_like(caught)
-    confirmed[just_decided.number[is_confirmed] >> RUN_BITS, just_decided.family[is_confirmed]] = (
-        True
-    )
+    confirmed[closed.number[is_confirmed] >> RUN_BITS, closed.family[is_confirmed]] = True
     for index, target in enumerate(net.traffic.targets):
         if target.start > state.step:
             continue
@@ -216,18 +214,18 @@ def _record_first_times(net: SimulatedNetwork, caught: Mask, just_decided: Propo
 
 
 def _count(
-    net: SimulatedNetwork, detections: StepDetections, decided: Proposals, just_decided: Ints
+    net: SimulatedNetwork, detections: StepDetections, decided: Proposals, closed: Ints
 ) -> dict[str, Ints]:
-    """Count flows, proposals, votes and decisions. `just_decided` indexes `decided`."""
+    """Count flows, proposals, votes and decisions. `closed` are the rows decided in this step."""
     state, n, edges = net.state, net.n_replicates, net.edges
 
     def by_replicate(run: Array, kind: Array) -> Ints:
         return np.bincount(run * 4 + kind, minlength=4 * n).reshape(n, 4)
 
-    run, outcome = decided.number[just_decided] >> RUN_BITS, decided.outcome[just_decided]
+    run, outcome = decided.number[closed] >> RUN_BITS, decided.outcome[closed]
     outcomes, confirmed = by_replicate(run, outcome), outcome == CONFIRMED
-    truths = by_replicate(run[confirmed], decided.is_true[just_decided[confirmed]])
-    waited = np.bincount(run, state.step - decided.step[just_decided], minlength=n).astype(np.int64)
+    truths = by_replicate(run[confirmed], decided.is_true[closed[confirmed]])
+    waited = np.bincount(run, state.step - decided.step[closed], minlength=n).astype(np.int64)
     pending = state.proposals.number[state.proposals.outcome == PENDING] >> RUN_BITS
     voters = np.repeat(np.arange(n), np.diff(edges["vote"]))
     ballots = by_replicate(voters, net.entries["vote"]["ballot"])

@@ -102,9 +102,7 @@ def rows_of(
         text_columns = (
             (name, table.categories(name)) for name in left_out if left_out[name] == NOT_NUMERIC
         )
-        symbolic = {
-            name: distinct for name, distinct in text_columns if len(distinct[1]) <= MAX_SYMBOLS
-        }
+        symbolic = {name: column for name, column in text_columns if len(column[1]) <= MAX_SYMBOLS}
         left_out = {name: why for name, why in left_out.items() if name not in symbolic}
         notes.append("no numeric features: using text columns instead")
     timestamp = order = None
