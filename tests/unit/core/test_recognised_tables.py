@@ -229,7 +229,7 @@ def test_table_out_of_a_spreadsheet(tmp_path: Path) -> None:
 
 def test_no_label_is_made_up(tmp_path: Path) -> None:
     text = "x,size\n" + "\n".join(f"{k},{('-', '0', 'k')[k % 3]}" for k in range(60))
-    with pytest.raises(DataError, match="traffic.columns.label"):
+    with pytest.raises(DataError, match=r"traffic\.columns\.label"):
         rows_of_text(tmp_path, text)
     named = text.replace("size", "class").replace("0\n", "fine\n")
     with pytest.raises(DataError, match="column class: no row has a benign label"):
