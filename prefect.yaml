@@ -1,26 +1,27 @@
-# Deployments: flows that a worker runs when somebody triggers them in Prefect's UI, or when they are due.
-#   python -m quorumlab.flows.services.register      (the work pool, these deployments, and what becomes of dead processes)
+# Deployments: flows that a worker runs when you start them in Prefect's UI, or on a schedule.
+# `quorumlab up` registers them. With your own server, run:
+#   python -m quorumlab.flows.services.register      (work pool, deployments, crash detection)
 #   prefect worker start --pool quorumlab
-# Forms, and what they allow: the module of each flow. How-to: docs/guides/services.md
+# Each flow's module defines its form. How-to: docs/guides/services.md
 name: quorumlab
 prefect-version: 3.8.8
 
-# No pull step: a worker runs flows from the folder where they were deployed, a checkout or a container's.
+# No pull step: a worker runs flows in the folder where they were registered.
 definitions:
   work_pool: &pool
     name: quorumlab
-  # A second one that comes while the first is at work waits for it.
+  # A second flow run waits for the first.
   one_at_a_time: &one_at_a_time
     limit: 1
     collision_strategy: ENQUEUE
-  # What is due by the clock comes again: a second one at once is left out.
+  # A scheduled flow run is skipped while the previous one is running.
   one_or_none: &one_or_none
     limit: 1
     collision_strategy: CANCEL_NEW
 
 deployments:
   - name: experiment
-    description: An experiment from its whole configuration, as `quorumlab run --cfg job` shows it.
+    description: Run an experiment from a full configuration, as printed by `quorumlab run --cfg job`.
     entrypoint: quorumlab.flows.prefect_flow.experiment
     tags: [quorumlab]
     work_pool: *pool
@@ -33,20 +34,20 @@ deployments:
     work_pool: *pool
 
   - name: sweep
-    description: Every combination of detectors, topologies, rules, liars and sizes that the form names.
+    description: Run every combination of the detectors, topologies, rules, adversaries and sizes you choose.
     entrypoint: quorumlab.flows.sweep.sweep
     tags: [quorumlab, experiment]
     work_pool: *pool
     concurrency_limit: *one_at_a_time
 
   - name: compare
-    description: Verdicts on the points of one or more experiments against a baseline, and one page with all of it.
+    description: Compare the points of one or more experiments with a baseline, and write a report.
     entrypoint: quorumlab.flows.sweep.compare
     tags: [quorumlab, results]
     work_pool: *pool
 
   - name: nightly-benchmark
-    description: How fast this program is on this machine; fails where it is slower than in the nights before. Figures in WORKSPACE/benchmarks.
+    description: Measure the speed of quorumlab on this machine. Fails if it is slower than on previous nights. Results are in WORKSPACE/benchmarks.
     entrypoint: quorumlab.flows.maintenance.benchmark
     tags: [quorumlab, measurement]
     work_pool: *pool
@@ -56,7 +57,7 @@ deployments:
       - {cron: "0 3 * * *", timezone: UTC, slug: nightly}
 
   - name: hourly-canary
-    description: A small fixed experiment, simulated anew; fails where a ledger head is not what it was.
+    description: Run a small fixed experiment again. Fails if its results have changed.
     entrypoint: quorumlab.flows.maintenance.canary
     tags: [quorumlab, check]
     work_pool: *pool
@@ -65,7 +66,7 @@ deployments:
       - {cron: "17 * * * *", timezone: UTC, slug: hourly}
 
   - name: reconcile
-    description: Repairs what dead processes have left behind, and verifies all hash chains.
+    description: Resume crashed experiments, publish missing results, and verify all hash chains.
     entrypoint: quorumlab.flows.maintenance.reconcile
     tags: [quorumlab, check]
     work_pool: *pool
@@ -74,7 +75,7 @@ deployments:
       - {cron: "*/30 * * * *", timezone: UTC, slug: half-hourly}
 
   - name: clean
-    description: Removes what is neither a result nor needed to resume or verify one.
+    description: Free disk space. Keeps results and everything needed to resume or verify them.
     entrypoint: quorumlab.flows.maintenance.clean
     tags: [quorumlab, maintenance]
     work_pool: *pool

@@ -118,6 +118,7 @@ class Program:
     folder: Path
     environment: dict[str, str] = field(default_factory=dict)
     started: list[subprocess.Popen[str]] = field(default_factory=list)
+    command: Path = COMMAND
 
     @property
     def workspace(self) -> Path:
@@ -138,7 +139,7 @@ class Program:
             **self.environment,
         }
         process = subprocess.Popen(
-            [str(COMMAND), *argv],
+            [str(self.command), *argv],
             cwd=self.folder,
             env=environment,
             stdin=subprocess.DEVNULL,

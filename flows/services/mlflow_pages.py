@@ -21,10 +21,10 @@ ONLY_TRAINING = "workflowType=machine_learning"
 
 
 def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
-    """Return the pages of an experiment by title; none where no server shows it.
+    """Return the pages of an experiment by title; none without an MLflow server.
 
-    The server is that of MLFLOW_TRACKING_URI, or of `quorumlab up`. MLFLOW_UI_URL is where people reach
-    it, if that is another address.
+    The server comes from MLFLOW_TRACKING_URI or `quorumlab up`. Set MLFLOW_UI_URL if browsers reach
+    it at another address.
 
     Raises:
         ServiceUnavailable: the server does not answer.

@@ -21,8 +21,6 @@ import psutil
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.workspace import Workspace, write_whole
 
-CHECKOUT = Path(__file__).resolve().parents[2]
-"""Folder of prefect.yaml and `deployments`."""
 HOST = "127.0.0.1"
 RECORD = "services.json"
 LOGIN_FILE = "prefect.password"
@@ -48,7 +46,7 @@ class Service:
 
     @property
     def process(self) -> psutil.Process | None:
-        """The process; None if it is gone."""
+        """The process; None if it has ended."""
         try:
             found = psutil.Process(self.pid)
             is_same = start_time(found) == self.began
@@ -58,9 +56,9 @@ class Service:
 
     @property
     def trouble(self) -> str | None:
-        """Why it cannot be used; None if it answers."""
+        """The reason why the service is unusable; None if it answers."""
         if self.process is None:
-            return "is gone"
+            return "has stopped"
         reason = silence_of(self.health)
         return None if reason is None else f"does not answer: {reason}"
 
@@ -71,7 +69,7 @@ def start_time(process: psutil.Process) -> float:
 
 
 def read_services(folder: Path) -> list[Service]:
-    """Return the services that were started for a workspace, including those that are gone.
+    """Return the services that were started for a workspace, including stopped ones.
 
     Raises:
         UserError: the list is damaged.
@@ -82,7 +80,7 @@ def read_services(folder: Path) -> list[Service]:
         return []
     except (OSError, ValueError, TypeError) as error:
         raise UserError(
-            f"{folder / RECORD} cannot be read: {error}. Remove it, and end the processes it named"
+            f"{folder / RECORD} cannot be read: {error}. Delete it and stop the services by hand"
         ) from error
 
 
@@ -99,7 +97,7 @@ def address_of(folder: Path, name: str) -> str | None:
 
 
 def use_services(folder: Path) -> None:
-    """Let this process use the Prefect server of a workspace, unless PREFECT_API_URL names one."""
+    """Use the Prefect server of a workspace, unless PREFECT_API_URL names one."""
     address = address_of(folder, PREFECT)
     if address is None or os.environ.get("PREFECT_API_URL"):
         return
@@ -120,14 +118,14 @@ def password_of(folder: Path) -> str | None:
         return None
     except (OSError, ValueError) as error:
         raise UserError(
-            f"{folder / LOGIN_FILE} cannot be read: {error}. Remove it, and quorumlab up makes another"
+            f"{folder / LOGIN_FILE} cannot be read: {error}. Delete it, and quorumlab up creates a new one"
         ) from error
 
 
 def new_password(folder: Path) -> str:
     """Create a password in a file that only its owner can read.
 
-    Every user of this machine reaches the loopback, and Prefect's server runs code on request.
+    Every user of this machine can connect to localhost, and Prefect runs code on request.
     """
     text = f"quorumlab:{secrets.token_urlsafe(24)}"
     descriptor = os.open(folder / LOGIN_FILE, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600)
@@ -137,7 +135,7 @@ def new_password(folder: Path) -> str:
 
 
 def is_free(port: int) -> bool:
-    """Return whether no process listens on a port of the loopback."""
+    """Return whether no process listens on a port of localhost."""
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:
@@ -174,8 +172,7 @@ def silence_of(url: str) -> str | None:
 def program_call(argv: Sequence[str], environment: Mapping[str, str]) -> dict[str, Any]:
     """Return the arguments of `subprocess` for a module of this Python environment."""
     return {
-        "args": [sys.executable, "-m", *argv],
-        "cwd": CHECKOUT,
+        "args": [sys.executable, "-P", "-m", *argv],  # -P: no imports from the current folder
         "env": {**os.environ, **environment},
         "stdin": subprocess.DEVNULL,
     }
@@ -202,7 +199,7 @@ def _processes_of(service: Service) -> set[psutil.Process]:
     """Return a service's process, its descendants, and the others of its session."""
     leader = service.process
     if leader is None and psutil.pid_exists(service.pid):
-        return set()  # another process has this number, and maybe a session of the same number
+        return set()  # the ID was reused, maybe by another session
     found = set() if leader is None else {leader, *leader.children(recursive=True)}
     for process in psutil.process_iter():
         with suppress(ProcessLookupError, PermissionError):

@@ -2,7 +2,7 @@
 
     python -m quorumlab.flows.services.register [--type TYPE] [--template FILE]
 
-Also lets the server mark flow runs as crashed that give no sign of life. A second time changes nothing.
+It also sets up crash detection. You can safely run it again.
 """
 
 from __future__ import annotations
@@ -22,10 +22,11 @@ from prefect.events.schemas.events import ResourceSpecification
 from prefect.settings import get_current_settings
 from typer import BadParameter, Option
 
-from quorumlab.flows.services.processes import CHECKOUT
 from quorumlab.flows.services.start_stop import HEARTBEAT_SECONDS, POOL
 
-TEMPLATE = CHECKOUT / "deployments" / "work_pool.json"
+ROOT = Path(__file__).resolve().parents[2]
+"""The checkout, or the installed package."""
+TEMPLATE = ROOT / "deployments" / "work_pool.json"
 AUTOMATION = "quorumlab: flow runs whose process is gone"
 HEARTBEAT = "prefect.flow-run.heartbeat"
 ENDS = {f"prefect.flow-run.{end}" for end in ("Completed", "Failed", "Cancelled", "Crashed")}
@@ -35,16 +36,18 @@ def register(
     kind: Annotated[str, Option("--type", help="Type of the work pool.")] = "process",
     template: Annotated[Path, Option(exists=True, help="Its base job template.")] = TEMPLATE,
 ) -> None:
-    """Register the work pool and the deployments of prefect.yaml; call it in the folder of that file.
+    """Register the work pool and the deployments of prefect.yaml. Flows run in the current folder.
 
     Raises:
-        SystemExit: Prefect refuses, and has printed why.
+        SystemExit: a Prefect command failed and printed the reason.
     """
-    if not get_current_settings().api.url:  # Prefect would start a server that ends with us
-        raise BadParameter("PREFECT_API_URL names no server: set it to the address of yours")
+    if not get_current_settings().api.url:  # Prefect would start a temporary server
+        raise BadParameter(
+            "PREFECT_API_URL is not set. Set it to the address of your Prefect server"
+        )
     pool = ("--type", kind, "--base-job-template", str(template), "--overwrite")
     _prefect("work-pool", "create", POOL, *pool)
-    _prefect("--no-prompt", "deploy", "--all")
+    _prefect("--no-prompt", "deploy", "--all", "--prefect-file", str(ROOT / "prefect.yaml"))
     register_crash_detection()
 
 
@@ -59,7 +62,7 @@ def _prefect(*argv: str) -> None:
 
 
 def register_crash_detection() -> None:
-    """Let the server mark flow runs as crashed that miss three heartbeats.
+    """Let the server mark flow runs as crashed when they miss three heartbeats.
 
     That frees their concurrency slots, and `quorumlab reconcile` schedules their work again.
     """
@@ -73,7 +76,7 @@ def register_crash_detection() -> None:
         threshold=1,
         within=silence,
     )
-    message = f"no sign of life for {silence.seconds} seconds: its process is gone"
+    message = f"No heartbeat for {silence.seconds} seconds. The process has probably died."
     action = ChangeFlowRunState(state=StateType.CRASHED, message=message)
     automation = AutomationCore(name=AUTOMATION, trigger=trigger, actions=[action])
     with get_client(sync_client=True) as client:

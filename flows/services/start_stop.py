@@ -1,6 +1,6 @@
 """`quorumlab up`, `down` and `dashboard`: the services of a workspace.
 
-Each service listens on the loopback and writes a log to the workspace.
+Each service listens on localhost and writes a log to the workspace.
 """
 
 from __future__ import annotations
@@ -9,21 +9,18 @@ import fcntl
 import os
 import subprocess
 import time
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
+from importlib.resources import files
 from pathlib import Path
 from typing import NamedTuple
 
 import psutil
-from rich.box import SIMPLE_HEAD
 from rich.console import Console
-from rich.markup import escape
-from rich.table import Table
 
 from quorumlab.flows.environment import prefect_database, prepare_environment
 from quorumlab.flows.services.prefect_server import provide_database
 from quorumlab.flows.services.processes import (
-    CHECKOUT,
     CLIENT,
     DASHBOARD,
     HOST,
@@ -48,7 +45,11 @@ from quorumlab.sim_core.workspace import Workspace, open_workspace
 
 POOL = "quorumlab"
 WORKER_PORT = 4280
-DASHBOARD_APP = Path("deployments") / "dashboard" / "app.py"
+PAGES = {
+    PREFECT: "start experiments (Deployments)",
+    MLFLOW: "browse runs (Model training)",
+    DASHBOARD: "watch progress and compare results",
+}
 START_SECONDS = 180.0
 HEARTBEAT_SECONDS = 30
 LOG_LINES = 8
@@ -60,22 +61,20 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
     `ports` has the first port to try for each service with pages; the next free one is used.
 
     Raises:
-        UserError: this is no checkout, or PREFECT_API_URL names another server.
+        UserError: PREFECT_API_URL names another server.
         ServiceUnavailable: a service does not start; those started before it are stopped.
     """
-    if not (CHECKOUT / "prefect.yaml").is_file():
-        raise UserError(f"{CHECKOUT} has no prefect.yaml: services are started from a checkout")
     if named := os.environ.get("PREFECT_API_URL"):
         raise UserError(
-            f"PREFECT_API_URL names another server of Prefect: {named}. Unset it to start one for "
-            "this workspace; docs/guides/services.md says how to use that one"
+            f"PREFECT_API_URL points to another Prefect server: {named}. Unset it to start a "
+            "server for this workspace"
         )
     workspace = open_workspace(folder)
     prepare_environment(workspace.folder)
     with _alone(workspace):
         found = read_services(workspace.folder)
         running = {service.name: service for service in found if service.process is not None}
-        if PREFECT not in running:  # a worker reports to the server that is gone
+        if PREFECT not in running:  # the worker is connected to the old server
             running.pop(WORKER, None)
         stop(service for service in found if service.name not in running)
         before = list(running.values())
@@ -85,13 +84,13 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
             stop(service for service in running.values() if service not in before)
             write_services(workspace, before)
             raise
-    _show(workspace.folder, running.values(), console)
+    _show(workspace.folder, running, console)
 
 
 def _start_all(
     workspace: Workspace, running: dict[str, Service], ports: Mapping[str, int], console: Console
 ) -> None:
-    """Start what is not running, and return when everything answers."""
+    """Start the missing services and wait until all respond."""
     folder = workspace.folder
     password = password_of(folder) or new_password(folder)
     provide_database(prefect_database())
@@ -130,20 +129,20 @@ def _start(folder: Path, name: str, program: Program, address: str) -> Service:
 
 
 def _await_answer(service: Service, console: Console) -> None:
-    """Return when a service answers."""
+    """Wait until a service responds."""
     end = time.monotonic() + START_SECONDS
     with console.status(f"waiting for {service.name}"):
         while (trouble := service.trouble) is not None:
             if service.process is None or time.monotonic() > end:
                 lines = Path(service.log).read_text(errors="replace").splitlines()
                 text = "\n".join(lines[-LOG_LINES:])
-                reason = f"{service.name} {trouble}; the end of {service.log}:\n{text}"
+                reason = f"{service.name} {trouble}; last lines of {service.log}:\n{text}"
                 raise ServiceUnavailable(reason)
             time.sleep(POLL_SECONDS)
 
 
 class Program(NamedTuple):
-    """How a service is started, and the path at which it tells whether it is well."""
+    """The command of a service and the path of its health check."""
 
     argv: list[str]
     environment: dict[str, str]
@@ -201,7 +200,7 @@ def _register(environment: Mapping[str, str]) -> None:
 def _streamlit(port: str) -> list[str]:
     """Return the arguments that start the dashboard. Its settings are in `.streamlit/config.toml`."""
     address = ["--server.address", HOST, "--server.port", port, "--browser.serverAddress", HOST]
-    return ["streamlit", "run", str(CHECKOUT / DASHBOARD_APP), *address]
+    return ["streamlit", "run", str(files("quorumlab.dashboard") / "app.py"), *address]
 
 
 def serve_dashboard(folder: Path, console: Console, *, port: int) -> None:
@@ -210,23 +209,18 @@ def serve_dashboard(folder: Path, console: Console, *, port: int) -> None:
     `port` is the first to try; the next free one is taken. The workspace need not exist yet.
 
     Raises:
-        UserError: this is no checkout.
         ServiceUnavailable: no port is free.
         DashboardFailed: Streamlit does not start, or ended by itself.
     """
-    if not (CHECKOUT / DASHBOARD_APP).is_file():
-        raise UserError(
-            f"{CHECKOUT} has no {DASHBOARD_APP}: the dashboard is served from a checkout"
-        )
     place = folder.expanduser().absolute()
     call = program_call(_streamlit(str(free_port(port))), {"QUORUMLAB_WORKSPACE": str(place)})
-    console.print(f"dashboard of {place}. Press Ctrl-C to stop it.", soft_wrap=True)
+    console.print(f"Dashboard for {place}. Press Ctrl-C to stop it.", soft_wrap=True)
     code = subprocess.run(**call, check=False).returncode
     raise DashboardFailed(reason=f"Streamlit ended with exit code {code}, see above")
 
 
 def stop_services(folder: Path, console: Console) -> None:
-    """Stop the services of a workspace, with the flows that they run; those can be resumed."""
+    """Stop the services of a workspace and their flows. Experiments can be resumed."""
     workspace = Workspace(folder.expanduser().absolute())
     if not workspace.folder.is_dir():
         raise UserError(f"no workspace at {workspace.folder}")
@@ -239,15 +233,18 @@ def stop_services(folder: Path, console: Console) -> None:
     console.print(f"stopped: {names}" if names else "nothing was running")
 
 
-def _show(folder: Path, services: Iterable[Service], console: Console) -> None:
-    table = Table(box=SIMPLE_HEAD, pad_edge=False)
-    for title in ("service", "address", "process", "log"):
-        table.add_column(title, overflow="fold", no_wrap=title == "address")
-    for service in services:
-        address, log = service.address.removesuffix("/api"), Path(service.log).relative_to(folder)
-        table.add_row(service.name, address, str(service.pid), escape(str(log)))
-    console.print(table)
-    console.print(f"Prefect asks for the password in {folder / LOGIN_FILE}", soft_wrap=True)
+def _show(folder: Path, services: Mapping[str, Service], console: Console) -> None:
+    lines = [
+        f"{name:<10} {services[name].address.removesuffix('/api'):<23} {purpose}"
+        for name, purpose in PAGES.items()
+    ]
+    lines += [
+        "",
+        f"Prefect's password is in {folder / LOGIN_FILE}",
+        f"Logs are in {folder / 'logs'}",
+        "The services run in the background. Stop them with: quorumlab down",
+    ]
+    console.out("\n".join(lines), highlight=False)
 
 
 @contextmanager

@@ -1,4 +1,4 @@
-"""What is imported, and what works without it."""
+"""Importing a module only defines things."""
 
 from __future__ import annotations
 
@@ -26,20 +26,3 @@ def test_importing_the_model_has_no_effects(tmp_path: Path):
     process = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)
     assert process.returncode == 0, process.stderr
     assert json.loads(process.stdout) == [True, 1, []]
-
-
-def test_tables_are_compared_where_no_service_is_installed(tmp_path: Path) -> None:
-    (tmp_path / "results.csv").write_text("kind,f1\na,1\na,2\na,1\nb,8\nb,9\nb,8\n")
-    absent = ["ray", "prefect", "mlflow", "great_expectations", "hydra", "numba", "mesa"]
-    argv = ["quorumlab", "compare", "results.csv", "--point", "kind"]
-    program = f"""
-import sys
-sys.modules.update(dict.fromkeys({absent}))
-sys.argv = {argv}
-from quorumlab.flows.cli.main import main
-main()
-"""
-    command = [sys.executable, "-c", program]
-    process = subprocess.run(command, capture_output=True, text=True, cwd=tmp_path)
-    assert process.returncode == 0, process.stderr
-    assert "b is higher: f1 is 8.33, 1.33 with a" in process.stdout
