@@ -78,7 +78,12 @@ def picture(page: Page) -> Callable[[str], None]:
 def services(chromium: str, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Program]:
     """Return a program whose services `up` has started."""
     del chromium  # without it nothing is started
-    made = Program(tmp_path_factory.mktemp("services"), {"PREFECT_WORKER_QUERY_SECONDS": "1"})
+    yield from serve(Program(tmp_path_factory.mktemp("services")))
+
+
+def serve(made: Program) -> Iterator[Program]:
+    """Yield a program between `up` and `down`."""
+    made.environment["PREFECT_WORKER_QUERY_SECONDS"] = "1"
     ports = ("--prefect-port", "--mlflow-port", "--dashboard-port")
     up = made.run("up", *(word for name in ports for word in (name, str(free_port()))))
     assert up.returncode == 0, up.stdout + up.stderr
