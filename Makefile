@@ -42,7 +42,7 @@ test-nightly: setup-dev  ## run the long tests: documented commands, theory at f
 soak: setup-dev  ## break experiments at random for MINUTES (10): nothing may be lost or doubled
 	@QUORUMLAB_SOAK_MINUTES=$(MINUTES) $(BIN)/python -m pytest tests/nightly/faults/test_soak.py
 
-faults: setup-dev  ## try SCHEDULES (10000) courses of simulated faults from SEED (1) on: nothing may be lost or doubled
+faults: setup-dev  ## run SCHEDULES (10000) simulated fault schedules, starting at SEED (1): nothing may be lost or doubled
 	@$(BIN)/python -m tests.simulated.schedules $(SCHEDULES) $(SEED)
 
 planted-faults: setup-dev  ## plant FAULTS (100) faults in the code, one at a time: do the schedules notice?
@@ -58,13 +58,13 @@ check: setup-dev  ## format, lint, types, layers, security, documentation
 	@$(MAKE) --no-print-directory audit
 
 docs: setup-dev  ## build the documentation as a site, into site/
-	@told=$$(NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict --config-file deployments/mkdocs.yml --site-dir $(CURDIR)/site 2>&1) || { echo "$$told"; exit 1; } # --quiet keeps warnings from being counted
+	@output=$$(NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict --config-file deployments/mkdocs.yml --site-dir $(CURDIR)/site 2>&1) || { echo "$$output"; exit 1; } # --quiet keeps warnings from being counted
 
-audit: setup-dev  ## look the locked packages up among known vulnerabilities, where the network allows
+audit: setup-dev  ## check the locked packages for known vulnerabilities (needs the network)
 	@found=$$($(BIN)/pip-audit --disable-pip --require-hashes --requirement requirements.lock --progress-spinner off --timeout 10 2>&1); \
 	case "$$found" in \
 	*"known vulnerabilit"*) echo "$$found" | grep -vE "could not be audited|^Name |^---"; \
-		echo "$$(echo "$$found" | grep -c "could not be audited") packages are not known where it was looked"; case "$$found" in *"No known"*) ;; *) exit 1 ;; esac ;; \
+		echo "$$(echo "$$found" | grep -c "could not be audited") packages could not be audited"; case "$$found" in *"No known"*) ;; *) exit 1 ;; esac ;; \
 	*) echo "packages were not audited: $$(echo "$$found" | tail -n 1)" ;; \
 	esac
 

@@ -1,6 +1,6 @@
-# One image for all: Prefect's server and worker, MLflow, the dashboard, Ray. From the checkout:
+# One image for Prefect's server and worker, MLflow, the dashboard, Ray. From the checkout:
 #   docker build --file deployments/Dockerfile --tag quorumlab:0.1.0 .
-# Whoever needs builds that never change names the base by its digest: --build-arg PYTHON=python@sha256:...
+# For reproducible builds, pin the base image: --build-arg PYTHON=python@sha256:...
 ARG PYTHON=python:3.13-slim-bookworm
 
 FROM ${PYTHON} AS build
@@ -18,13 +18,13 @@ COPY deployments/package deployments/package
 COPY sim_core sim_core
 COPY tasks tasks
 COPY flows flows
-# Editable: a worker imports flows from /app, where they were deployed, and there is no second copy.
+# An editable install keeps a single copy of the code, in /app.
 RUN /opt/uv/bin/uv pip install --no-cache --python /opt/venv/bin/python \
         --no-deps --no-build-isolation --editable . \
     && /opt/venv/bin/python -m compileall -q sim_core tasks flows deployments
 
 FROM ${PYTHON}
-# Folders of volumes belong to the user: a new volume takes that over.
+# A new volume inherits the owner of its mount point.
 RUN useradd --uid 10001 --user-group --no-create-home --home-dir /tmp --shell /usr/sbin/nologin quorumlab \
     && install -d -o 10001 -g 10001 /workspace /artifacts /prefect
 COPY --from=build /opt/venv /opt/venv
@@ -47,7 +47,7 @@ ENV PATH=/opt/venv/bin:$PATH \
     GX_ANALYTICS_ENABLED=false
 WORKDIR /app
 USER 10001:10001
-# Each service says with HEALTH_URL where it answers; a command that is no service is always well.
+# Each service sets HEALTH_URL. Without it, the check always passes.
 HEALTHCHECK --interval=10s --timeout=5s --start-period=180s --retries=3 \
     CMD ["python", "-I", "-S", "-c", "import os, urllib.request as u; a = os.environ.get('HEALTH_URL'); a and u.urlopen(a, timeout=4)"]
 CMD ["quorumlab", "--help"]

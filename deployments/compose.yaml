@@ -1,7 +1,7 @@
 # All services on one machine. How-to: docs/guides/deploy.md
 #   docker compose --file deployments/compose.yaml --env-file deployments/compose.env up --detach --build
-# Settings that Kubernetes shares are in kubernetes/base/*.env. Ports are published on the loopback alone: whoever can
-# use Prefect can run code.
+# Settings that Kubernetes shares are in kubernetes/base/*.env. Ports are published on localhost only, because
+# anyone with access to Prefect can run code.
 name: quorumlab
 
 x-hardened: &hardened
@@ -54,7 +54,7 @@ services:
     volumes:
       - postgres:/var/lib/postgresql/data
       - ./kubernetes/base/databases.sh:/docker-entrypoint-initdb.d/databases.sh:ro
-    healthcheck: # over TCP, on which it listens only when its databases are made
+    healthcheck: # over TCP, which opens only after the databases are created
       test: [CMD, pg_isready, --host, 127.0.0.1, --username, postgres]
       interval: 5s
       retries: 12
@@ -89,7 +89,7 @@ services:
     ports: ["127.0.0.1:5000:5000"]
     depends_on: {postgres: {condition: service_healthy}}
 
-  register: # ends when it is done; again at every `up`, and nothing happens twice
+  register: # runs once at every `up`; safe to repeat
     <<: *ours
     restart: on-failure:3
     command: [python, -m, quorumlab.flows.services.register]
@@ -125,7 +125,7 @@ services:
     ports: ["127.0.0.1:8501:8501"]
     depends_on: {postgres: {condition: service_healthy}}
 
-  # With COMPOSE_PROFILES=ray and RAY_HEAD=ray-head:6379, both in compose.env; without, a worker has a Ray of its own.
+  # Set COMPOSE_PROFILES=ray and RAY_HEAD=ray-head:6379 in compose.env. Otherwise each worker starts its own Ray.
   ray-head:
     <<: *ray
     profiles: [ray]
@@ -138,7 +138,7 @@ services:
     depends_on: {ray-head: {condition: service_healthy}}
 
 networks:
-  inside: {internal: true} # nothing in it reaches the world, or is reached
+  inside: {internal: true} # no connections to or from the outside
   published: {}
 
 volumes:

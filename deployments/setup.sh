@@ -1,12 +1,12 @@
 #!/bin/sh
-# Create or update .venv with what the lock files name:   deployments/setup.sh LOCK...
-# Uses the newest Python from 3.11 to 3.13 that runs here (or PYTHON); where there is none, uv fetches one.
+# Create or update .venv from lock files:   deployments/setup.sh LOCK...
+# Uses the newest Python from 3.11 to 3.13 that runs here (or PYTHON); if there is none, uv downloads one.
 set -eu
 
 uv=$(command -v uv || echo .uv/bin/uv)
 if ! "$uv" --version >/dev/null 2>&1; then
     echo "set-up 1/4: uv, which installs packages"
-    # A command may be there and not run, as those of pyenv.
+    # A command may exist and still fail, as pyenv's shims do.
     for python in ${PYTHON:-} python3 python3.13 python3.12 python3.11; do
         "$python" -m venv --clear .uv >/dev/null 2>&1 && break
     done
@@ -25,12 +25,12 @@ if ! .venv/bin/python -c "" 2>/dev/null; then
     [ -x .venv/bin/python ] || "$uv" venv --quiet --clear --python "${PYTHON:-3.13}" .venv
 fi
 echo "set-up 2/4: $(.venv/bin/python --version) in .venv"
-echo "set-up 3/4: packages (once; a minute on a fast line)"
+echo "set-up 3/4: packages (once; a minute on a fast connection)"
 "$uv" pip sync --quiet --python .venv/bin/python --require-hashes "$@"
 "$uv" pip install --quiet --python .venv/bin/python --no-deps --no-build-isolation --editable .
-# Where Python may not write bytecode, each start would compile all that it imports.
+# If Python may not write bytecode, it would compile every import at each start.
 [ -z "${PYTHONDONTWRITEBYTECODE:-}" ] || .venv/bin/python -m compileall -q -j 0 .venv/lib flows tasks sim_core >/dev/null || true
-echo "set-up 4/4: empty databases of Prefect and MLflow, which each new workspace copies"
+echo "set-up 4/4: database templates for Prefect and MLflow"
 rm -f .venv/prefect.db .venv/prefect.new.db .venv/mlflow.db .venv/mlflow.new.db
 PREFECT_HOME=$PWD/.venv/prefect PREFECT_SERVER_DATABASE_CONNECTION_URL=sqlite+aiosqlite:///$PWD/.venv/prefect.new.db \
     .venv/bin/prefect server database upgrade -y >/dev/null && mv .venv/prefect.new.db .venv/prefect.db &
@@ -39,4 +39,4 @@ MLFLOW_DISABLE_TELEMETRY=true .venv/bin/python -c \
     mv .venv/mlflow.new.db .venv/mlflow.db
 wait
 [ -f .venv/prefect.db ] && [ -f .venv/mlflow.db ] ||
-    echo "make: they were not created; the first experiment of each workspace takes longer" >&2
+    echo "make: the templates were not created; the first experiment of each workspace takes longer" >&2

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Prefect's worker. Where RAY_HEAD names a Ray cluster, its container is a node of it that computes nothing itself: Ray
-# serves drivers on its own nodes alone.
+# Prefect's worker. If RAY_HEAD is set, the container joins that cluster as a node without CPUs,
+# because a Ray driver must run on a node.
 set -eu
 if [ -n "${RAY_HEAD:-}" ]; then
     ray start --address="$RAY_HEAD" --num-cpus=0

@@ -1,4 +1,4 @@
-# Scrapes experiments at work, the push gateway that short ones leave their figures with, and Ray.
+# Scrapes running experiments, the push gateway (for short experiments), and Ray.
 #   prometheus --config.file=deployments/monitoring/prometheus.yml --web.listen-address=127.0.0.1:9090 \
 #     --storage.tsdb.retention.time=30d
 # How-to: docs/guides/monitoring.md
@@ -20,7 +20,7 @@ scrape_configs:
     static_configs:
       - targets: ["127.0.0.1:9091"]
 
-  # Ray writes there where its nodes can be scraped.
+  # Ray lists its nodes' addresses in this file.
   - job_name: ray
     file_sd_configs:
       - files: [/tmp/ray/prom_metrics_service_discovery.json]

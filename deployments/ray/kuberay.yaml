@@ -1,7 +1,6 @@
-# Ray on Kubernetes, with KubeRay 1.6 or later in the cluster: 2 to 20 workers, as many as there is work for.
+# Ray on Kubernetes, with KubeRay 1.6 or later in the cluster: 2 to 20 workers, scaled with the load.
 #   kubectl apply --filename deployments/ray/kuberay.yaml
-# The token is the Secret `ray`, see docs/guides/deploy.md. Code is in the image; the same one as the workers of
-# Prefect, or Ray refuses.
+# The token is the Secret `ray`, see docs/guides/deploy.md. Use the same image as for Prefect's workers.
 apiVersion: ray.io/v1
 kind: RayCluster
 metadata: {name: ray, namespace: quorumlab}
@@ -21,7 +20,7 @@ spec:
     volumeMounts: [{name: tmp, mountPath: /tmp}]
   headGroupSpec:
     serviceType: ClusterIP
-    rayStartParams: {num-cpus: "0", dashboard-host: 0.0.0.0} # a pod's address; who reaches it: the policies below
+    rayStartParams: {num-cpus: "0", dashboard-host: 0.0.0.0} # the policies below restrict access
     template:
       metadata: {labels: {app: ray}}
       spec:
@@ -79,12 +78,12 @@ spec:
           volumes: *volumes
 ---
 apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy # beside the refusal of everything in kubernetes/base/network.yaml
+kind: NetworkPolicy # adds to the deny-all rule in kubernetes/base/network.yaml
 metadata: {name: ray, namespace: quorumlab}
 spec:
   podSelector: {matchLabels: {app: ray}}
   policyTypes: [Ingress, Egress]
-  ingress: # on all ports: Ray chooses those of its processes
+  ingress: # on all ports: Ray picks them at run time
     - from: [{podSelector: {matchLabels: {app: ray}}}]
   egress:
     - to: [{podSelector: {matchLabels: {app: ray}}}]
@@ -95,5 +94,5 @@ metadata: {name: ray-autoscaler, namespace: quorumlab}
 spec:
   podSelector: {matchLabels: {app: ray, ray.io/node-type: head}}
   policyTypes: [Egress]
-  egress: # Kubernetes' own API, whose address no policy can name for every cluster: put yours in
+  egress: # the Kubernetes API; fill in its address in your cluster
     - ports: [{port: 443}, {port: 6443}]

@@ -1,5 +1,5 @@
-# The dashboard. A visit lives in the pod that it began in: service and ingress lead a visitor to the same one again. It reads
-# the ledger as a role that can do nothing else, and the workspace through a mount that cannot be written.
+# The dashboard. A browser session lives in one pod, so the service and the ingress are sticky.
+# It has read-only access to the ledger and the workspace.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: dashboard}
@@ -46,7 +46,7 @@ kind: Service
 metadata: {name: dashboard}
 spec:
   selector: {app: dashboard}
-  sessionAffinity: ClientIP # of whoever comes without the ingress and its cookie
+  sessionAffinity: ClientIP # for clients that bypass the ingress and its cookie
   ports: [{name: http, port: 8501, targetPort: http}]
 ---
 apiVersion: policy/v1

@@ -1,7 +1,6 @@
 #!/bin/sh
-# One database each for the ledger, Prefect and MLflow, whose owner cannot reach the other two; and for the dashboard a role
-# that reads the ledger, and does nothing else.
-# PostgreSQL's image runs this once, when its data folder is empty. Passwords never are arguments.
+# Create separate databases and owners for the ledger, Prefect and MLflow, and a read-only role for the dashboard.
+# PostgreSQL's image runs this once, when its data folder is empty. Passwords are never passed as arguments.
 set -eu
 
 make_database() {

@@ -1,4 +1,4 @@
-# Onto the pods of every workload. Each has one container; the name that is patched is that of the workload.
+# Patch for the pods of every workload. Each has one container.
 - op: add
   path: /spec/template/spec/automountServiceAccountToken
   value: false

@@ -1,4 +1,4 @@
-# For F5's NGINX ingress controller (4.0 or later); limits of both are in limits.yaml, hosts in the overlay.
+# For F5's NGINX ingress controller (4.0 or later); rate limits are in limits.yaml, hosts in the overlay.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
@@ -24,7 +24,7 @@ metadata:
   name: mlflow
   annotations:
     nginx.org/client-max-body-size: 500m # artifacts
-    nginx.org/basic-auth-secret: mlflow-users # MLflow itself asks nobody who they are
+    nginx.org/basic-auth-secret: mlflow-users # MLflow has no login
 spec:
   ingressClassName: nginx
   tls: [{hosts: [mlflow.invalid], secretName: mlflow-tls}]
@@ -42,10 +42,10 @@ metadata:
   name: dashboard
   annotations:
     nginx.org/client-max-body-size: 1m # nothing is uploaded
-    nginx.org/websocket-services: dashboard # all that a page shows
+    nginx.org/websocket-services: dashboard # page content
     nginx.org/sticky-cookie-services: serviceName=dashboard quorumlab_dashboard httponly secure path=/
     nginx.org/proxy-read-timeout: 3600s
-    nginx.org/basic-auth-secret: dashboard-users # it asks nobody who looks
+    nginx.org/basic-auth-secret: dashboard-users # the dashboard has no login
 spec:
   ingressClassName: nginx
   tls: [{hosts: [dashboard.invalid], secretName: dashboard-tls}]

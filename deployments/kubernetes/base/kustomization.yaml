@@ -1,5 +1,5 @@
 # All services in one namespace; Ray is deployments/ray/kuberay.yaml. How-to: docs/guides/deploy.md
-# Secrets are none of these files: the how-to says how to make them.
+# These files contain no secrets. The guide shows how to create them.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: quorumlab
@@ -19,7 +19,7 @@ labels:
 images:
   - name: quorumlab
     newTag: 0.1.0
-# Names of these carry a hash of their content: whatever is changed in them reaches the pods.
+# The generated names include a content hash, so a change restarts the pods.
 configMapGenerator:
   - name: prefect
     envs: [prefect.env]
@@ -31,7 +31,7 @@ configMapGenerator:
     envs: [dashboard.env]
   - name: databases
     files: [databases.sh]
-# What all pods have in common, in one place: no root, no rights, nothing to write to but volumes.
+# For all pods: no root, no capabilities, and only volumes are writable.
 patches:
   - path: hardened.yaml
     target: {kind: (Deployment|StatefulSet|Job)}

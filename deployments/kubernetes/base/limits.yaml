@@ -1,4 +1,4 @@
-# Onto every ingress: TLS alone, and so many requests a second from one address.
+# Patch for every ingress: TLS only, and a rate limit per client address.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

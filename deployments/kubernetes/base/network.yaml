@@ -1,4 +1,4 @@
-# Nobody speaks with anybody, but for what follows: each rule says who may be spoken to by whom.
+# Deny all traffic, except the connections listed below.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {name: default-deny}

@@ -1,4 +1,4 @@
-# One PostgreSQL. Where a database server with a standby is at hand, take it instead: see the how-to.
+# A single PostgreSQL server. If you have one with a standby, use that instead.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: postgres}

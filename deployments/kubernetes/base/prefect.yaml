@@ -1,5 +1,5 @@
-# Prefect's server: pages, API, scheduler. One replica, as events pass through its memory; during a rollout a second one
-# is there for a moment, on the same database.
+# Prefect's server: UI, API, scheduler. One replica, because events pass through its memory.
+# During a rollout, a second one briefly shares the database.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: prefect}
@@ -29,7 +29,7 @@ spec:
             httpGet: {path: /api/health, port: http}
             periodSeconds: 5
             failureThreshold: 60
-          readinessProbe: # asks the database as well
+          readinessProbe: # also checks the database
             httpGet: {path: /api/ready, port: http}
             periodSeconds: 10
             timeoutSeconds: 5
@@ -45,7 +45,7 @@ spec:
         - {name: tmp, emptyDir: {sizeLimit: 1Gi}}
 ---
 apiVersion: v1
-kind: PersistentVolumeClaim # what flows hold of concurrency limits, and nothing else
+kind: PersistentVolumeClaim # stores concurrency leases only
 metadata: {name: prefect}
 spec:
   accessModes: [ReadWriteMany]

@@ -1,4 +1,4 @@
-# Registers the work pool and the deployments of prefect.yaml. A job does not change: delete it before it is applied again.
+# Registers the work pool and the deployments of prefect.yaml. Jobs are immutable: delete it before you apply it again.
 apiVersion: batch/v1
 kind: Job
 metadata: {name: register}

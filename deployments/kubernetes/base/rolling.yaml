@@ -1,4 +1,4 @@
-# A new pod is ready before an old one goes, and an old one serves on until it is known to be gone.
+# A new pod is ready before an old one stops. The old one serves until it gets no more traffic.
 - op: add
   path: /spec/strategy
   value: {type: RollingUpdate, rollingUpdate: {maxUnavailable: 0, maxSurge: 1}}

@@ -1,4 +1,4 @@
-# Workers carry out flows in processes of their own. All share one workspace, and so go on with each other's runs.
+# Workers run each flow in its own process. They share a workspace, so they can resume each other's runs.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: worker}
@@ -59,7 +59,7 @@ spec:
     - type: Resource
       resource: {name: cpu, target: {type: Utilization, averageUtilization: 70}}
   behavior:
-    scaleDown: # one at a time: whichever goes, its flows are ended and have to be resumed
+    scaleDown: # one at a time, because the flows of a removed worker must be resumed
       stabilizationWindowSeconds: 900
       policies: [{type: Pods, value: 1, periodSeconds: 300}]
 ---

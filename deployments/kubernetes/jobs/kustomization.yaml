@@ -1,4 +1,4 @@
-# An option: each flow run is a job of Kubernetes, with a pod of its own. Needs prefect-kubernetes in the image.
+# Optional: run each flow run as a Kubernetes job. Needs prefect-kubernetes in the image.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources: [rights.yaml]
@@ -7,7 +7,7 @@ configMapGenerator:
     files: [work_pool.json]
   - name: worker
     behavior: merge
-    literals: # it watches its own namespace, and names Prefect's password in a job instead of writing it there
+    literals: # watch this namespace only, and pass Prefect's password to jobs as a secret
       - PREFECT_INTEGRATIONS_KUBERNETES_OBSERVER_NAMESPACES=quorumlab
       - PREFECT_INTEGRATIONS_KUBERNETES_WORKER_API_AUTH_STRING_SECRET_NAME=prefect
       - PREFECT_INTEGRATIONS_KUBERNETES_WORKER_API_AUTH_STRING_SECRET_KEY=AUTH_STRING
@@ -24,7 +24,7 @@ patches:
         value: [python, -m, quorumlab.flows.services.register, --type, kubernetes, --template, /work-pool/work_pool.json]
       - {op: add, path: /spec/template/spec/volumes/-, value: {name: work-pool, configMap: {name: work-pool}}}
       - {op: add, path: /spec/template/spec/containers/0/volumeMounts/-, value: {name: work-pool, mountPath: /work-pool}}
-  - target: {kind: HorizontalPodAutoscaler, name: worker} # a worker only makes jobs: two are for when one is gone
+  - target: {kind: HorizontalPodAutoscaler, name: worker} # a worker only creates jobs; the second is a spare
     patch: |
       - {op: replace, path: /spec/maxReplicas, value: 2}
   - target: {kind: PodDisruptionBudget, name: worker} # which cannot count the pods of jobs

@@ -1,4 +1,4 @@
-# What a worker may do in its namespace, so that flow runs are jobs: make and end them, and read what they say.
+# Let a worker create and delete jobs in its namespace, and read their logs.
 apiVersion: v1
 kind: ServiceAccount
 metadata: {name: worker}
@@ -17,7 +17,7 @@ subjects: [{kind: ServiceAccount, name: worker}]
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: worker}
 ---
 apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy # Kubernetes' own API, whose address no policy can name for every cluster: put yours in
+kind: NetworkPolicy # the Kubernetes API; fill in its address in your cluster
 metadata: {name: worker-makes-jobs}
 spec:
   podSelector: # not the pods of jobs

@@ -1,4 +1,4 @@
-# A place of your own: copy this folder, and put in your hosts and your registry.
+# Copy this folder, and fill in your hosts and your registry.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: quorumlab
