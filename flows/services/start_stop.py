@@ -46,8 +46,8 @@ from quorumlab.sim_core.workspace import Workspace, open_workspace
 POOL = "quorumlab"
 WORKER_PORT = 4280
 PAGES = {
-    PREFECT: "start experiments (Deployments)",
-    MLFLOW: "browse runs (Model training)",
+    PREFECT: "start experiments (click Deployments)",
+    MLFLOW: "browse runs (click Model training)",
     DASHBOARD: "watch progress and compare results",
 }
 START_SECONDS = 180.0
