@@ -24,9 +24,8 @@ from typer import BadParameter, Option
 
 from quorumlab.flows.services.start_stop import HEARTBEAT_SECONDS, POOL
 
-ROOT = Path(__file__).resolve().parents[2]
-"""The checkout, or the installed package."""
-TEMPLATE = ROOT / "deployments" / "work_pool.json"
+PACKAGE = Path(__file__).parents[2]
+TEMPLATE = PACKAGE / "work_pool.json"
 AUTOMATION = "quorumlab: flow runs whose process is gone"
 HEARTBEAT = "prefect.flow-run.heartbeat"
 ENDS = {f"prefect.flow-run.{end}" for end in ("Completed", "Failed", "Cancelled", "Crashed")}
@@ -47,7 +46,7 @@ def register(
         )
     pool = ("--type", kind, "--base-job-template", str(template), "--overwrite")
     _prefect("work-pool", "create", POOL, *pool)
-    _prefect("--no-prompt", "deploy", "--all", "--prefect-file", str(ROOT / "prefect.yaml"))
+    _prefect("--no-prompt", "deploy", "--all", "--prefect-file", str(PACKAGE / "prefect.yaml"))
     register_crash_detection()
 
 
