@@ -164,7 +164,7 @@ def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]
     location = f"experiment {experiment.name}"
     points = [Point(label=p["label"], settings=p["settings"]) for p in experiment.points]
     if not points:
-        raise damaged(location, "the list is empty")
+        raise damaged(location, "points", "the list is empty")
     column = "config"
     try:
         config = experiment_config(experiment.config)
