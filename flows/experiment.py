@@ -61,7 +61,7 @@ def run_experiment(
     run.log = orchestrator.log
     about: dict[str, str | int] = {"key": run.plan.key, "executor": config.executor.kind}
     about |= {"points": len(run.plan.labels), "runs": len(run.plan.runs)}
-    with logged(run), run.closing(), run.telemetry.at_work(about):
+    with logged(run), run.closing(), run.telemetry.exporting(about):
         with run.telemetry.sampling():
             executions: dict[str, Execution] = {}
             if execute:

@@ -6,10 +6,10 @@ from quorumlab.sim_core.analysis.results import ENDED
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
-from quorumlab.tasks.write_results import MadeFiles, add_mlflow_runs
+from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs
 
 
-def publish(run: ExperimentRun, outcome: Outcome, made: MadeFiles) -> None:
+def publish(run: ExperimentRun, outcome: Outcome, made: GeneratedFiles) -> None:
     """Publish to MLflow. If it is unavailable, warn; the next command publishes.
 
     Files count as up to date only once MLflow has them.

@@ -34,7 +34,7 @@ MIN_SAMPLES_OF_CURVE = 3
 
 def write_results(
     run: ExperimentRun, outcome: Outcome, report: ValidationReport | None
-) -> MadeFiles:
+) -> GeneratedFiles:
     """Write the files of an experiment: summary, tables, plots, pages.
 
     Tables, plots and the report are skipped if they are up to date. Call `note` on the result
@@ -57,7 +57,7 @@ def write_results(
             for r in outcome.findings.records
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
-        made = MadeFiles(run.folder, origin)
+        made = GeneratedFiles(run.folder, origin)
         if not made.are_current():
             made.new = make_files(run, outcome)
     return made
@@ -168,7 +168,7 @@ def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
     write_json(path, summary)
 
 
-class MadeFiles:
+class GeneratedFiles:
     """Tracks whether generated files are up to date with their inputs."""
 
     def __init__(self, folder: Path, origin: Any) -> None:

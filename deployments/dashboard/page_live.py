@@ -5,6 +5,7 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
+import altair as alt
 import pandas as pd
 import psutil
 import streamlit as st
@@ -80,7 +81,7 @@ def _progress(name: str) -> None:
     failed = int(runs.loc[runs["steps"] > 0, "nodes"].sum()) - newest["nodes_up"]
     samples = resource_samples(ui.workspace().experiment(name))
     with st.container(horizontal=True):
-        ui.tile("State", states.get(name, "-"), f"at {ui.clock(time.time())}")
+        ui.tile("State", states.get(name, "-"), f"as of {ui.clock(time.time())}")
         ui.tile("Steps", done, f"of {planned:,}")
         if states.get(name) == "running" and RATE in samples:
             ui.tile("Steps per minute", samples[RATE].dropna().iloc[-1:].sum(), "committed")
@@ -105,6 +106,11 @@ def _curves(name: str, metric: str) -> None:
     last = table.groupby("point", sort=False).tail(1)
     newest = "; ".join(f"{row.point}: {row.mean:.3g}" for row in last.head(6).itertuples())
     caption = f"{metric}, mean over {table['runs'].max():,} replicates. Last step: {newest}."
+    if table["step"].nunique() == 1:  # a plain function has one step, which makes no line
+        points = alt.Y("point", sort=None, title=None).axis(labelLimit=200)
+        bars = alt.Chart(table).mark_bar().encode(alt.X("mean", title=metric), points)
+        ui.show_chart(bars, caption, key="bars")
+        return
     table = table.rename(columns={"mean": metric})
     ui.show_lines(table, "step", metric, caption, key="curves", series="point")
 

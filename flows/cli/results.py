@@ -158,7 +158,7 @@ def publish(
 def verify(
     target: Annotated[
         str | None,
-        Argument(metavar="[EXPERIMENT|RUN]", help="Experiment name or run ID. Default: all."),
+        Argument(metavar="EXPERIMENT|RUN", help="Experiment name or run ID. Default: all."),
     ] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:

@@ -39,7 +39,7 @@ from quorumlab.tasks.experiment_run import LISTENER
 from quorumlab.tasks.machine import refuse_what_does_not_fit, usable_processors
 from quorumlab.tasks.mlflow_client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
-from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_as_asked, with_profiler
+from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
 from quorumlab.tasks.monitoring.sampling import append_entry, resource_samples
 
 SAMPLED_POINTS, SAMPLED_SECONDS = 4, 10
@@ -193,7 +193,7 @@ def profile_run(config: ExperimentConfig, points: Sequence[Point], console: Cons
     with open_log(log), resource_samples(config.monitoring.every_seconds, keep=keep):
         for title, profiled in passes.items():
             console.print(f"[dim]{title}[/]")
-            for item in simulate_as_asked([(profiled, None)]):
+            for item in simulate_with_profilers([(profiled, None)]):
                 if isinstance(item, RunError):
                     raise RunFailed(f"the run failed: {item.message}")
                 if isinstance(item, Attachment):

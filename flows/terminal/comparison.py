@@ -79,7 +79,7 @@ def show_verdicts(report: Report, console: Console, limit: int) -> None:
         grid.add_row("•", Text(line))
     console.print(grid)
     if report.hint:
-        console.print(Text(report.hint))
+        console.print(Text(f"\n{report.hint}"))
 
 
 def fits(table: Table, console: Console) -> bool:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from quorumlab.sim_core.errors import Interrupted
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.tasks.execution.utilisation import WorkerId, here
-from quorumlab.tasks.monitoring.profilers import simulate_as_asked
+from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
 CLOSED = "the executor is closed"
 WORKER_ENVIRONMENT = {
@@ -44,7 +44,7 @@ class Executor:
             ServiceUnavailable: a worker cannot be started, or would simulate something else.
         """
         placed(here())
-        return simulate_as_asked(jobs, clock=self._clock)
+        return simulate_with_profilers(jobs, clock=self._clock)
 
     def close(self) -> None:
         """Stop all jobs at once, wherever they are; they can be resumed from their last checkpoint."""

@@ -19,7 +19,7 @@ from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.simulation import ModelSettings
 from quorumlab.tasks.execution.utilisation import WorkerId, here
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
-from quorumlab.tasks.monitoring.profilers import simulate_as_asked
+from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
 GATHERING_SECONDS = 0.5
 
@@ -60,7 +60,7 @@ def simulate_on_node(
         expect_the_same(jobs, planned_by, me)
     yield me
     with open_log(log, is_worker=True):
-        yield from gathered(simulate_as_asked(jobs, RayObject), GATHERING_SECONDS)
+        yield from gathered(simulate_with_profilers(jobs, RayObject), GATHERING_SECONDS)
 
 
 def expect_the_same(jobs: Sequence[Job], planned_by: str, me: WorkerId) -> None:

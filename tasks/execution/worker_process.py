@@ -19,7 +19,7 @@ from multiprocessing.connection import Connection
 
 from quorumlab.sim_core.runs.batch import Job
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
-from quorumlab.tasks.monitoring.profilers import simulate_as_asked
+from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
 SEGMENTS_AHEAD = 4
 """Segments that a worker may be ahead of the driver before it waits."""
@@ -38,7 +38,7 @@ def main(argv: Sequence[str]) -> None:
     log = LogTarget.model_validate_json(argv[2]) if argv[2:] else None
     with open_log(log, is_worker=True):
         while True:
-            for item in simulate_as_asked(jobs.get()):
+            for item in simulate_with_profilers(jobs.get()):
                 free.acquire()
                 driver.send(item)
                 del item  # its checkpoint may be large

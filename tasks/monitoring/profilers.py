@@ -55,7 +55,7 @@ def with_profiler(spec: RunSpec, kind: ProfileKind) -> RunSpec:
     return replace(spec, profile=kind, max_seconds=SLOWDOWN * spec.max_seconds)
 
 
-def simulate_as_asked(
+def simulate_with_profilers(
     jobs: Sequence[Job],
     open_remote: Callable[..., RemoteObject] | None = None,
     clock: Callable[[], float] = time.monotonic,

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import os
 import threading
 import time
@@ -33,7 +32,6 @@ from quorumlab.tasks.monitoring.sampling import (
     resource_samples,
 )
 
-LOG = logging.getLogger("quorumlab.telemetry")
 BATCH, STAGE = "batch", "stage."
 CHECK_SAMPLES = 30
 """Samples between checks for issues. Shorter problems are not worth an alert."""
@@ -79,7 +77,7 @@ class Telemetry:
         self._lock = threading.Lock()
 
     @contextmanager
-    def at_work(self, values: Mapping[str, str | int]) -> Iterator[None]:
+    def exporting(self, values: Mapping[str, str | int]) -> Iterator[None]:
         """Serve metrics and trace the experiment during the block. `values` are span attributes.
 
         Raises:

@@ -272,7 +272,7 @@ def certain(values: Sequence[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
 
 
 class Files:
-    """Stands for `MadeFiles`: all files of an experiment are new."""
+    """Stands for `GeneratedFiles`: all files of an experiment are new."""
 
     new = (Path("plot.png"),)
 

@@ -10,7 +10,7 @@ from operator import ne
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.comparison.pairing import MAX_VALUE, Result
+from quorumlab.sim_core.analysis.comparison.pairing import Result
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, point_intervals
 from quorumlab.sim_core.runs.point_values import differing_settings
 
@@ -23,12 +23,6 @@ class PointResult:
     values: Mapping[str, Any]
     """Settings that differ between points, by configuration key."""
     intervals: Mapping[str, Interval]
-
-    def mean(self, metric: str) -> float | None:
-        """Return the mean of a metric over the replicates, or None where it is undefined."""
-        found = self.intervals.get(metric)
-        mean = None if found is None else found.mean
-        return mean if mean is not None and abs(mean) < MAX_VALUE else None
 
 
 def point_results(labels: Sequence[str], records: Sequence[RunRecord]) -> list[PointResult]:
@@ -105,8 +99,8 @@ def baseline_hint(records: Sequence[Result], baseline: str) -> str:
     if point is None or (neighbour := at_distance(point, 1)) is None:
         return ""
     return (
-        f"{point} differs from the baseline in two factors. To isolate one of them, "
-        f"compare with --baseline={shlex.quote(neighbour)}"
+        f"Note: {point} differs from the baseline in two factors. To isolate one of them, "
+        f"run compare with --baseline={shlex.quote(neighbour)}"
     )
 
 

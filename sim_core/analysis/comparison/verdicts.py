@@ -115,7 +115,8 @@ class Comparison:
             percent(value) if is_share and value is not None else plain(value)
             for value in (self.found.mean, self.found.baseline_mean)
         )
-        return f"{phrase.format(mean)}, {other} with {self.baseline}"
+        joint = " vs" if phrase.endswith("{}") else ","
+        return f"{phrase.format(mean)}{joint} {other} with {self.baseline}"
 
     def _difference(self) -> str:
         found = self.found
@@ -132,7 +133,7 @@ class Comparison:
             return f"is equal in all {units}"
         if self.verdict == Verdict.NO_DIFFERENCE:
             return (
-                f"shows no difference (smaller than {plain(self.smallest_effect)}): "
+                f"shows no relevant difference (smaller than {plain(self.smallest_effect)}): "
                 f"{self.amount}, {p}"
             )
         return f"is inconclusive: {self.amount}, {p}; {self.advice}"
@@ -146,9 +147,9 @@ class Comparison:
         if self.smallest_effect is None:
             return f"the baseline is 0, so pass --smallest-effect {self.metric}=SIZE"
         if self.replicates_needed is None:
-            return f"more than {MAX_REPLICATES:,} replicates are needed to detect {plain(self.smallest_effect)}"
+            return f"more than {MAX_REPLICATES:,} replicates are needed to detect a difference of {plain(self.smallest_effect)}"
         needed = round_up(self.replicates_needed)
-        return f"about {needed:,} replicates are needed to detect {plain(self.smallest_effect)}"
+        return f"about {needed:,} replicates are needed to detect a difference of {plain(self.smallest_effect)}"
 
     @property
     def is_small(self) -> bool:

@@ -231,7 +231,7 @@ def test_nothing_is_deleted_unless_the_user_agrees(folder: Path) -> None:
 def test_name_that_leads_out_of_the_workspace_is_refused(folder: Path, name: str) -> None:
     sql(folder, "UPDATE experiment SET name = ?", name)
     before = sorted(folder.parent.rglob("*"))
-    with pytest.raises(UserError, match="no name of an experiment"):
+    with pytest.raises(UserError, match="not an experiment name"):
         delete_named(folder, name, QUIET)
     assert sorted(folder.parent.rglob("*")) == before
 
@@ -283,5 +283,5 @@ def test_experiment_whose_mlflow_is_away_is_deleted_and_says_so(
     monkeypatch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
     tracking = json.dumps({"kind": "mlflow_server", "uri": "http://127.0.0.1:9"})
     sql(folder, "UPDATE experiment SET config = json_set(config, '$.tracking', json(?))", tracking)
-    assert "its MLflow runs stay" in clean(folder, "small", "--yes")
+    assert "MLflow runs not deleted" in clean(folder, "small", "--yes")
     assert names(folder) == set()

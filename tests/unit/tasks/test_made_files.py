@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.tasks.write_results import RECORD, MadeFiles
+from quorumlab.tasks.write_results import RECORD, GeneratedFiles
 
 
 @pytest.fixture
@@ -16,29 +16,29 @@ def file(tmp_path: Path) -> Path:
     path = tmp_path / "plots" / "curve.png"
     path.parent.mkdir()
     path.write_text("curve")
-    made = MadeFiles(tmp_path, "origin")
+    made = GeneratedFiles(tmp_path, "origin")
     assert not made.are_current()
     made.new = [path]
     made.note()
-    assert MadeFiles(tmp_path, "origin").are_current()
+    assert GeneratedFiles(tmp_path, "origin").are_current()
     return path
 
 
 def test_file_that_was_changed_or_deleted_is_made_again(tmp_path: Path, file: Path) -> None:
     status = file.stat()
     os.utime(file, ns=(status.st_atime_ns, status.st_mtime_ns + 1))
-    assert not MadeFiles(tmp_path, "origin").are_current()
+    assert not GeneratedFiles(tmp_path, "origin").are_current()
     file.unlink()
-    assert not MadeFiles(tmp_path, "origin").are_current()
+    assert not GeneratedFiles(tmp_path, "origin").are_current()
 
 
 @pytest.mark.usefixtures("file")
 def test_other_origin_makes_its_own(tmp_path: Path) -> None:
-    assert not MadeFiles(tmp_path, "another origin").are_current()
+    assert not GeneratedFiles(tmp_path, "another origin").are_current()
 
 
 @pytest.mark.usefixtures("file")
 @pytest.mark.parametrize("content", ["", "[]", '{"made_of": 1, "files": 3}', "\0"])
 def test_damaged_record_is_ignored(tmp_path: Path, content: str) -> None:
     (tmp_path / RECORD).write_text(content)
-    assert not MadeFiles(tmp_path, "origin").are_current()
+    assert not GeneratedFiles(tmp_path, "origin").are_current()

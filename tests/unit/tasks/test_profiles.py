@@ -11,7 +11,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.batch import Attachment, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.tasks.monitoring import profilers
-from quorumlab.tasks.monitoring.profilers import simulate_as_asked, with_profiler
+from quorumlab.tasks.monitoring.profilers import simulate_with_profilers, with_profiler
 from tests import fault_points
 
 
@@ -37,7 +37,7 @@ def test_profile_names_the_culprit_and_changes_no_result(
     monkeypatch.setattr("quorumlab.sim_core.fault_points.actions", actions)
     spec = make_spec(simulation={"steps": 48})
     plain = [item.head for item in simulate_jobs([(spec, None)]) if isinstance(item, Segment)]
-    items = list(simulate_as_asked([(with_profiler(spec, kind), None)]))
+    items = list(simulate_with_profilers([(with_profiler(spec, kind), None)]))
     assert [item.head for item in items if isinstance(item, Segment)] == plain
     reports = {item.name: item.content.decode() for item in items if isinstance(item, Attachment)}
     assert culprit in reports[report]
