@@ -19,6 +19,8 @@ Show = Callable[[str, Path], "AppTest"]
 """Shows a page of the dashboard for a workspace."""
 REPLICATES = 4
 SIMULATION = ("simulation.nodes=12", "simulation.steps=30", "ledger.detail=all")
+NO_ALERTS = "alerts={cpu_percent: 100, stalled_seconds: 3600, response_seconds: 3600}"
+"""A busy machine must not add issues to the finished experiments."""
 SWEEP = (
     "experiment.name=sweep",
     f"experiment.replicates={REPLICATES}",
@@ -43,9 +45,9 @@ def _environment() -> Iterator[None]:
 def finished(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a workspace with the experiments `sweep` and `other`, of another seed. Only read it."""
     workspace = tmp_path_factory.mktemp("finished") / "workspace"
-    run_inline(workspace, *SWEEP, "output.tables=true", "validation.mode=strict")
+    run_inline(workspace, *SWEEP, NO_ALERTS, "output.tables=true", "validation.mode=strict")
     other = ("experiment.name=other", SWEEP[1], "experiment.seed=2")
-    run_inline(workspace, *other, *SIMULATION)
+    run_inline(workspace, *other, *SIMULATION, NO_ALERTS)
     return workspace
 
 
