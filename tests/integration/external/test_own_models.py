@@ -121,14 +121,14 @@ def test_functions_commands_and_programs(
         ("raise StopIteration", "StopIteration"),
         ("sys.exit('bye')", "SystemExit: bye"),
         ("input()", "EOFError: EOF when reading a line"),
-        ("print('last words', flush=True); os._exit(3)", "exit code 3\n  it printed: last words"),
+        ("print('last words', flush=True); os._exit(3)", "exit code 3\n  model output: last words"),
         ("os.kill(os.getpid(), 9)", "the model's process ended: SIGKILL"),
         ("time.sleep(1000)", "exceeded limits.max_seconds=2"),
         ("x = b'x' * 10**9; time.sleep(1000)", "MiB, more than limits.memory_mb=600"),
-        ("return 'many'", "expected numbers by name, such as {{'sheep': 120}}, not 'many'"),
+        ("return 'many'", "expected a dict of numbers, such as {{'sheep': 120}}, not 'many'"),
         ("return None", "not None"),
-        ("return {'a' * 65: 1}", "expected 64 bytes at most"),
-        ("print('to be seen'); 1 / 0", "it printed: to be seen"),
+        ("return {'a' * 65: 1}", "longer than 64 bytes"),
+        ("print('to be seen'); 1 / 0", "model output: to be seen"),
     ],
 )
 def test_model_that_misbehaves_has_a_clear_error_and_the_next_run_goes_on(
@@ -213,10 +213,10 @@ def test_code_that_is_imported_later_counts_too(run: Run, tmp_path: Path) -> Non
 @pytest.mark.parametrize(
     ("model", "overrides", "reason"),
     [
-        ("herd.py:Hurd", [], "has no Hurd, but Herd, Saved, area, twice"),
+        ("herd.py:Hurd", [], "has no Hurd; it defines: Herd, Saved, area, twice"),
         ("heard.py:Herd", [], "there is no file"),
         ("herd.py", [], "Name a function or class of a Python file as FILE.py:NAME"),
-        ("herd.py:Herd", ["parameters.seed=1"], "made of experiment.seed"),
+        ("herd.py:Herd", ["parameters.seed=1"], "experiment.seed"),
         ("herd.py:Herd", ["parameters.growth=1,2"], "add --multirun"),
         ("herd.py:Herd", ["growth=1"], "parameters.NAME=VALUE"),
         ("no.module:f", [], "No module named 'no'"),
