@@ -291,8 +291,9 @@ def main() -> None:
     print(
         f"{len(chosen)} of {len(found)} possible faults. First, the tests without any:", flush=True
     )
-    # First in this process, so that children find everything loaded. Then in a child, as a control.
-    if run_tests(list(TARGETS)) or os.waitpid(start(None), 0)[1]:
+    # Children find libraries and kernels loaded. Charts are not: their threads do not survive a fork.
+    run_tests(list(TARGETS), "-k", "test_ledger or test_reconcile or publishing_again")
+    if os.waitpid(start(None), 0)[1]:
         sys.exit("The tests fail without a planted fault. Fix that first.")
     counts = Counter[str]()
     for fault, noticed_by in try_faults(chosen):
