@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import argparse
 import ast
+import faulthandler
 import inspect
 import os
 import random
@@ -66,6 +67,8 @@ NO_EFFECT = ("fault_point", "LOG.", "log.", "telemetry.")
 """Calls that are never dropped: they only write logs and figures."""
 CPU_SECONDS = 120
 """Limit for one fault: an endless loop counts as noticed."""
+WALL_SECONDS = 600
+"""A child that hangs for this long ends the whole command."""
 SANDBOX = (
     "bwrap --ro-bind / / --dev /dev --proc /proc --unshare-all --cap-drop ALL --die-with-parent "
     "--setenv TMPDIR /dev/shm --setenv HOME /dev/shm --setenv NUMBA_CACHE_DIR /dev/shm/numba"
@@ -215,7 +218,14 @@ def passes_schedules(seeds: range) -> bool:
 def run_tests(modules: list[ModuleType], *options: str) -> int:
     """Run the tests of some modules; return pytest's exit code."""
     files = dict.fromkeys(f"tests/unit/{name}.py" for module in modules for name in TESTS[module])
-    options += ("-qx", "--assert=plain", "-pno:cacheprovider", "-pno:xdist", "--tb=line")
+    options += (
+        "-qx",
+        "--assert=plain",
+        "-pno:cacheprovider",
+        "-pno:xdist",
+        "-pno:faulthandler",
+        "--tb=line",
+    )
     with tempfile.TemporaryDirectory() as folder:
         return pytest.main([*options, f"--basetemp={folder}/tests", *files])
 
@@ -234,6 +244,7 @@ def start(fault: Fault | None) -> int:
     if pid := os.fork():
         return pid
     code = BROKEN
+    faulthandler.dump_traceback_later(WALL_SECONDS, exit=True)
     try:
         if fault is None:
             code = look_for_faults(list(TARGETS))
@@ -292,7 +303,7 @@ def main() -> None:
         f"{len(chosen)} of {len(found)} possible faults. First, the tests without any:", flush=True
     )
     # Children find libraries and kernels loaded. Charts are not: their threads do not survive a fork.
-    run_tests(list(TARGETS), "-k", "test_ledger or test_reconcile or publishing_again")
+    run_tests(list(TARGETS), "-k", "test_ledger or test_reconcile or changed_points")
     if os.waitpid(start(None), 0)[1]:
         sys.exit("The tests fail without a planted fault. Fix that first.")
     counts = Counter[str]()
