@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -37,6 +38,11 @@ def read_table(source: str, keys: Sequence[str], workspace: Path) -> pd.DataFram
             table = pd.read_parquet(source)
         else:
             options: Any = {"sep": "\t" if source.endswith(".tsv") else ",", "index_col": False}
+            header = pd.read_csv(source, nrows=0, **options).columns
+            if len(header) == 1 and ";" in header[0]:  # as European spreadsheets save it
+                cells = pd.read_csv(source, sep=";", dtype=str).stack()
+                has_commas = any(re.fullmatch(r"-?\d+,\d+", str(cell)) for cell in cells)
+                options |= {"sep": ";", "decimal": "," if has_commas else "."}
             table = pd.read_csv(source, **options)
             for key in filter(table.columns.__contains__, keys):
                 as_text = pd.read_csv(

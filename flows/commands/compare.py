@@ -15,7 +15,7 @@ from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, steps_frame
-from quorumlab.sim_core.analysis.tables import runs_of_table
+from quorumlab.sim_core.analysis.tables import guess_columns, runs_of_table
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_registry import directed
 from quorumlab.sim_core.simulation import Metric
@@ -123,6 +123,13 @@ def compare_table(
     Raises:
         UserError: the table cannot be read, or has no such column or point.
     """
+    notes = []
+    if not points:
+        point, seed = guess_columns(read_table(source, [], workspace), seed)
+        points = [point]
+        notes.append(f"assumed --point {point}" + (f" --seed {seed}" if seed else ""))
+    if not seed:
+        notes.append("without --seed, points are compared as independent samples (Welch)")
     table = read_table(source, [*points, *([seed] if seed else [])], workspace)
     labels, runs, chosen = runs_of_table(table, points, seed, list(directed(metrics)))
     shares = {m for m in chosen if all(0 <= (run.metrics[m] or 0) <= 1 for run in runs)}
@@ -134,7 +141,6 @@ def compare_table(
         meaning_of=lambda metric: Metric(is_share=metric in shares),
     )
     report = compare(runs, labels, question)
-    notes = [] if seed else ["without --seed, points are compared as independent samples (Welch)"]
     show_report(report, console, title=source, notes=notes)
     return report, {"source": source, "notes": notes}
 

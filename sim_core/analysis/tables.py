@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 MLFLOW = "mlflow:"
 """Prefix that marks the name of an MLflow experiment."""
 ENDINGS = (".csv", ".csv.gz", ".tsv", ".parquet")
+SEED_COLUMNS = ("seed", "replicate")
 
 
 @dataclass(frozen=True)
@@ -41,6 +42,22 @@ def is_table(name: str) -> bool:
     return name.startswith(MLFLOW) or name.endswith(ENDINGS)
 
 
+def guess_columns(table: pd.DataFrame, seed: str | None) -> tuple[str, str | None]:
+    """Return the point column, which is the only one with text, and the seed column if there is one.
+
+    Raises:
+        UserError: the point column is not obvious.
+    """
+    seed = seed or next((name for name in table.columns if name.lower() in SEED_COLUMNS), None)
+    texts = [name for name in table.select_dtypes(exclude="number").columns if name != seed]
+    if len(texts) != 1:
+        raise UserError(
+            "--point is missing. Pass the columns that identify a variant, from: "
+            + ", ".join(table.columns)
+        )
+    return texts[0], seed
+
+
 def runs_of_table(
     table: pd.DataFrame, points: Sequence[str], seed: str | None, metrics: Sequence[str]
 ) -> tuple[list[str], list[TableRun], list[str]]:
@@ -56,10 +73,6 @@ def runs_of_table(
         UserError: a column is missing, incomplete or not numeric, or a point has a duplicate seed.
     """
     columns = [str(name) for name in table.columns]
-    if not points:
-        raise UserError(
-            f"--point is missing: pass the columns that identify a configuration, from: {', '.join(columns)}"
-        )
     keys = [*points, *([seed] if seed else [])]
     expect_known("column", [*keys, *metrics], columns)
     for name in keys:

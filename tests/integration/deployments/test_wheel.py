@@ -62,7 +62,7 @@ def services(chromium: str, full: Program) -> Iterator[Program]:
 def test_plain_package_compares_a_table_with_few_dependencies(plain: Program) -> None:
     rows = ["kind,f1,noise", "a,1,1", "a,2,5", "a,1,3", "b,8,2", "b,9,6", "b,8,2"]
     (plain.folder / "results.csv").write_text("\n".join(rows))
-    done = plain.run("compare", "results.csv", "--point", "kind", "--json", "report.json")
+    done = plain.run("compare", "results.csv", "--json", "report.json")
     assert done.returncode == 0, done.stderr
     f1, noise = json.loads((plain.folder / "report.json").read_text())["comparisons"]
     assert f1["verdict"] == "higher"

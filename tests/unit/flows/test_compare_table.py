@@ -68,6 +68,17 @@ def test_another_baseline_is_suggested_only_if_two_columns_differ() -> None:
     assert "--baseline=zscore,5" in call(*argv, "--baseline=zscore,9").out
 
 
+@pytest.mark.parametrize(("sep", "decimal"), [(",", "."), (";", "."), (";", ",")])
+def test_obvious_columns_need_no_options(table: pd.DataFrame, sep: str, decimal: str) -> None:
+    simple = table[table["window"] == 5][["detector", "seed", "f1"]]
+    simple.to_csv("simple.csv", index=False, sep=sep, decimal=decimal)
+    done = call("compare", "simple.csv", "--json", "simple.json")
+    assert "--point detector --seed seed" in done.out
+    (found,) = json.loads(Path("simple.json").read_text())["comparisons"]
+    expected = compared("results.csv", "--seed", "seed")["forest,5", "f1"]
+    assert found["p"] == pytest.approx(expected["p"])
+
+
 def test_runs_in_mlflow_are_compared(
     table: pd.DataFrame, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -89,7 +100,8 @@ def test_runs_in_mlflow_are_compared(
 @pytest.mark.parametrize(
     ("argv", "reason"),
     [
-        (["results.csv"], "--point is missing: .* detector, window, seed, f1, seconds"),
+        (["results.csv"], "same seed.*add it to --point"),
+        (["gap.csv"], "--point is missing.* p, s, m"),
         (["results.csv", "--point", "detectr"], "did you mean detector"),
         (["results.csv", "--point", "detector", "--seed", "seed"], "same seed.*add it to --point"),
         (["results.csv", "--point", "window", "--metric", "detector"], "only numbers: .*zscore"),
