@@ -9,6 +9,7 @@ from __future__ import annotations
 import atexit
 import gc
 import os
+import re
 import shutil
 import signal
 import socket
@@ -63,7 +64,11 @@ class TemporaryServer:
             time.sleep(POLL_SECONDS)
         self._output.seek(0)
         lines = self._output.read().decode(errors="replace").split("\n")
-        errors = [line for line in lines if "Error: " in line or "Exception: " in line]
+        errors = [
+            re.sub(r"^(\w+\.)+", "", line)
+            for line in lines
+            if "Error: " in line or "Exception: " in line
+        ]
         return (errors or [f"exit code {self._process.returncode}"])[-1].strip()
 
     def stop(self) -> None:

@@ -167,7 +167,7 @@ class RayExecutor(Executor):
 
     def _translated(self, error: Exception) -> Exception:
         """Return the quorumlab error for a Ray error."""
-        errors, reason = self._ray.exceptions, first_line(error).rstrip(".")
+        errors, reason = self._ray.exceptions, first_line(error)
         dead = errors.WorkerCrashedError, errors.ActorDiedError, errors.OutOfMemoryError
         if isinstance(error, errors.TaskCancelledError):
             return Interrupted(CLOSED)
@@ -259,4 +259,4 @@ def _init(failure: type[ServiceUnavailable], place: str = "", **settings: Any) -
 
 def first_line(error: BaseException) -> str:
     """Return the first line of an error's text, or its name where it has none."""
-    return (str(error).strip().splitlines() or [type(error).__name__])[0]
+    return (str(error).strip().splitlines() or [type(error).__name__])[0].rstrip(".")

@@ -47,7 +47,10 @@ def program(tmp_path: Path) -> Iterator[Program]:
     """Return the program in a folder with files that must not be imported."""
     for name in HIDING:
         (tmp_path / f"{name}.py").write_text(f"raise ImportError('{name}.py of the user')")
-    made = Program(tmp_path)
+    for name in ("flows", "tasks"):
+        (package := tmp_path / "library" / name).mkdir(parents=True)
+        (package / "__init__.py").write_text(f"raise ImportError('{name} of the user')")
+    made = Program(tmp_path, {"PYTHONPATH": f"{package.parent}:{os.environ['PYTHONPATH']}"})
     yield made
     made.stop_all()
 
@@ -69,9 +72,7 @@ def test_inherited_settings_have_no_influence(program: Program, prefect_api: str
 
 
 @pytest.mark.parametrize("output", [">&-", ">/dev/full", "| head -n 1"])
-def test_an_experiment_finishes_though_nobody_reads_its_output(
-    program: Program, output: str
-) -> None:
+def test_an_experiment_finishes_if_its_output_is_lost(program: Program, output: str) -> None:
     arguments = [str(COMMAND), "run", *TINY, *ALONE, f"workspace={program.workspace}"]
     done = subprocess.run(
         ["bash", "-c", f'set -o pipefail; "$@" {output}', "bash", *arguments],

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -53,6 +54,15 @@ def test_ray_survives_a_change_of_the_network_address(tmp_path: Path) -> None:
         python -c '{ADDRESS_CHANGES}'
     """
     run_isolated(script, tmp_path, "--net")
+
+
+def test_ray_does_not_copy_the_current_folder_under_uv_run(tmp_path: Path) -> None:
+    uv = shutil.which("uv") or shutil.which(ROOT / ".uv/bin/uv") or pytest.skip("uv is missing")
+    script = f"""
+        truncate --size 700M too-large-for-ray
+        '{uv}' run --offline --no-cache --no-project --python '{sys.executable}' quorumlab doctor >&2
+    """
+    run_isolated(script, tmp_path)
 
 
 def test_user_without_a_home_uses_a_read_only_installation(tmp_path: Path) -> None:
