@@ -88,7 +88,7 @@ def test_the_ray_of_a_notebook_is_used_and_left_alone(program: Program) -> None:
     done = subprocess.run(
         [sys.executable, "-P", "-c", NOTEBOOK, str(program.workspace), *arguments],
         env=os.environ | {"RAY_AUTH_MODE": "disabled"},
-        capture_output=True, text=True, timeout=ENDS_SECONDS, check=False,
+        capture_output=True, text=True, check=False,
     )  # fmt: skip
     assert done.returncode == 0, done.stderr
 

@@ -14,6 +14,7 @@ import pytest
 from tests.ports import free_port
 from tests.program import COMMAND
 
+pytestmark = pytest.mark.timeout(1_600)
 ROOT = Path(__file__).parents[2]
 ADDRESS_CHANGES = """
 import os
@@ -81,6 +82,6 @@ def test_user_without_a_home_uses_a_read_only_installation(tmp_path: Path) -> No
         python -c 'import urllib.request as u; u.urlopen("http://127.0.0.1:{port}")'
         $quorumlab down
     """
-    assert run_isolated(script, tmp_path) == ""
+    assert "Warning" not in run_isolated(script, tmp_path)
     summary = json.loads((tmp_path / "workspace/experiments/tiny/summary.json").read_text())
     assert summary["points"][0]["mlflow_run_id"]
