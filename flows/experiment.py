@@ -164,6 +164,6 @@ def logged(run: ExperimentRun) -> Iterator[None]:
         try:
             yield
         except BaseException as error:
-            LOG.error("experiment stops: %s", error or type(error).__name__)
+            LOG.error("experiment stops: %s", str(error) or type(error).__name__)
             LOG.debug("traceback", exc_info=error)
             raise

@@ -47,6 +47,8 @@ def describe(error: BaseException) -> str:
         problem, advice = "the system refused", SYSTEM[error.errno]
     elif isinstance(error, ValidationError):
         reason = f"{error.title}: {describe_validation(error)}"
+    elif package == "ray" and (cause := getattr(error, "cause", None)):  # raised in a worker
+        reason = f"{type(cause).__name__}: {cause}"
     elif package == "httpx":
         failed: Any = error
         with suppress(AttributeError, RuntimeError):  # not all of them have a request

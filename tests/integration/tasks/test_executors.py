@@ -18,6 +18,7 @@ from typing import Any
 import psutil
 import pytest
 
+from quorumlab.flows.cli.library_errors import describe
 from quorumlab.sim_core.config import ExecutorConfig, LoggingConfig
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.runs.batch import Item, Job
@@ -63,6 +64,11 @@ def test_executors_give_the_same_segments(make_spec: MakeSpec) -> None:
             checkpoints = [whole[3 * n][4] for n in range(len(specs))]
             resumed = executor.execute(list(zip(specs, checkpoints, strict=True)))
             found.append(whole + [content(item) for item in resumed])
+            running = executor.execute([(make_spec(simulation={"steps": 20_000}), None)])
+            next(running)
+            executor.close()  # as after SIGTERM
+            with pytest.raises(Interrupted):
+                list(running)
     assert len(found[0]) == 3 * 3 + 3 * 2
     assert found[0] == found[1] == found[2]
 
@@ -145,6 +151,16 @@ def test_log_contains_each_record_of_a_worker_once(
     records = map(json.loads, (tmp_path / "quorumlab.log").read_text().splitlines())
     steps = [(r["replicate"], r["step"]) for r in records if r["logger"] == "quorumlab.worker"]
     assert Counter(steps) == Counter((n, step) for n in range(2) for step in (4, 8, 12))
+
+
+def test_error_in_a_ray_worker_is_described_by_its_cause() -> None:
+    with open_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
+        import ray
+
+        with pytest.raises(ZeroDivisionError) as raised:
+            ray.get(ray.remote(lambda: 1 / 0).remote())
+    assert "ZeroDivisionError" in describe(raised.value)
+    assert "executor=processes" in describe(raised.value)
 
 
 ASK = "import ray, sys; ray.init(sys.argv[1], log_to_driver=False); print(ray.is_initialized())"
