@@ -25,6 +25,7 @@ from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.tasks.execution.open_executor import open_executor
 from quorumlab.tasks.execution.process_executor import ProcessExecutor
+from quorumlab.tasks.execution.ray_executor import LOCAL_SETTINGS
 from quorumlab.tasks.execution.utilisation import WorkerId
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 
@@ -174,7 +175,7 @@ def test_ray_asks_for_a_token_that_this_process_alone_knows() -> None:
         with_token, without = (
             subprocess.run(
                 [sys.executable, "-c", ASK, address],
-                env={**os.environ, **changes},
+                env={**os.environ, **LOCAL_SETTINGS, **changes},
                 capture_output=True,
                 text=True,
                 check=False,
