@@ -336,7 +336,7 @@ LAWS = {
     "gossip": Law("Gossip on the complete graph", ("E[T]", "sd[T]"), 40, gossip, rounds),
     "reed_frost": Law("Reed-Frost epidemic", ("E[new]",), 100, reed_frost, infected),
     "reed_frost_zero": Law(
-        "Reed-Frost epidemic: nobody is infected", ("P(0)",), 200, reed_frost_zero, spared
+        "Reed-Frost epidemic: no infections", ("P(0)",), 200, reed_frost_zero, spared
     ),
     "large_epidemic": Law(
         "Epidemic in a large network",
