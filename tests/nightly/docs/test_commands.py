@@ -96,6 +96,18 @@ def test_commands_of_the_services_page_work(tmp_path: Path) -> None:
     assert program.summary()["state"] == "finished"
 
 
+def test_uvx_compares_a_csv_file_from_the_checkout(tmp_path: Path) -> None:
+    uvx = shutil.which("uvx") or shutil.which("uvx", path=ROOT / ".uv" / "bin")
+    if uvx is None:
+        pytest.skip("uv is not installed")
+    page = GUIDES / "compare.md"
+    (table,) = (block.text for block in blocks_of(page) if block.file == "results.csv")
+    (argv,) = (argv for argv in commands_of(page) if "results.csv" in argv)
+    (tmp_path / "results.csv").write_text(table)
+    output = execute(Program(tmp_path), uvx, "--from", str(ROOT), "quorumlab", *argv)
+    assert "adam is better" in output
+
+
 @pytest.mark.parametrize("path", NOTEBOOKS, ids=name_of)
 def test_notebook_runs(path: Path, tmp_path: Path) -> None:
     execute(Program(tmp_path), sys.executable, "-c", EXECUTE, str(path))
