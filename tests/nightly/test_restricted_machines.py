@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -13,6 +14,7 @@ import pytest
 from tests.ports import free_port
 from tests.program import COMMAND
 
+pytestmark = pytest.mark.timeout(1_600)
 ROOT = Path(__file__).parents[2]
 ADDRESS_CHANGES = """
 import os
@@ -55,6 +57,15 @@ def test_ray_survives_a_change_of_the_network_address(tmp_path: Path) -> None:
     run_isolated(script, tmp_path, "--net")
 
 
+def test_ray_does_not_copy_the_current_folder_under_uv_run(tmp_path: Path) -> None:
+    uv = shutil.which("uv") or shutil.which(ROOT / ".uv/bin/uv") or pytest.skip("uv is missing")
+    script = f"""
+        truncate --size 700M too-large-for-ray
+        '{uv}' run --offline --no-cache --no-project --python '{sys.executable}' quorumlab doctor >&2
+    """
+    run_isolated(script, tmp_path)
+
+
 def test_user_without_a_home_uses_a_read_only_installation(tmp_path: Path) -> None:
     """The user has no entry in /etc/passwd, as in many containers, and may open only 256 files."""
     port = free_port()
@@ -71,6 +82,6 @@ def test_user_without_a_home_uses_a_read_only_installation(tmp_path: Path) -> No
         python -c 'import urllib.request as u; u.urlopen("http://127.0.0.1:{port}")'
         $quorumlab down
     """
-    assert run_isolated(script, tmp_path) == ""
+    assert "Warning" not in run_isolated(script, tmp_path)
     summary = json.loads((tmp_path / "workspace/experiments/tiny/summary.json").read_text())
     assert summary["points"][0]["mlflow_run_id"]

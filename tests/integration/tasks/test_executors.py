@@ -18,12 +18,14 @@ from typing import Any
 import psutil
 import pytest
 
+from quorumlab.flows.cli.library_errors import describe
 from quorumlab.sim_core.config import ExecutorConfig, LoggingConfig
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.tasks.execution.open_executor import open_executor
 from quorumlab.tasks.execution.process_executor import ProcessExecutor
+from quorumlab.tasks.execution.ray_executor import LOCAL_SETTINGS
 from quorumlab.tasks.execution.utilisation import WorkerId
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 
@@ -63,6 +65,11 @@ def test_executors_give_the_same_segments(make_spec: MakeSpec) -> None:
             checkpoints = [whole[3 * n][4] for n in range(len(specs))]
             resumed = executor.execute(list(zip(specs, checkpoints, strict=True)))
             found.append(whole + [content(item) for item in resumed])
+            running = executor.execute([(make_spec(simulation={"steps": 20_000}), None)])
+            next(running)
+            executor.close()  # as after SIGTERM
+            with pytest.raises(Interrupted):
+                list(running)
     assert len(found[0]) == 3 * 3 + 3 * 2
     assert found[0] == found[1] == found[2]
 
@@ -147,6 +154,16 @@ def test_log_contains_each_record_of_a_worker_once(
     assert Counter(steps) == Counter((n, step) for n in range(2) for step in (4, 8, 12))
 
 
+def test_error_in_a_ray_worker_is_described_by_its_cause() -> None:
+    with open_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
+        import ray
+
+        with pytest.raises(ZeroDivisionError) as raised:
+            ray.get(ray.remote(lambda: 1 / 0).remote())
+    assert "ZeroDivisionError" in describe(raised.value)
+    assert "executor=processes" in describe(raised.value)
+
+
 ASK = "import ray, sys; ray.init(sys.argv[1], log_to_driver=False); print(ray.is_initialized())"
 
 
@@ -158,7 +175,7 @@ def test_ray_asks_for_a_token_that_this_process_alone_knows() -> None:
         with_token, without = (
             subprocess.run(
                 [sys.executable, "-c", ASK, address],
-                env={**os.environ, **changes},
+                env={**os.environ, **LOCAL_SETTINGS, **changes},
                 capture_output=True,
                 text=True,
                 check=False,
