@@ -49,7 +49,7 @@ METRICS = {
     ),
     "benign_blocked_share": main_share(
         LOWER,
-        "{} of innocent traffic is blocked",
+        "{} of benign traffic is blocked",
         title="Benign traffic blocked",
         axis="share of benign flows blocked",
     ),
