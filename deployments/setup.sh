@@ -25,7 +25,7 @@ if ! .venv/bin/python -c "" 2>/dev/null; then
     [ -x .venv/bin/python ] || "$uv" venv --quiet --clear --python "${PYTHON:-3.13}" .venv
 fi
 echo "set-up 2/4: $(.venv/bin/python --version) in .venv"
-echo "set-up 3/4: packages (once; a minute on a fast connection)"
+echo "set-up 3/4: packages (about 2 GB, once; this takes a few minutes)"
 "$uv" pip sync --quiet --python .venv/bin/python --require-hashes "$@"
 "$uv" pip install --quiet --python .venv/bin/python --no-deps --no-build-isolation --editable .
 # If Python may not write bytecode, it would compile every import at each start.

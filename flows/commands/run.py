@@ -87,7 +87,7 @@ def launch_experiment(
             token = LISTENER.set(terminal)
             try:
                 if is_flow:
-                    terminal.stage("waiting for Prefect's server")
+                    terminal.stage("starting Prefect")
                     run_as_flow(config, points, execute=execute)
                 else:
                     run_experiment(config, points, execute=execute)

@@ -38,6 +38,7 @@ from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.messages import once_in_full
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.tasks.execution.utilisation import LITTLE
 from quorumlab.tasks.experiment_run import ExperimentRun, Outcome, ProgressListener
 
 MAX_VERDICTS = 8
@@ -204,10 +205,10 @@ def _notes(outcome: Outcome, run: ExperimentRun) -> list[str]:
     validity = "ledger not validated"
     if outcome.validation is not None:
         validity = "ledger valid" if outcome.validation["success"] else "[red]ledger NOT valid[/]"
-    states = f"{counts['failed']} failed, {counts['quarantined']} quarantined"
+    states = "".join(f", {counts[s]} {s}" for s in ("failed", "quarantined") if counts[s])
     finished = f"{counts['finished']} of {counts['planned']} runs finished"
-    seconds = f"{outcome.wall_seconds:.0f} s"
-    lines = [f"{finished} ({counts['reused']} reused), {states}; {validity}; {seconds}"]
+    seconds = f"{outcome.wall_seconds:.0f} s without start-up"
+    lines = [f"{finished} ({counts['reused']} reused){states}; {validity}; {seconds}"]
     if shared := sum(record.steps_shared for record in records):
         simulated = sum(record.steps_executed for record in records)
         lines.append(
@@ -220,7 +221,7 @@ def _notes(outcome: Outcome, run: ExperimentRun) -> list[str]:
         lines.append(f"{found}; not {escape(', '.join(wide[:5]))}" if wide else found)
     if run.config.design.kind in ("saltelli", "morris"):
         lines.append(f"which factors matter: {escape(_command(run, 'sensitivity', outcome.name))}")
-    if (utilisation := run.occupancy.utilisation()) is not None:
+    if (utilisation := run.occupancy.utilisation()) and utilisation.advice != LITTLE:
         lines.append(f"[dim]{utilisation}[/]")
     if run.adjustments:
         reasons = ", ".join(dict.fromkeys(a["reason"].split()[0] for a in run.adjustments))

@@ -94,20 +94,23 @@ class Comparison:
     @property
     def amount(self) -> str:
         """The difference ± its margin of error."""
+        return self._amount(1)
+
+    def _amount(self, scale: int) -> str:
         found = self.found
         if found.difference is None:
             return "-"
-        half = None if found.ci_high is None else found.ci_high - found.difference
-        return signed(found.difference, half)
+        half = None if found.ci_high is None else scale * (found.ci_high - found.difference)
+        return signed(scale * found.difference, half)
 
     @property
     def sentence(self) -> str:
         """The comparison as a sentence."""
         if self.is_finding:
-            return f"{self.point} is {self.verdict}: {self._means()} ({self._difference()})"
+            return f"{self.point} is {self.verdict}: {self._finding()}"
         return f"{self.point} against {self.baseline}: {self.metric} {self._predicate()}"
 
-    def _means(self) -> str:
+    def _finding(self) -> str:
         name = self.metric.replace("{", "{{").replace("}", "}}")
         phrase = self.meaning.phrase or f"{name} is {{}}"
         is_share = self.meaning.is_share and phrase.startswith("{} of")
@@ -115,14 +118,15 @@ class Comparison:
             percent(value) if is_share and value is not None else plain(value)
             for value in (self.found.mean, self.found.baseline_mean)
         )
-        joint = " vs" if phrase.endswith("{}") else ","
-        return f"{phrase.format(mean)}{joint} {other} with {self.baseline}"
-
-    def _difference(self) -> str:
-        found = self.found
-        in_all = f" in all {found.n} pairs" if found.test == Method.SIGN else ""
-        small = f", less than {plain(self.smallest_effect)}" if self.is_small else ""
-        return f"{self.amount}{in_all}{small}, {probability(self.p_adjusted)}"
+        joint = " vs" if phrase.endswith("{}") else ", vs"
+        scale, unit = (100, " percentage points") if is_share else (1, "")
+        amount = self._amount(scale) + unit
+        if self.found.test == Method.SIGN:
+            amount += f" in all {self.found.n} pairs"
+        if self.is_small and self.smallest_effect is not None:
+            amount += f", less than {plain(scale * self.smallest_effect)}"
+        means = f"{phrase.format(mean)}{joint} {other} with {self.baseline}"
+        return f"{means} ({amount}, {probability(self.p_adjusted)})"
 
     def _predicate(self) -> str:
         found, p = self.found, probability(self.p_adjusted)
