@@ -30,9 +30,7 @@ from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
 from quorumlab.sim_core.ledger import experiments, store, transactions, writer
-from quorumlab.sim_core.ledger.retention import find_garbage
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import RESOURCE_METRICS
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
@@ -112,6 +110,7 @@ class Simulator:
             experiments: {"time": clock},
             inspect: storage | {"is_at_work": locks.is_at_work},
             mlflow_runs: {"mlflow_client": lambda *_: self.mlflow.client()},
+            Ledger: {"row_counts": lambda _, runs: dict.fromkeys(runs, 0)},  # slow, and only shown
             publish: {"add_mlflow_runs": lambda *_: None},
             reconcile: {
                 "launch_experiment": self._launch,
@@ -129,6 +128,8 @@ class Simulator:
             for module, names in where.items():
                 patches.enter_context(patch.multiple(module, **names))
             self.expected = self.try_schedule(None)
+            assert self.expected["garbage"] == self.expected["unpublished"] == []
+            assert self._reconcile(), "a hash chain is broken"
             yield
 
     def try_schedule(
@@ -143,7 +144,7 @@ class Simulator:
         """
         machine = self.machine = Machine(seed)
         machine.planned = planned or {}
-        self.tracking = "off" if seed and seed % 2 else "mlflow_local"  # a third of the time
+        self.tracking = "off" if seed and seed % 2 else "mlflow_local"  # MLflow is slow
         random.seed(seed)  # for the pauses between retries
         self.database.reset(machine)
         self.disk, self.mlflow = Disk(machine), Mlflow(machine)
@@ -153,10 +154,12 @@ class Simulator:
             elif planned:
                 self._together({"run": partial(self._run, *SIZES[-1])})
             machine.n_faults_left, machine.planned = 0, {}
-            self._recover(reconciles=bool(seed) and seed % 3 == 0)
+            self._recover(reconciles=bool(seed) and seed % 5 == 0)
             if seed and seed % 8 == 0:
                 published = self.mlflow.points()
-                self._recover(reconciles=False)
+                machine.n_steps = 0
+                self._together({"last": partial(self._run, *SIZES[-1])})
+                assert not machine.n_steps, "a finished run is executed again"
                 assert self.mlflow.points() == published, "the same is published again"
             found = self._found()
             if self.expected and (text := differences(self.expected, found)):
@@ -168,7 +171,7 @@ class Simulator:
     def _disturb(self) -> None:
         """Run the experiment once or twice, alone or beside another command."""
         numbers = self.machine.numbers
-        for size in sorted(numbers.choices(SIZES, (1, 1, 2), k=numbers.randint(1, 2))):
+        for size in sorted(numbers.choices(SIZES, (1, 1, 2), k=numbers.choice((1, 1, 2)))):
             run = partial(self._run, *size)
             sharing = partial(self._run, size[0], 1, "other")
             others = [{}, {"twin": run}, {"reconcile": self._reconcile}, {"other": sharing}]
@@ -183,8 +186,7 @@ class Simulator:
             self._together({"last": lambda: verdicts.append(self._reconcile())})
             assert verdicts == [True], "reconcile leaves something wrong"
             assert ("running",) not in self._query("SELECT state FROM experiment")
-        is_complete = reconciles and all(self._query(q) == self.expected[q] for q in QUERIES[:3])
-        if not is_complete or find_garbage(*self._ledger()):
+        if not self.expected or differences(self.expected, self._found()):
             self._together({"last": partial(self._run, *SIZES[-1])})
         assert self._query(count) == [(n_committed + self.machine.n_steps,)], "steps are repeated"
 
@@ -244,21 +246,16 @@ class Simulator:
         with closing(self.database.engine.raw_connection()) as connection:
             return sorted(connection.driver_connection.execute(query), key=repr)
 
-    def _ledger(self) -> tuple[Ledger, CheckpointFolder]:
-        folder = CheckpointFolder(DiskPath(self.disk))
-        return Ledger(self.database.engine, folder), folder
-
     def _found(self) -> dict[str, Any]:
-        """Return the contents of the ledger and of MLflow, after checks that need no comparison."""
-        if not self.expected:  # all other schedules must have the same rows
-            ledger, _ = self._ledger()
-            assert not verify_runs(ledger, ledger.runs_of("walks")), "a chain is broken"
+        """Return the contents of the ledger, the disk and MLflow."""
         known = {name for (name,) in self._query("SELECT name FROM checkpointfile")}
-        assert set(self.disk.files) == known, "files without a row are left"
         found = {query: self._query(query) for query in QUERIES}
+        found["garbage"] = sorted(self.disk.files.keys() - known)
         if self.tracking == "off":
             return found
-        assert ("walks", 0) not in self._query("SELECT experiment, published FROM experimentrun")
+        found["unpublished"] = self._query(
+            "SELECT run FROM experimentrun WHERE experiment = 'walks' AND NOT published"
+        )
         published = [
             (run.name, run.info.status, sorted(run.files), sorted(map(repr, certain(run.values))))
             for run in self.mlflow.runs.values()

@@ -33,7 +33,7 @@ LOCK_SECONDS = 30.0
 class Database:
     """Real SQLite, with simulated errors and simulated waits for its write lock.
 
-    All processes share one pool, because opening connections would take a third of the time.
+    All processes share one pool, because opening connections is slow.
     """
 
     def __init__(self, path: Path) -> None:
@@ -57,8 +57,9 @@ class Database:
                 connection.exec_driver_sql(f"DELETE FROM {table.name}")
 
     def _check_out(self, driver: sqlite3.Connection, entry: Any, _: object) -> None:
-        entry.info["entry"] = entry
-        driver.execute("PRAGMA busy_timeout=0")
+        if "entry" not in entry.info:
+            entry.info["entry"] = entry
+            driver.execute("PRAGMA busy_timeout=0")
 
     def _execute(self, connection: Connection, _: object, statement: str, *__: object) -> None:
         if self.machine.current is None:  # a check, not the program
