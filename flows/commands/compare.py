@@ -10,12 +10,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
+from rich.text import Text
 
 from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, steps_frame
-from quorumlab.sim_core.analysis.tables import guess_columns, runs_of_table
+from quorumlab.sim_core.analysis.tables import guess_columns, runs_of_table, table_warnings
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.model_registry import directed
 from quorumlab.sim_core.simulation import Metric
@@ -142,7 +143,9 @@ def compare_table(
     )
     report = compare(runs, labels, question)
     show_report(report, console, title=source, notes=notes)
-    return report, {"source": source, "notes": notes}
+    for warning in (warnings := list(table_warnings(runs, chosen))):
+        console.print(Text.assemble(("warning: ", "yellow"), warning))
+    return report, {"source": source, "notes": notes + warnings}
 
 
 def expect_one_version(origins: Sequence[Origin], *, across_versions: bool) -> list[str]:

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from statistics import median
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.errors import UserError
@@ -18,6 +19,8 @@ MLFLOW = "mlflow:"
 """Prefix that marks the name of an MLflow experiment."""
 ENDINGS = (".csv", ".csv.gz", ".tsv", ".parquet")
 SEED_COLUMNS = ("seed", "replicate")
+OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
+"""An outlier is this many times as far from the median as any other run of its point."""
 
 
 @dataclass(frozen=True)
@@ -28,9 +31,16 @@ class TableRun:
     seed: int
     """Index of the row's seed value, or the row index if there is no seed column."""
     metrics: Metrics
+    row: int
+    """Row number, from 1 and without the header."""
     replicate: int = 0
     state: str = "finished"
     error: str | None = None
+
+    @property
+    def is_empty(self) -> bool:
+        """Whether no metric has a value."""
+        return all(value is None for value in self.metrics.values())
 
 
 def is_table(name: str) -> bool:
@@ -91,21 +101,53 @@ def runs_of_table(
     if not values:
         raise UserError("the table has no numeric column to compare")
     labels = [
-        ",".join(map(str, row)) for row in zip(*(table[name] for name in points), strict=True)
+        ",".join(str(cell).strip() for cell in row)
+        for row in zip(*(table[name] for name in points), strict=True)
     ]
     seeds = table.groupby(seed).ngroup() if seed else range(len(table))
-    seen: dict[tuple[str, int], int] = {}
-    runs = []
+    runs: dict[tuple[str, int], TableRun] = {}
     for row, (label, number, cells) in enumerate(
         zip(labels, seeds, zip(*values.values(), strict=True), strict=True), 1
     ):
-        if seen.setdefault((label, number), row) != row:
+        numbers = {n: v if math.isfinite(v) else None for n, v in zip(values, cells, strict=True)}
+        run, earlier = TableRun(label, int(number), numbers, row), runs.get((label, number))
+        if earlier is None or earlier.is_empty:  # a failed run may have been repeated
+            runs[label, number] = run
+        elif not run.is_empty:
+            both = table.iloc[[earlier.row - 1, row - 1]].astype(str)
+            differing = [name for name in columns if both[name].nunique() > 1]
             raise UserError(
-                f"rows {seen[label, number]} and {row} both belong to point {label} with the same {seed}. "
-                "If they differ in another column, add it to --point"
+                f"data rows {earlier.row} and {row} both belong to point {label} with the same {seed}. "
+                f"They differ in: {', '.join(differing) or 'nothing'}. If one of these columns is a "
+                "setting, add it to --point, separated by a comma. Otherwise remove one row"
             )
-        row_metrics = {
-            n: v if math.isfinite(v) else None for n, v in zip(values, cells, strict=True)
-        }
-        runs.append(TableRun(label, int(number), row_metrics))
-    return list(dict.fromkeys(labels)), runs, list(values)
+    return list(dict.fromkeys(labels)), list(runs.values()), list(values)
+
+
+def table_warnings(runs: Sequence[TableRun], metrics: Sequence[str]) -> Iterator[str]:
+    """Yield likely mistakes in a table: two spellings of one point, and extreme outliers."""
+    points: dict[str, list[TableRun]] = {}
+    for run in runs:
+        points.setdefault(run.label, []).append(run)
+    spellings: dict[object, str] = {}
+    for label, own in points.items():
+        first = spellings.setdefault(tuple(map(_normalised, label.split(","))), label)
+        if first != label:
+            yield f"{first} and {label} count as two points. If they are one, spell them alike"
+        for metric in metrics:
+            values = {run.row: v for run in own if (v := run.metrics[metric]) is not None}
+            if len(values) < MIN_RUNS_FOR_OUTLIER:
+                continue
+            centre = median(values.values())
+            *_, (second, _), (largest, row) = sorted(
+                (abs(v - centre), r) for r, v in values.items()
+            )
+            if largest > OUTLIER_FACTOR * second > 0:
+                yield f"data row {row}: {metric} is {values[row]:g}, far from the other runs of {label}"
+
+
+def _normalised(cell: str) -> float | str:
+    try:
+        return float(cell)
+    except ValueError:
+        return cell.lower()

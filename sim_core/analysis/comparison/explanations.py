@@ -110,7 +110,7 @@ def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
     """Return the legend of the tables. Narrow tables have no `d` and `saved` columns."""
     least = plain(report.smallest.relative * MIN_MEAN)
     lines = [
-        f"±: {percent(1 - report.alpha)} confidence interval.",
+        f"±: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
         f"p: Holm-adjusted for {report.n_tests} test{'s' * (report.n_tests != 1)}; significant below {report.alpha:g}.",
     ]
     if is_wide:

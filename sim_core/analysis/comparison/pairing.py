@@ -105,7 +105,7 @@ def _without_partner(finished: Mapping[str, Mapping[Key, Metrics]], baseline: st
         common = len(runs.keys() & base.keys())
         if label == baseline or not common:
             continue
-        reason = "without a finished run of the same replicate at {}"
+        reason = "without a partner, only from the comparison with {}"
         if len(runs) > common:
             found.append(LeftOut(label, len(runs) - common, reason.format(baseline)))
         if len(base) > common:

@@ -124,7 +124,7 @@ class Comparison:
         if self.found.test == Method.SIGN:
             amount += f" in all {self.found.n} pairs"
         if self.is_small and self.smallest_effect is not None:
-            amount += f", less than {plain(scale * self.smallest_effect)}"
+            amount += f", a small effect of less than {plain(scale * self.smallest_effect)}"
         means = f"{phrase.format(mean)}{joint} {other} with {self.baseline}"
         return f"{means} ({amount}, {probability(self.p_adjusted)})"
 

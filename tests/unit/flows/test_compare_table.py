@@ -79,6 +79,18 @@ def test_obvious_columns_need_no_options(table: pd.DataFrame, sep: str, decimal:
     assert found["p"] == pytest.approx(expected["p"])
 
 
+def test_untidy_rows_are_accepted_or_pointed_out(table: pd.DataFrame) -> None:
+    argv = ("compare", "results.csv", "--point", "detector,window", "--seed", "seed")
+    assert "warning" not in call(*argv).out
+    expected, failed = compared("results.csv", "--seed", "seed"), table.iloc[:1, :3]
+    table.loc[1, "detector"] += " "
+    pd.concat([failed, table, failed]).to_csv("results.csv", index=False)
+    assert compared("results.csv", "--seed", "seed") == expected
+    table.loc[2, "f1"], table.loc[3, "detector"] = 1e3, "ZScore"
+    table.to_csv("results.csv", index=False)
+    assert re.search(r"warning: data row 3: f1.*\nwarning: zscore,5 and ZScore,5", call(*argv).out)
+
+
 def test_runs_in_mlflow_are_compared(
     table: pd.DataFrame, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
