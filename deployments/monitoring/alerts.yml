@@ -25,7 +25,7 @@ groups:
         expr: rate(quorumlab_node_steps_total[1m]) < 0.8 * rate(quorumlab_node_steps_total[5m] offset 1m)
         for: 1m
         annotations:
-          advice: See what else runs on this machine; quorumlab status shows which points are at work.
+          advice: See what else runs on this machine; quorumlab status shows which points are running.
       - alert: Stalled
         expr: rate(quorumlab_steps_total[1m]) == 0 and on(instance) quorumlab_operation_in_flight{operation="shard"} > 0
         annotations:

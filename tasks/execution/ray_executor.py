@@ -218,7 +218,7 @@ def n_cpus(config: ExecutorConfig) -> int:
 
 def _start_local(config: ExecutorConfig) -> None:
     folder = tempfile.gettempdir()
-    sockets = {"RAY_TMPDIR": folder if len(os.fsencode(folder)) <= MAX_TMPDIR else "/tmp"}  # noqa: S108
+    sockets = {"RAY_TMPDIR": folder if len(os.fsencode(folder)) <= MAX_TMPDIR else "/tmp"}  # noqa: S108  # nosec B108
     settings = WORKER_ENVIRONMENT | LOCAL_SETTINGS | sockets
     inherited = {k: v for k, v in settings.items() if k not in os.environ}
     os.environ.update(inherited)  # in a runtime environment it would cost workers a second each

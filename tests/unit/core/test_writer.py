@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import threading
 import time
+from unittest.mock import patch
 
 import pytest
 from sqlalchemy import text
@@ -13,6 +14,7 @@ from quorumlab.sim_core.ledger.store import Claim, Ledger
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.simulate import Segment, simulate
+from tests.simulated.machine import Clock, Machine, Process, Threads
 
 
 @pytest.fixture
@@ -100,6 +102,24 @@ def test_segments_are_collected_between_transactions(ledger, orders: list[tuple[
     assert (writer.counts.processed, writer.counts.batches) == (9, 4)
     assert 0 < writer.last_seconds <= time.monotonic() - began
     assert states(ledger) == [("finished", 12)] * 3
+
+
+def test_slow_segments_share_transactions(ledger, orders: list[tuple[Claim, Segment]]):
+    """On a simulated clock: a segment every second, a transaction every 4.2 seconds."""
+    machine, sizes = Machine(None), []
+
+    def produce() -> None:
+        with LedgerWriter(ledger, flush_seconds=4.2) as writer:
+            for order in orders:
+                writer.submit(*order)
+                machine.sleep(1)
+                sizes.append(writer.counts.processed)
+
+    simulated = {"threading": Threads(lambda: machine), "time": Clock(lambda: machine)}
+    with patch.multiple("quorumlab.sim_core.ledger.writer", **simulated):
+        machine.start(produce, Process("driver"))
+        machine.run()
+    assert sizes == [1] * 4 + [5] * 4 + [9]
 
 
 def test_joined_segments_of_a_run_give_the_same_rows_and_one_checkpoint(
