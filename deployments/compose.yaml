@@ -40,7 +40,7 @@ services:
     <<: *hardened
     image: postgres:17-bookworm
     user: "999:999"
-    tmpfs: [/tmp, "/var/run/postgresql:uid=999,gid=999"]
+    tmpfs: [/tmp, "/var/run/postgresql:mode=1777"]
     shm_size: 256m
     mem_limit: 1g
     cpus: 2

@@ -22,7 +22,7 @@ PAGES = [
 WITH_PLUGINS = ("plugins.md",)
 """Pages whose commands need the example package of tests/plugins."""
 BLOCK = re.compile(r'^```(\w*)(?: title="(.+?)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
-MARK = re.compile(r"<!-- ((?:not run|tested by): .+) -->\n+\Z")
+MARK = re.compile(r"<!-- tested by: (.+) -->\n+\Z")
 SETUP = ("make", "source")
 """Commands that set up the checkout or start the tests, so no test can run them."""
 QUICK = ("executor=inline", "tracking=off")
@@ -35,7 +35,7 @@ class Block:
     language: str
     text: str
     mark: str | None
-    """`tested by: TEST` or `not run: REASON`. `follow_page` skips blocks with a mark."""
+    """The test named in a `tested by` comment. `follow_page` skips blocks with a mark."""
     file: str | None = None
     """Name of the file that a reader saves it in."""
 

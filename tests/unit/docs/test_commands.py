@@ -40,9 +40,7 @@ def test_make_targets_exist(page: Path) -> None:
 def test_skipped_blocks_name_the_test_that_runs_them(page: Path) -> None:
     for block in blocks_of(page):
         assert block.language not in ("sh", "shell", "console"), "only `bash` blocks are run"
-        kind, _, test = (block.mark or "").partition(": ")
-        assert kind != "not run" or page.name == "deploy.md", "only containers are exempt"
-        if kind == "tested by":
+        if test := block.mark:
             path, _, name = test.partition("::")
             assert f"\ndef {name}(" in (ROOT / path).read_text("utf-8"), test
 
