@@ -307,7 +307,7 @@ class Model(ABC):
         return None
 
     def describe(self, settings: Any) -> Iterator[tuple[str, str]]:
-        """Yield (title, text) pairs that describe the settings in a dry run."""
+        """Yield (title, text) pairs for a dry run. Real runs show the texts that start with `WARNING: `."""
         yield from ()
 
     def rehearse(self, settings: Any, seed: int, after_step: Callable[[int], None]) -> Rehearsal:

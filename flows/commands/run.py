@@ -86,6 +86,10 @@ def launch_experiment(
         with cleaning_afterwards(config, console), terminal.display:
             token = LISTENER.set(terminal)
             try:
+                if execute and not is_complete:
+                    for _, text in load_model(config.model).describe(plan.configs[0]):
+                        if text.startswith("WARNING: "):
+                            terminal.warn(text.removeprefix("WARNING: "))
                 if is_flow:
                     terminal.stage("starting Prefect")
                     run_as_flow(config, points, execute=execute)

@@ -103,7 +103,7 @@ def others(comparisons: Sequence[Comparison]) -> list[str]:
         Verdict.UNDEFINED: "undefined",
     }
     summary = ", ".join(f"{counts[v]} {text}" for v, text in phrases.items() if counts[v])
-    return [f"other comparisons: {summary}"]
+    return [f"{'other' if len(rest) < len(comparisons) else 'all'} comparisons: {summary}"]
 
 
 def explanations(report: Report, *, is_wide: bool = True) -> list[str]:

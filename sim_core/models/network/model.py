@@ -127,9 +127,10 @@ class Network(Model):
 
     def describe(self, settings: NetworkConfig) -> Iterator[tuple[str, str]]:
         """Yield a description of the replayed traffic."""
-        from quorumlab.sim_core.models.network.dry_run import describe_traffic
+        if settings.traffic.kind != "synthetic":
+            from quorumlab.sim_core.models.network.dry_run import describe_traffic
 
-        return describe_traffic(settings)
+            yield from describe_traffic(settings)
 
 
 class Networks:

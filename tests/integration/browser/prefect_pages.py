@@ -11,6 +11,7 @@ def log_in(page: Page, address: str, password: str) -> None:
     page.get_by_placeholder("admin:pass").fill(password)
     page.get_by_role("button", name="Login").click()
     expect(page).to_have_url(f"{address}/deployments")
+    page.reload()  # removes the error messages that Prefect shows before a login
 
 
 class Form:

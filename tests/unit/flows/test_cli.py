@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.errors import UserError
-from tests.inline import call, run_inline
+from tests.inline import QUICK, call, run_inline
 
 MISTAKES = {
     "unknown key": (["simulation.node=3"], "did you mean 'simulation.nodes'"),
@@ -112,3 +112,13 @@ def test_help_lists_the_commands() -> None:
     done = call("--help")
     assert done.code == 0
     assert all(command in done.out for command in ("run", "resume", "status", "verify", "replay"))
+
+
+def test_run_warns_of_traffic_that_is_mostly_attacks(tmp_path: Path) -> None:
+    rows = [f"{k % 7},{k % 11},{'scan' if k % 4 else 'benign'}" for k in range(400)]
+    (tmp_path / "flows.csv").write_text("\n".join(["a,b,label", *rows]))
+    traffic = ("traffic=table", f"traffic.path={tmp_path}/flows.csv")
+    small = ("simulation={nodes: 4, steps: 2}", *map("=".join, QUICK.items()))
+    done = call("run", *traffic, *small, f"workspace={tmp_path}")
+    assert done.code == 0, done.err
+    assert "traffic.attack_share" in done.out
