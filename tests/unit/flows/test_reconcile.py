@@ -7,12 +7,18 @@ from contextlib import nullcontext
 from dataclasses import replace
 from io import StringIO
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from rich.console import Console
 
 from quorumlab.flows.commands.inspect import opened
-from quorumlab.flows.commands.reconcile import GRACE_SECONDS, find_repairs, reconcile_workspace
+from quorumlab.flows.commands.reconcile import (
+    GRACE_SECONDS,
+    find_repairs,
+    reconcile_workspace,
+    repair,
+)
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.tasks.prefect_records import Record
@@ -51,6 +57,14 @@ def test_repairs_follow_from_the_ledger_and_the_records_of_prefect(ledger: Ledge
         ledger.set_experiment("left", state=state)
         with present(ledger.engine, "left") if is_alive else nullcontext():
             assert [each.action for each in find_repairs(ledger, records)] == actions, state
+
+
+def test_record_is_corrected_in_prefect(tmp_path: Path, ledger: Ledger) -> None:
+    """`tests/nightly/faults/test_services.py` does this with a real server."""
+    (found,) = find_repairs(ledger, [RECORD])
+    with patch("quorumlab.tasks.prefect_records.correct") as correct:
+        repair(found, tmp_path, Console(quiet=True))
+    correct.assert_called_once_with(RECORD, "finished")
 
 
 def test_experiment_that_has_ended_is_published_once(ledger: Ledger) -> None:
