@@ -120,7 +120,7 @@ def execute_runs(
     """Execute runs and return what was done for each; tell `validation` which have finished."""
     total = sum(spec.steps for spec in specs)
     executions: dict[str, Execution] = {}
-    running: set[Any] = set()
+    running: list[Any] = []
     ended: queue.SimpleQueue[Any] = queue.SimpleQueue()
     n_workers = max(1, executor.max_in_flight - 1)  # one batch more than workers is in flight
     waiting = deque(make_batches(specs, n_workers))
@@ -140,11 +140,11 @@ def execute_runs(
                 while waiting and len(running) < adaptation.in_flight:
                     batch = next_batch(waiting, adaptation.batch_runs)
                     future = orchestrator.submit(batch, context)
-                    running.add(future)
+                    running.append(future)
                     future.add_done_callback(ended.put)
                 with contextlib.suppress(queue.Empty):
                     future = ended.get(timeout=POLL_SECONDS)
-                    running.discard(future)
+                    running.remove(future)
                     executions |= future.result()
                 orchestrator.show_progress(context.steps, total)
                 if (adjustment := adaptation.look(writer.last_seconds)) is not None:
@@ -159,7 +159,7 @@ def execute_runs(
     return executions
 
 
-def _await_stopped(running: set[Any]) -> None:
+def _await_stopped(running: Sequence[Any]) -> None:
     """Wait until the batches of a closed executor have ended."""
     end = time.monotonic() + STOP_SECONDS
     for future in running:

@@ -24,9 +24,10 @@ from tests.cases import small_config
 from tests.postgres import HOW_TO_INSTALL, Postgres, find_programs, postgres_server
 from tests.program import Program, prefect_server
 
-# A shell starts background jobs with SIGINT ignored, which the programs that tests interrupt would inherit.
-if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
-    signal.signal(signal.SIGINT, signal.default_int_handler)
+# Background jobs ignore SIGINT, and nohup ignores SIGHUP. The programs under test must not inherit that.
+for number in (signal.SIGINT, signal.SIGHUP):
+    if signal.getsignal(number) is signal.SIG_IGN:
+        signal.signal(number, lambda *_: None)
 
 # Prefect reads it when it is first imported, and a busy machine takes longer than its 20 s.
 os.environ.setdefault("PREFECT_SERVER_EPHEMERAL_STARTUP_TIMEOUT_SECONDS", "180")

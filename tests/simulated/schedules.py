@@ -231,6 +231,7 @@ class Simulator:
             "output": {"tables": False, "plots": False},
             "validation": {"mode": "off"},
             "monitoring": {"enabled": False},
+            "adaptation": {"enabled": False},  # it looks at the real machine
             "limits": {"attempts": MAX_DEATHS + 1},
         }
         self._launch(model_registry.experiment_config(config), POINTS if is_main else POINTS[:1])
