@@ -209,7 +209,7 @@ def table(prefix: str, shape: Schema, values: Any, definitions: Schema) -> Itera
     """Yield the rows of a mapping's keys; mappings inside of it are flattened."""
     for name, field in shape["properties"].items():
         key = f"{prefix}.{name}" if prefix else name
-        if name == "kind" or field.get("readOnly"):
+        if (name == "kind" and (CONF / prefix).is_dir()) or field.get("readOnly"):
             continue
         inner = next(iter(references(field)), None)
         if inner is None:

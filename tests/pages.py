@@ -20,12 +20,11 @@ PAGES = [
     *sorted((ROOT / "docs").rglob("*.md")),
 ]
 WITH_PLUGINS = ("plugins.md",)
-"""Pages whose commands need the example package of tests/plugins."""
+"""Pages whose commands need the example plug-in package."""
 BLOCK = re.compile(r'^```(\w*)(?: title="(.+?)")?\n(.*?)^```$', re.DOTALL | re.MULTILINE)
 MARK = re.compile(r"<!-- tested by: (.+) -->\n+\Z")
 SETUP = ("make", "source")
-"""Commands that set up the checkout or start the tests, so no test can run them."""
-QUICK = ("executor=inline", "tracking=off")
+"""Commands that need a checkout. tests/nightly/docs/test_checkout.py runs them."""
 
 
 @dataclass(frozen=True)
@@ -80,11 +79,7 @@ def execute(program: Program, *argv: str) -> str:
 
 
 def follow_line(program: Program, line: str) -> str:
-    """Run a command line and return its output.
-
-    Experiments are inline and untracked unless the command chooses otherwise. `RUN` stands for the
-    key of a run.
-    """
+    """Run a command line and return its output. `RUN` stands for the key of a run."""
     name, *argv = shlex.split(line, comments=True)
     if name in SETUP:
         return ""
@@ -93,9 +88,6 @@ def follow_line(program: Program, line: str) -> str:
     if "RUN" in argv:
         ((key,), *_) = program.query("SELECT run_key FROM run ORDER BY id")
         argv[argv.index("RUN")] = key[:12]
-    chosen = {word.split("=")[0] for word in argv}
-    if argv[0] in ("run", "optimise") and not chosen & {"--dry-run", "profile"}:
-        argv += [word for word in QUICK if word.split("=")[0] not in chosen]
     done = program.run(*argv)
     assert done.returncode == 0, f"{argv}:\n{done.stdout}\n{done.stderr}"
     return done.stdout

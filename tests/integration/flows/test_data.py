@@ -13,6 +13,7 @@ import pytest
 
 from quorumlab.sim_core.network.traffic.datasets import DATASETS, LABELS, SMTP
 from tests.inline import Done, call
+from tests.pages import ROOT, commands_of
 
 
 class Mirror(ThreadingHTTPServer):
@@ -69,6 +70,15 @@ def test_every_data_set_arrives_as_published(
             path = Path(dataset.folder) / name
             assert (tmp_path / path).read_bytes() == (data_folder / path).read_bytes()
         assert call("data", "check", dataset.name, "--folder", str(tmp_path)).code == 0
+
+
+def test_command_of_the_guide_fetches_a_data_set(
+    mirror: Mirror, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    (argv,) = (argv for argv in commands_of(ROOT / "docs/guides/traffic.md") if "fetch" in argv)
+    assert call(*argv, "--source", f"http://127.0.0.1:{mirror.server_port}").code == 0
+    assert call("data", "check", "nsl_kdd", "--folder", "data").code == 0
 
 
 @pytest.mark.parametrize("change", [lambda real: b"x" + real[1:], lambda real: real * 2])

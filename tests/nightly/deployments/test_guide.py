@@ -1,4 +1,4 @@
-"""The Docker and kubectl commands of the deployment guide, read from the page and run in a shell.
+"""The commands of the deployment guide, read from the page and run in a shell.
 
 The tests use their own Compose project, image tags, registry and Kubernetes API server, so they
 cannot change an existing deployment.
@@ -7,21 +7,19 @@ cannot change an existing deployment.
 from __future__ import annotations
 
 import json
-import os
 import re
 import secrets
-import shutil
-import subprocess
-import time
+import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from tests.pages import ROOT, blocks_of
 from tests.ports import free_port
-from tests.program import PATIENCE_SECONDS
+from tests.program import prefect_server
+from tests.ray_cluster import ANY_PORTS, PATIENT
+from tests.shell import Shell, copy_checkout
 
 pytestmark = pytest.mark.timeout(3600)
 COMPOSE = "docker compose --file deployments/compose.yaml --env-file deployments/compose.env"
@@ -33,73 +31,9 @@ file.write_text(text.replace("AUTH_STRING=", "AUTH_STRING=admin:"))
 """
 
 
-class Shell:
-    """Bash in a temporary copy of the checkout."""
-
-    def __init__(self, folder: Path) -> None:
-        """Run commands in `folder`."""
-        self.folder = folder
-        name = f"test-{secrets.token_hex(4)}"
-        self.environment = {
-            **{k: v for k, v in os.environ.items() if not k.startswith(("COMPOSE_", "RAY_"))},
-            "COMPOSE_PROJECT_NAME": f"quorumlab-{name}",
-            "QUORUMLAB_TAG": name,
-            "KUBECONFIG": str(folder / "kubeconfig"),
-            "KUBECACHEDIR": str(folder / "kubecache"),
-        }
-
-    def attempt(self, script: str, typed: str = "") -> subprocess.CompletedProcess[str]:
-        """Run a script up to its first failure. It has no terminal, so prompts read `typed`."""
-        return subprocess.run(
-            ["bash", "-ec", script],
-            cwd=self.folder,
-            env=self.environment,
-            input=typed,
-            capture_output=True,
-            text=True,
-            start_new_session=True,
-            check=False,
-        )
-
-    def run(self, script: str, typed: str = "") -> str:
-        """Run a script that must succeed, and return its output."""
-        done = self.attempt(script, typed)
-        assert done.returncode == 0, f"{script}:\n{done.stdout}\n{done.stderr}"
-        return done.stdout
-
-    def require(self, *commands: str) -> None:
-        """Skip the test unless all commands succeed."""
-        for command in commands:
-            if (done := self.attempt(command)).returncode:
-                pytest.skip(f"`{command}` failed: {done.stderr.strip()}")
-
-    @contextmanager
-    def serve(self, command: str, ready: str) -> Iterator[None]:
-        """Start a server, wait until the command `ready` succeeds, and kill it at the end."""
-        argv = command.split()
-        log = self.folder / f"{argv[0]}.log"
-        with (
-            log.open("w") as output,
-            subprocess.Popen(argv, cwd=self.folder, stdout=output, stderr=output) as server,
-        ):
-            try:
-                end = time.monotonic() + PATIENCE_SECONDS
-                while self.attempt(ready).returncode:
-                    assert server.poll() is None, log.read_text()
-                    assert time.monotonic() < end, log.read_text()
-                    time.sleep(0.5)
-                yield
-            finally:
-                server.kill()
-
-
 @pytest.fixture
 def shell(tmp_path: Path) -> Shell:
-    """Return a shell in a copy of the tracked files, which exclude the user's compose.env."""
-    for name in Shell(ROOT).run("git ls-files").splitlines():
-        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy2(ROOT / name, tmp_path / name, follow_symlinks=False)
-    return Shell(tmp_path)
+    return copy_checkout(tmp_path)
 
 
 @pytest.fixture
@@ -137,8 +71,8 @@ def kubernetes(shell: Shell) -> Iterator[None]:
         --token-auth-file tokens.csv --authorization-mode RBAC --service-account-issuer test
         --service-account-key-file api.key --service-account-signing-key-file api.key"""
     with (
-        shell.serve(etcd, ready=f"curl --fail {client}/health"),
-        shell.serve(api, ready="kubectl get --raw /readyz"),
+        shell.serve(etcd.replace("\n", ""), ready=f"curl --fail {client}/health"),
+        shell.serve(api.replace("\n", ""), ready="kubectl get --raw /readyz"),
     ):
         yield
 
@@ -202,3 +136,30 @@ def test_image_is_built_and_pushed(shell: Shell, commands: str) -> None:
     shell.run(f"docker rmi --no-prune {host}/quorumlab:{tag}")
     overlay = shell.folder / "deployments/kubernetes/overlays/example/kustomization.yaml"
     assert f"newTag: {tag}\n" in overlay.read_text()
+
+
+def test_ray_cluster_runs_a_study(shell: Shell, commands: str) -> None:
+    """The nodes stay in the foreground, so that the test stops only its own processes."""
+    text = commands.replace("HEAD", "127.0.0.1").replace("6379", str(free_port()))
+    export, head, node, run = (line.partition("#")[0] for line in text.splitlines())
+    exported = shell.run(f"{export}; env | grep ^RAY_").split()
+    shell.environment |= PATIENT | dict(line.split("=") for line in exported)
+    started = "grep 'Ray runtime started'"
+    with tempfile.TemporaryDirectory() as short:
+        shell.environment |= {"RAY_TMPDIR": short, "PYTHONUNBUFFERED": "1"}
+        with (
+            shell.serve(f"{head} --block > head.log", ready=f"{started} head.log"),
+            shell.serve(
+                f"{node} {' '.join(ANY_PORTS)} --block > node.log", ready=f"{started} node.log"
+            ),
+        ):
+            assert "is better" in shell.run(run)
+
+
+def test_worker_runs_a_deployment_of_your_own_server(shell: Shell, commands: str) -> None:
+    (home := shell.folder / "server").mkdir()
+    with prefect_server(home) as address:
+        shell.environment["PREFECT_API_URL"] = address
+        with shell.serve(commands, ready="grep 'Worker .* started' server-*.log"):
+            shell.run("prefect deployment run quickstart/quickstart --watch")
+    assert "finished" in shell.run("quorumlab status")

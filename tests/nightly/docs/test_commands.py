@@ -5,10 +5,12 @@ The commands of a page share a workspace and run in order.
 
 from __future__ import annotations
 
+import re
 import shutil
 import sys
 from pathlib import Path
 
+import httpx
 import nbformat
 import pytest
 
@@ -26,8 +28,11 @@ from tests.pages import (
     follow_line,
     follow_page,
     name_of,
+    text_of,
 )
+from tests.ports import free_port
 from tests.program import Program
+from tests.shell import Shell
 
 pytestmark = pytest.mark.timeout(3_600)
 GUIDES = ROOT / "docs" / "guides"
@@ -86,6 +91,8 @@ def test_all_commands_of_a_page_work(
 def test_commands_of_the_services_page_work(tmp_path: Path) -> None:
     program = Program(tmp_path)
     up, *others, down = (b.text for b in blocks_of(SERVICES) if b.lines and b.mark is None)
+    tutorial = commands_of(ROOT / "docs" / "tutorial" / "as-a-service.md")
+    assert all(argv in commands_of(SERVICES) for argv in tutorial)
     try:
         follow_line(program, up)
         address = Services(program, ()).entries["Prefect"]["address"]  # port 4200 may be in use
@@ -94,6 +101,32 @@ def test_commands_of_the_services_page_work(tmp_path: Path) -> None:
     finally:
         follow_line(program, down)
     assert program.summary()["state"] == "finished"
+
+
+def test_dashboard_starts_alone(tmp_path: Path) -> None:
+    (command,) = (block.text for block in blocks_of(SERVICES) if block.mark)
+    shell, port = Shell(tmp_path), free_port()
+    shell.run("quorumlab run profile=edge simulation.steps=5")
+    with shell.serve(f"{command} --port {port}", ready="grep http:// server-*.log"):
+        assert httpx.get(f"http://127.0.0.1:{port}", trust_env=False).is_success
+
+
+def test_commands_in_tables_and_sentences_work(program: Program) -> None:
+    (program.folder / "model.awk").write_text(r'BEGIN { print "{\"x\": " rate "}" }')
+    (awk,) = re.findall(r"`('awk .+?')`", text_of(GUIDES / "your-own-model.md"))
+    small = "experiment.replicates=2 tracking=off"
+    for line, expected in {
+        "run --cfg job": "simulation:",
+        "run -cn config -c job": "simulation:",
+        "run --info": "Hydra",
+        "run --hydra-help": "Hydra",
+        f"run --model {awk} parameters.rate=3 experiment.name=awk {small}": "awk",
+        "publish": "awk",
+        f"publish awk --to sqlite:///{program.folder}/other.db": "awk",
+        "data list --folder data": "nsl_kdd",
+    }.items():
+        assert expected in follow_line(program, f"quorumlab {line}"), line
+    assert (program.folder / "other.db").exists()
 
 
 def test_uvx_compares_a_csv_file_from_the_checkout(tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""An adversary: votes against what others propose, whatever it is."""
+"""An adversary: rejects all proposals of other nodes."""
 
 from typing import Literal
 

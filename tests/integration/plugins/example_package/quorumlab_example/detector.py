@@ -1,4 +1,4 @@
-"""A detector: how far a flow is from the mean of what the node has learned."""
+"""A detector: the distance of a flow from the node's running mean."""
 
 from typing import Literal
 

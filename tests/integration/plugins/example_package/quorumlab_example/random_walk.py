@@ -1,4 +1,4 @@
-"""A model: a random walk, of which each run is one."""
+"""A model: one random walk per run."""
 
 from typing import ClassVar, Literal
 
@@ -10,14 +10,14 @@ from quorumlab.sim_core.simulation import Direction, Metric, Model, ModelSetting
 
 
 class Walk(Frozen):
-    """How it walks."""
+    """Parameters of the walk."""
 
     drift: float = 0.0
     """Mean of a move."""
 
 
 class WalkSettings(ModelSettings):
-    """All that a result depends on."""
+    """Settings that affect results."""
 
     model: Literal["random_walk"] = "random_walk"
     walk: Walk = Walk()
@@ -35,7 +35,7 @@ class RandomWalk(Model):
     metrics: ClassVar = {"position": Metric(Direction.HIGHER, is_main=True)}
 
     def version(self):
-        return "1"  # another one when results change
+        return "1"  # change this when results change
 
     def start(self, settings, replicates, options):
         return Walks(settings, replicates)
@@ -54,7 +54,7 @@ class Walks:
     def advance(self, to_step, after_step):
         path = []
         for step in range(self.step, to_step):
-            # Draws depend on seed, replicate and step alone: not on interruptions or company.
+            # Draws depend on seed, replicate and step alone: not on interruptions or batching.
             keys = [(each.seed, each.number) for each in self.replicates]
             draws = [np.random.Philox(key=key, counter=step) for key in keys]
             moves = [np.random.Generator(draw).normal() for draw in draws]

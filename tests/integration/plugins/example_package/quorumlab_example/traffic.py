@@ -1,4 +1,4 @@
-"""A traffic source: normal flows, and a burst of attacks every so many steps."""
+"""A traffic source: normal flows, and a burst of attacks at a fixed interval."""
 
 from typing import Literal
 
@@ -56,11 +56,11 @@ class Bursts:
 
     def draw(self, step, first=0, last=None, *, infected=None, into=None):
         x = self.normal("traffic", self.n_flows, first, last, step)
-        room = Flows.empty(*x.shape) if into is None else into
-        flows = Flows(room.x[: len(x)], room.y[: len(x)], room.origin[: len(x)], first)
-        lot = self.streams.uniforms("campaign", len(x), self.n_flows, first=first, step=step)
+        out = Flows.empty(*x.shape) if into is None else into
+        flows = Flows(out.x[: len(x)], out.y[: len(x)], out.origin[: len(x)], first)
+        draws = self.streams.uniforms("campaign", len(x), self.n_flows, first=first, step=step)
         is_burst = step > 0 and step % self.settings.every == 0
-        flows.y[:] = flows.origin[:] = is_burst & (lot < self.settings.flow_share)
+        flows.y[:] = flows.origin[:] = is_burst & (draws < self.settings.flow_share)
         flows.x[:] = x + self.settings.shift * flows.y[..., None]
         return flows
 

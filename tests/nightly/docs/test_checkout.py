@@ -1,0 +1,79 @@
+"""The commands that install quorumlab or work on a checkout. They download packages."""
+
+from __future__ import annotations
+
+import re
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from tests.pages import README, ROOT, assert_output_is_shown, blocks_of, text_of
+from tests.shell import Shell, copy_checkout
+
+pytestmark = pytest.mark.timeout(3_600)
+GUIDES = ROOT / "docs" / "guides"
+TARGETS = re.findall(r"(?m)^\| `make (\S+)`", text_of(ROOT / "docs/reference/commands.md"))
+COLLECT = "export PYTEST_ADDOPTS=--collect-only"
+"""Targets that start tests only collect them. Otherwise this file would run itself."""
+ACTIVATE = "source .venv/bin/activate"
+
+
+@pytest.fixture(scope="module")
+def shell(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shell]:
+    made = copy_checkout(tmp_path_factory.mktemp("checkout"))
+    made.run("git init && git add .")
+    yield made
+    shutil.rmtree(made.folder)  # several GB
+
+
+def test_first_commands_of_the_readme_print_its_verdicts(shell: Shell) -> None:
+    output = shell.run(f"{COLLECT}\n{next(blocks_of(README)).text}\ncommand -v quorumlab")
+    assert_output_is_shown(README, output)
+    assert output.endswith(f"{shell.folder}/.venv/bin/quorumlab\n")
+
+
+def test_pip_installs_all_that_the_first_experiment_needs(shell: Shell) -> None:
+    (install,) = re.findall(r"`(pip install .+?)`", text_of(README))
+    output = shell.run(f"""
+        mkdir -p workspace
+        python -m venv --without-pip workspace/own
+        source workspace/own/bin/activate
+        python -m ensurepip --default-pip
+        {install}
+        cd workspace/own
+        bin/quorumlab run +study=quickstart
+    """)
+    assert "five-vote is worse" in output
+
+
+def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) -> None:
+    def save(page: str, path: Path, language: str = "yaml") -> None:
+        text = next(b.text for b in blocks_of(GUIDES / page) if b.language == language)
+        path.write_text(text.replace("/srv/models", str(tmp_path)))
+
+    save("sweep.md", shell.folder / "conf/study/mine.yaml")
+    save("your-own-model.md", shell.folder / "conf/model/epidemic.yaml")
+    save("your-own-model.md", tmp_path / "epidemic.py", "python")
+    save("traffic.md", tmp_path / "firewall.yaml")
+    rows = (f"{n % 7},{n % 11},{n % 13},1,{'accept' if n % 9 else 'drop'}" for n in range(9_000))
+    (tmp_path / "log.csv").write_text("\n".join(rows))
+    output = shell.run(f"""
+        make setup
+        {ACTIVATE}
+        cd {tmp_path}
+        quorumlab run +study=mine
+        quorumlab run model=epidemic
+        quorumlab run traffic=table traffic.path=log.csv traffic.catalogue=firewall.yaml --dry-run
+    """)
+    assert "stricter" in output
+    assert "Our firewall" in output
+
+
+@pytest.mark.parametrize("target", TARGETS)
+def test_make_target_works(shell: Shell, target: str) -> None:
+    if target == "planted-faults":
+        shell.require("hash bwrap")
+    collect = COLLECT if target.startswith(("test", "soak")) else ""
+    shell.run(f"{collect}\nmake {target} SCHEDULES=2 FAULTS=1")
