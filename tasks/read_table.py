@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import warnings
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -11,9 +12,13 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.sim_core.analysis.tables import MLFLOW
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.messages import without_logins
 
 if TYPE_CHECKING:
     import pandas as pd
+
+WITH_COMMA = re.compile(r"-?[\d.]+,\d+([eE][-+]?\d+)?")
+WITH_THOUSANDS = re.compile(r"-?[1-9]\d{0,2}(\.\d{3})+(,\d+)?")
 
 
 def read_table(source: str, keys: Sequence[str], workspace: Path) -> pd.DataFrame:
@@ -37,23 +42,37 @@ def read_table(source: str, keys: Sequence[str], workspace: Path) -> pd.DataFram
         elif source.endswith(".parquet"):
             table = pd.read_parquet(source)
         else:
-            options: Any = {"sep": "\t" if source.endswith(".tsv") else ",", "index_col": False}
-            header = pd.read_csv(source, nrows=0, **options).columns
-            if len(header) == 1 and ";" in header[0]:  # as European spreadsheets save it
-                cells = pd.read_csv(source, sep=";", dtype=str).stack()
-                has_commas = any(re.fullmatch(r"-?\d+,\d+", str(cell)) for cell in cells)
-                options |= {"sep": ";", "decimal": "," if has_commas else "."}
-            table = pd.read_csv(source, **options)
-            for key in filter(table.columns.__contains__, keys):
-                as_text = pd.read_csv(
-                    source, usecols=[key], dtype=str, keep_default_na=False, **options
-                )
-                table[key] = as_text[key]
+            table = _read_csv(source, keys)
     except (OSError, ValueError) as error:  # includes the errors of pandas and Arrow
         raise DataError(f"{source}: {getattr(error, 'strerror', None) or error}") from error
     if table.empty:
         raise DataError(f"{source}: it has no rows")
     return table
+
+
+def _read_csv(source: str, keys: Sequence[str]) -> pd.DataFrame:
+    import pandas as pd
+
+    options: Any = {"sep": "\t" if source.endswith(".tsv") else ",", "index_col": False}
+    header = pd.read_csv(source, nrows=0, **options).columns
+    if len(header) == 1 and ";" in header[0]:  # as European spreadsheets save it
+        options["sep"] = ";"
+    try:
+        with warnings.catch_warnings(action="error", category=pd.errors.ParserWarning):
+            table: pd.DataFrame = pd.read_csv(source, **options)
+    except pd.errors.ParserWarning as error:  # pandas would drop the cells
+        raise ValueError(
+            "rows have more cells than the header. Check for decimal commas"
+        ) from error
+    texts = pd.read_csv(source, dtype=str, keep_default_na=False, usecols=lambda _: True, **options)
+    cells = texts.drop(columns=list(keys), errors="ignore").to_numpy().ravel()
+    if options["sep"] == ";" and any(map(WITH_COMMA.fullmatch, cells)):
+        if unclear := next(filter(WITH_THOUSANDS.fullmatch, cells), None):
+            raise ValueError(
+                f"it has decimal commas, so {unclear} is ambiguous. Save it without dots in numbers"
+            )
+        table = pd.read_csv(source, decimal=",", **options)
+    return table.assign(**{key: texts[key] for key in keys if key in texts})
 
 
 def _read_mlflow(name: str, workspace: Path) -> pd.DataFrame:
@@ -63,12 +82,14 @@ def _read_mlflow(name: str, workspace: Path) -> pd.DataFrame:
     from quorumlab.tasks.mlflow_client import mlflow_client
 
     address = os.environ.get("MLFLOW_TRACKING_URI")
-    tracking = TrackingConfig(kind="mlflow_server" if address else "mlflow_local", uri=address)
+    tracking = TrackingConfig(kind="mlflow_server" if address else "mlflow_local")
     rows: list[dict[str, str | float]] = []
     with mlflow_client(tracking, workspace) as client:
         experiment = client.get_experiment_by_name(name)
         if experiment is None:
-            raise ValueError(f"there is no such experiment in {client.tracking_uri}")
+            raise ValueError(
+                f"there is no such experiment in {without_logins(client.tracking_uri)}"
+            )
         token = None
         while True:
             found = client.search_runs(

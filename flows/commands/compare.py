@@ -129,8 +129,6 @@ def compare_table(
         point, seed = guess_columns(read_table(source, [], workspace), seed)
         points = [point]
         notes.append(f"assumed --point {point}" + (f" --seed {seed}" if seed else ""))
-    if not seed:
-        notes.append("without --seed, points are compared as independent samples (Welch)")
     table = read_table(source, [*points, *([seed] if seed else [])], workspace)
     labels, runs, chosen = runs_of_table(table, points, seed, list(directed(metrics)))
     shares = {m for m in chosen if all(0 <= (run.metrics[m] or 0) <= 1 for run in runs)}
@@ -142,7 +140,12 @@ def compare_table(
         meaning_of=lambda metric: Metric(is_share=metric in shares),
     )
     report = compare(runs, labels, question)
-    show_report(report, console, title=source, notes=notes)
+    if any(not c.found.is_paired and c.found.n for c in report.comparisons):
+        reason = "without common seeds" if seed else "without --seed"
+        notes.append(f"{reason}, points are compared as independent samples (Welch)")
+    for note in notes:
+        console.print(Text(note))
+    show_report(report, console, title=source)
     for warning in (warnings := list(table_warnings(runs, chosen))):
         console.print(Text.assemble(("warning: ", "yellow"), warning))
     return report, {"source": source, "notes": notes + warnings}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from statistics import median
 from typing import TYPE_CHECKING
@@ -19,6 +19,9 @@ MLFLOW = "mlflow:"
 """Prefix that marks the name of an MLflow experiment."""
 ENDINGS = (".csv", ".csv.gz", ".tsv", ".parquet")
 SEED_COLUMNS = ("seed", "replicate")
+STEP_COLUMNS = ("step", "epoch", "iteration")
+INDEX_COLUMN = "Unnamed: 0"
+"""Row numbers that pandas writes by default."""
 OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
 """An outlier is this many times as far from the median as any other run of its point."""
 
@@ -65,6 +68,11 @@ def guess_columns(table: pd.DataFrame, seed: str | None) -> tuple[str, str | Non
             "--point is missing. Pass the columns that identify a variant, from: "
             + ", ".join(table.columns)
         )
+    if not seed and (steps := [name for name in table.columns if name.lower() in STEP_COLUMNS]):
+        raise UserError(
+            f"column {steps[0]!r} suggests several rows per run, but they are not independent. "
+            "Keep one row per run, and pass --point"
+        )
     return texts[0], seed
 
 
@@ -92,19 +100,25 @@ def runs_of_table(
                 f"column {name!r} has no value in row {missing.argmax() + 1}: fill it in, or remove the row"
             )
     values: dict[str, list[float]] = {}
-    for name in metrics or [name for name in columns if name not in keys]:
+    for name in metrics or [name for name in columns if name not in (*keys, INDEX_COLUMN)]:
         try:
             values[name] = table[name].astype(float).tolist()
         except (TypeError, ValueError) as error:
-            if metrics:
-                raise UserError(f"column {name!r} must contain only numbers: {error}") from error
+            parsed = [_normalised(str(cell).replace(",", ".")) for cell in table[name].dropna()]
+            if metrics or 2 * sum(isinstance(cell, float) for cell in parsed) >= len(parsed):
+                raise UserError(
+                    f"column {name!r} must contain only numbers: {error}. Empty the cells with text, "
+                    "or choose other columns with --metric"
+                ) from error
     if not values:
         raise UserError("the table has no numeric column to compare")
     labels = [
         ",".join(str(cell).strip() for cell in row)
         for row in zip(*(table[name] for name in points), strict=True)
     ]
-    seeds = table.groupby(seed).ngroup() if seed else range(len(table))
+    seeds: Iterable[int] = range(len(table))
+    if seed:  # 1 and 1.0 are one seed; a float would lose the digits of a large one
+        seeds = table.groupby(table[seed].astype(str).str.strip().str.removesuffix(".0")).ngroup()
     runs: dict[tuple[str, int], TableRun] = {}
     for row, (label, number, cells) in enumerate(
         zip(labels, seeds, zip(*values.values(), strict=True), strict=True), 1

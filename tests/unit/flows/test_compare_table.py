@@ -113,6 +113,7 @@ def test_runs_in_mlflow_are_compared(
     ("argv", "reason"),
     [
         (["results.csv"], "same seed.*add it to --point"),
+        (["steps.csv"], "several rows per run"),
         (["gap.csv"], "--point is missing.* p, s, m"),
         (["results.csv", "--point", "detectr"], "did you mean detector"),
         (["results.csv", "--point", "detector", "--seed", "seed"], "same seed.*add it to --point"),
@@ -126,7 +127,30 @@ def test_runs_in_mlflow_are_compared(
 )
 @pytest.mark.usefixtures("table")
 def test_mistakes_are_explained(argv: list[str], reason: str) -> None:
+    Path("steps.csv").write_text("p,step,m\na,1,2\na,2,3\n")
     Path("gap.csv").write_text("p,s,m\nNone,1,2\nNone,,3\n")
     done = call("compare", *argv)
     assert done.code == 2
     assert re.search(reason, done.err)
+
+
+@pytest.mark.parametrize(
+    ("rows", "code", "expected"),
+    [
+        ("p,x,ms a,1,1 a,2,2 b,1,9 b,2,timeout", 2, "'ms' must contain only numbers.*timeout"),
+        ("p;x;ms a;0,5;918 a;0,6;920 b;0,5;1.230 b;0,6;1.240", 2, "1.230 is ambiguous"),
+        ("p,x a,1,2 a,1,3 b,1,8 b,1,9", 2, "more cells than the header"),
+        ("p,x a,1, a,2, b,81, b,82,", 0, "b is higher"),
+        ("p;x a;1,2E-05 a;1,3E-05 b;8,1E-05 b;8,2E-05", 0, "b is higher"),
+        ("p,s,x a,1,10 a,2,50 a,3,90 b,1.0,30 b,2.0,71 b,3.0,110", 0, "b is higher"),
+        ("p,s,x a,1,1 a,2,2 b,3,8 b,4,9", 0, "without common seeds"),
+        (",p,x 0,a,1 1,a,2 2,b,8 3,b,9", 0, "^(?!.*Unnamed)"),
+    ],
+)
+def test_untidy_numbers_never_change_a_verdict_silently(
+    tmp_path: Path, rows: str, code: int, expected: str
+) -> None:
+    (file := tmp_path / "untidy.csv").write_text(rows.replace(" ", "\n"))
+    done = call("compare", str(file), "--point", "p", *["--seed", "s"] * (",s," in rows))
+    assert done.code == code, done.err
+    assert re.search(expected, " ".join((done.out + done.err).split()))
