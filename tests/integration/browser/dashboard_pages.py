@@ -42,11 +42,11 @@ class Dashboard:
         self.page.emulate_media(color_scheme="dark" if dark else "light", reduced_motion="reduce")
         self.page.goto(f"{self.address}/{'' if title == 'Live' else title.lower()}")
         expect(self.page.get_by_role("heading", name=title, exact=True)).to_be_visible()
-        self.fsync_directory()
+        self.wait_until_idle()
         expect(self.page.get_by_test_id("stException")).to_have_count(0)
         assert self.page.evaluate(EXTRA_WIDTH) <= 0, "wider than the window"
 
-    def fsync_directory(self) -> None:
+    def wait_until_idle(self) -> None:
         """Wait until nothing is being computed or drawn."""
         self.page.wait_for_function(IS_READY)
 
@@ -57,7 +57,7 @@ class Dashboard:
         self.page.set_viewport_size(
             {"width": size["width"], "height": min(int(height), MAX_HEIGHT)}
         )
-        self.fsync_directory()
+        self.wait_until_idle()
 
     def tile(self, title: str) -> Locator:
         """Return the tile with a title."""
@@ -75,7 +75,7 @@ class Dashboard:
         field.fill(option)
         expect(self.page.get_by_role("option").first).to_be_visible()
         field.press("Enter")
-        self.fsync_directory()
+        self.wait_until_idle()
 
     def refresh_every_second(self) -> None:
         """Let the page read the ledger each second."""
@@ -83,4 +83,4 @@ class Dashboard:
         slider.press("Home")
         slider.press("ArrowRight")
         expect(slider).to_have_value("1")
-        self.fsync_directory()
+        self.wait_until_idle()

@@ -22,7 +22,7 @@ def test_commands_exist_and_compose(page: Path) -> None:
         if "--model" in argv:
             continue  # a process of its own describes it, see tests/integration/docs
         if page.name in WITH_PLUGINS or any(word.startswith("+study=") for word in argv):
-            continue  # studies are composed by tests/nightly/docs/test_studies.py
+            continue  # studies are run by tests/nightly/docs/test_studies.py
         if name == "run":
             overrides = [word for word in argv if not word.startswith("-")]
             compose_experiment(overrides, multirun="-m" in argv)
