@@ -72,8 +72,10 @@ def without_logins(text: str) -> str:
 
     >>> without_logins("http://me:secret@localhost/api")
     'http://***@localhost/api'
+    >>> without_logins("postgresql://me:a/b@host/db?password=c&port=1")
+    'postgresql://***@host/db?password=***&port=1'
     """
-    return re.sub(r"//[^/\s]+@", "//***@", text)
+    return re.sub(r"(?<=://)[^/\s]\S*(?=@)|(?<=password=)[^&\s]+", "***", text)
 
 
 def _choices(base: type[Frozen]) -> frozenset[str]:

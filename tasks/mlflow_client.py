@@ -101,7 +101,8 @@ def optional_files(
             raise
         problems.append(
             f"published to MLflow without files: {shortened(without_logins(str(error)), 200)}. Get "
-            "access to the server's artifact store, or start the server with --serve-artifacts"
+            "access to the server's artifact store, or start the server with --serve-artifacts. "
+            "Then run quorumlab publish NAME"
         )
 
 

@@ -212,9 +212,11 @@ def _room(what: str, free: int, needed: int, advice: str) -> CheckResult:
 def check_server(variable: str, *, is_needed: bool) -> CheckResult:
     """Check the server that an environment variable names."""
     address = os.environ.get(variable, "")
-    if not address.startswith(("http://", "https://")):
+    if not address:
         return CheckResult(variable, "ok", "no server set; using the workspace")
     shown = without_logins(address)
+    if not is_needed and "://" in address and not address.startswith("http"):
+        return CheckResult(variable, "ok", f"{shown} is not a web server; not checked")
     reason = silence_of(f"{address.rstrip('/')}/health")
     if reason is not None:
         state: State = "problem" if is_needed else "warn"

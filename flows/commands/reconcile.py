@@ -6,6 +6,7 @@ runs it again if it can; otherwise it is resumed here.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -25,8 +26,13 @@ from quorumlab.flows.services.prefect_server import expect_server, use_server
 from quorumlab.flows.services.processes import use_services
 from quorumlab.sim_core.analysis import results
 from quorumlab.sim_core.config import OutputConfig, TrackingConfig
-from quorumlab.sim_core.errors import QuorumlabError, RunFailed, ServiceUnavailable, UserError
-from quorumlab.sim_core.ledger.row_checks import stored_points
+from quorumlab.sim_core.errors import (
+    LedgerFailed,
+    QuorumlabError,
+    RunFailed,
+    ServiceUnavailable,
+    UserError,
+)
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import experiment_config
@@ -88,8 +94,8 @@ def find_repairs(
         state = states[experiment.name]
         if state == "abandoned" and experiment.name not in scheduled:
             repairs.append(Repair(experiment.name, "no process works on it", "resume"))
-        is_over = state in ENDED and stored_points(experiment)[0].tracking.kind != "off"
-        if is_over and (n := _unpublished(ledger, experiment.name)):
+        is_tracked = experiment.config.get("tracking", {}).get("kind") != "off"
+        if state in ENDED and is_tracked and (n := _unpublished(ledger, experiment.name)):
             repairs.append(Repair(experiment.name, f"{n} runs not in MLflow", "publish"))
     return repairs
 
@@ -122,9 +128,11 @@ def repair(found: Repair, folder: Path, console: Console) -> str:
         launch_experiment(config, points, execute=found.action == "resume", console=console)
     except RunFailed as error:
         return f"{DONE[found.action]}: {error}"
-    except (UserError, ServiceUnavailable) as error:  # of this experiment alone
+    except (UserError, ServiceUnavailable, LedgerFailed) as error:  # of this experiment alone
         return str(error)
-    return DONE[found.action]
+    with opened(folder) as (_, ledger):
+        has_failed = found.action == "publish" and _unpublished(ledger, found.experiment)
+    return "not published, see above" if has_failed else DONE[found.action]
 
 
 def reconcile_workspace(
@@ -178,7 +186,12 @@ def _prefect_records(folder: Path) -> list[Record]:
     quiet_prefect_console()
     if not get_current_settings().api.url:
         return []
-    expect_server()
+    try:
+        expect_server()
+    except ServiceUnavailable:
+        if os.environ.get("PREFECT_API_URL"):
+            raise
+        return []  # only Prefect's profile names it, and `run` does without it too
     return open_records(folder)
 
 
@@ -210,12 +223,12 @@ def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
     with opened(folder) as (_, ledger):
         stored = find_experiment(ledger, name).config
     config, points = stored_experiment(folder, name)
-    record = config.workspace / "experiments" / name / RECORD
-    record.unlink(missing_ok=True)  # it is written again once MLflow has everything
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:
         tracking = TrackingConfig(kind="mlflow_server", uri=to)
     config = config.model_copy(update={"tracking": tracking, "output": OutputConfig()})
+    record = config.workspace / "experiments" / name / RECORD
+    record.unlink(missing_ok=True)  # it is written again once MLflow has everything
     with suppress(RunFailed):  # known since the experiment ended
         launch_experiment(config, points, execute=False, console=console)
     if not record.exists():

@@ -11,6 +11,7 @@ import httpx
 
 from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.messages import without_logins
 
 ALL_POINTS = "All points in MLflow"
 MAX_COMPARED = 30
@@ -45,13 +46,14 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
             }
             answer = http.post("runs/search", json=question).raise_for_status()
     except httpx.HTTPError as error:
-        raise ServiceUnavailable(f"MLflow does not answer: {error}") from error
+        raise ServiceUnavailable(f"MLflow does not answer: {without_logins(str(error))}") from error
     points = [run["info"] for run in answer.json().get("runs", [])]
     if not points:
         return {}
     number = points[0]["experiment_id"]
     ids = quote(json.dumps([point["run_id"] for point in points]))
-    page = f"{os.environ.get('MLFLOW_UI_URL', server).rstrip('/')}/#"
+    public = httpx.URL(os.environ.get("MLFLOW_UI_URL", server)).copy_with(userinfo=b"")
+    page = f"{str(public).rstrip('/')}/#"
     return {
         ALL_POINTS: f"{page}/experiments/{number}/runs?{ONLY_TRAINING}&viewStateShareKey={name}",
         "Points side by side in MLflow": (

@@ -26,6 +26,8 @@ RECORD = "services.json"
 LOGIN_FILE = "prefect.password"
 CLIENT = "PREFECT_API_AUTH_STRING"
 PREFECT, MLFLOW, WORKER, DASHBOARD = "Prefect", "MLflow", "worker", "dashboard"
+MARKER = "QUORUMLAB_SERVICE_LOG"
+"""Environment variable that identifies the processes left behind by a dead service."""
 MAX_PORTS = 100
 ANSWER_SECONDS = 3.0
 STOP_SECONDS = 30.0
@@ -198,11 +200,10 @@ def stop(services: Iterable[Service]) -> None:
 def _processes_of(service: Service) -> set[psutil.Process]:
     """Return a service's process, its descendants, and the others of its session."""
     leader = service.process
-    if leader is None and psutil.pid_exists(service.pid):
-        return set()  # the ID was reused, maybe by another session
     found = set() if leader is None else {leader, *leader.children(recursive=True)}
     for process in psutil.process_iter():
-        with suppress(ProcessLookupError, PermissionError):
-            if os.getsid(process.pid) == service.pid:
+        with suppress(ProcessLookupError, PermissionError, psutil.Error):
+            is_member = os.getsid(process.pid) == service.pid  # but IDs are reused
+            if is_member and (leader or process.environ().get(MARKER) == service.log):
                 found.add(process)
     return found

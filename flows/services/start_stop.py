@@ -25,6 +25,7 @@ from quorumlab.flows.services.processes import (
     DASHBOARD,
     HOST,
     LOGIN_FILE,
+    MARKER,
     MLFLOW,
     POLL_SECONDS,
     PREFECT,
@@ -41,6 +42,7 @@ from quorumlab.flows.services.processes import (
     write_services,
 )
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
+from quorumlab.sim_core.messages import without_logins
 from quorumlab.sim_core.workspace import Workspace, open_workspace
 
 POOL = "quorumlab"
@@ -66,8 +68,8 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
     """
     if named := os.environ.get("PREFECT_API_URL"):
         raise UserError(
-            f"PREFECT_API_URL points to another Prefect server: {named}. Unset it to start a "
-            "server for this workspace"
+            f"PREFECT_API_URL points to another Prefect server: {without_logins(named)}. "
+            "Unset it to start a server for this workspace"
         )
     workspace = open_workspace(folder)
     prepare_environment(workspace.folder)
@@ -122,7 +124,7 @@ def _start(folder: Path, name: str, program: Program, address: str) -> Service:
     log = folder / "logs" / f"{name.lower()}.log"
     log.parent.mkdir(parents=True, exist_ok=True)
     with log.open("a") as output:
-        call = program_call(program.argv, program.environment)
+        call = program_call(program.argv, {**program.environment, MARKER: str(log)})
         process = subprocess.Popen(**call, stdout=output, stderr=output, start_new_session=True)
     began, api = start_time(psutil.Process(process.pid)), "/api" if name == PREFECT else ""
     return Service(name, process.pid, began, address + api, address + program.health, str(log))

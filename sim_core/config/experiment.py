@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any, ClassVar, Literal, Self, TypeVar
 
@@ -172,6 +173,16 @@ class TrackingConfig(Frozen):
     kind: Literal["mlflow_local", "mlflow_server", "off"] = "mlflow_local"
     uri: str | None = None
     """URI of the MLflow server. Defaults to MLFLOW_TRACKING_URI."""
+
+    @field_validator("uri")
+    @classmethod
+    def _has_no_password(cls, uri: str | None) -> str | None:
+        if re.search(r"//[^/]*:.*@|password=", uri or ""):
+            raise ValueError(
+                "contains a password, which would be stored with the experiment. Put the address "
+                "in MLFLOW_TRACKING_URI, or set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD"
+            )
+        return uri
 
 
 class ExecutorConfig(Frozen):

@@ -23,3 +23,4 @@ def test_a_killed_command_takes_its_server_with_it(tmp_path: Path) -> None:
     command.kill()
     assert psutil.wait_procs(servers, timeout=60)[1] == []
     program.stop_all()
+    assert "resumed" in program.run("reconcile", "--dry-run").stdout

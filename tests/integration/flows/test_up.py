@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import signal
+import subprocess
 from pathlib import Path
 
 import httpx
@@ -12,6 +13,7 @@ import psutil
 import pytest
 
 from quorumlab.dashboard.components import links
+from quorumlab.flows.services import processes
 from tests.integration.flows.services import Services
 from tests.ports import free_port
 from tests.program import Program
@@ -107,3 +109,18 @@ def test_service_that_does_not_start_says_why_and_leaves_nothing_behind(tmp_path
     assert failed.returncode == 3
     assert "file is not a database" in failed.stderr
     assert json.loads((program.workspace / "services.json").read_text()) == []
+
+
+@pytest.mark.parametrize("is_ours", [True, False])
+def test_only_processes_of_a_dead_service_are_killed_if_its_id_is_reused(
+    is_ours: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(processes, "STOP_SECONDS", 0)
+    monkeypatch.setenv("QUORUMLAB_SERVICE_LOG", "our.log" if is_ours else "other.log")
+    pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "start_new_session": True}
+    script = "(echo ready; read line; echo $line) <&0 &"
+    with subprocess.Popen(["bash", "-c", script], text=True, **pipes) as leader:
+        leader.stdout.readline()
+        leader.wait()
+        processes.stop([processes.Service("worker", leader.pid, 1.0, "", "", "our.log")])
+        assert leader.communicate("alive\n")[0] == ("" if is_ours else "alive\n")

@@ -237,8 +237,8 @@ def test_a_server_that_is_away_is_named_without_its_password(
     """The experiment finishes, and is published later."""
     monkeypatch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
     address = f"127.0.0.1:{free_port()}"
-    server = ("tracking=mlflow_server", f"tracking.uri=http://me:secret@{address}")
-    run(folder, *server, "logging.level=WARNING")
+    monkeypatch.setenv("MLFLOW_TRACKING_URI", f"http://me:secret@{address}")
+    run(folder, "tracking=mlflow_server", "logging.level=WARNING")
     assert re.search(rf"http://\*\*\*@{re.escape(address)}", caplog.text)
     assert "secret" not in caplog.text
     (folder / "current").mkdir()

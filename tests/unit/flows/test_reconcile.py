@@ -83,3 +83,14 @@ def test_program_that_is_not_registered_is_not_resumed(tmp_path: Path, ledger: L
     output = StringIO()
     assert not reconcile_workspace(tmp_path, Console(file=output, width=300))
     assert "conf/model" in output.getvalue()
+
+
+@pytest.mark.parametrize(("model", "expected"), [("network", "not published,"), ("gone", "gone")])
+def test_failed_publication_is_reported(
+    tmp_path: Path, ledger: Ledger, monkeypatch: pytest.MonkeyPatch, model: str, expected: str
+) -> None:
+    monkeypatch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
+    changes = {"model": model, "tracking": {"kind": "mlflow_server", "uri": "http://127.0.0.1:9"}}
+    ledger.set_experiment("left", config=ledger.experiment("left").config | changes)
+    (found,) = find_repairs(ledger, [])
+    assert expected in repair(found, tmp_path, Console(quiet=True))

@@ -47,3 +47,15 @@ def test_flow_uses_the_server_that_is_up_whatever_was_imported_and_the_clock_say
     use_server()
     assert get_current_settings().api.url == address
     assert not is_temporary()
+
+
+@pytest.mark.parametrize("argv", ["up", "run tracking=mlflow_server tracking.uri={}"])
+def test_password_in_an_address_is_neither_shown_nor_stored(
+    argv: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("PREFECT_API_URL", address := "http://me:s3cr3t@127.0.0.1:9")
+    monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(tmp_path / "workspace"))
+    done = call(*argv.format(address).split())
+    assert done.code == 2
+    assert "s3cr3t" not in done.out + done.err
+    assert not (tmp_path / "workspace").exists()
