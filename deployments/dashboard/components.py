@@ -48,13 +48,18 @@ def query(
     """
     name, place = f"{function.__module__}.{function.__name__}", workspace()
     answers = st.session_state.setdefault("answers", {})
+    failed, call = st.session_state.setdefault("failed", set()), f"{name}{arguments}"
     try:
         answer: Answer = _cached_query(place.folder, _version(place), name, arguments, function)
     except (QuorumlabError, DBAPIError, OSError) as error:
         reason = escape_markdown(" ".join(str(error).split())[:MAX_REASON])
     else:
         answers[name] = arguments, answer, time.time()
+        if call in failed:  # also remove the warnings in parts that do not refresh themselves
+            failed.clear()
+            st.rerun()
         return answer
+    failed.add(call)
     known, last, read_at = answers.get(name, (None, None, 0.0))
     if known != arguments:
         st.error(reason, icon=":material/error:")
@@ -125,7 +130,7 @@ def live(part: Callable[..., None], *arguments: Any) -> None:
 
 def choose_experiment() -> str | None:
     """Show the experiment selector and return the choice, or None if there are no experiments."""
-    if workspace().has_ledger:
+    if workspace().has_ledger or st.session_state.get("answers"):
         found = query(experiments)
         if found is None:
             return None

@@ -99,10 +99,12 @@ def test_figures_stay_while_the_ledger_is_away(
 ) -> None:
     dashboard.open("Live")
     dashboard.choose("Experiment", NAME)
-    dashboard.refresh_every_second()
+    expect(dashboard.tile("State")).to_contain_text("finished")
+    dashboard.wait_until_idle()
     ledger = program.workspace / "ledger.db"
     away = ledger.rename(program.workspace / "away.db")
     try:
+        dashboard.refresh_every_second()  # reloads the whole page
         stale = dashboard.page.get_by_text(re.compile("^Stale, read "))
         expect(stale.first).to_be_visible()
         expect(dashboard.tile("State")).to_contain_text("finished")
