@@ -2,7 +2,7 @@
 
     .venv/bin/python -m docs.write_laws [LAW ...]
 
-Takes minutes for all laws, which tests/laws.py defines. The same code writes the same page.
+Takes about half an hour for all laws, which tests/laws.py defines. The same code writes the same page.
 """
 
 from __future__ import annotations

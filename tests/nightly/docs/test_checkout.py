@@ -50,7 +50,8 @@ def test_pip_installs_all_that_the_first_experiment_needs(shell: Shell) -> None:
 
 def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) -> None:
     def save(page: str, path: Path, language: str = "yaml") -> None:
-        text = next(b.text for b in blocks_of(GUIDES / page) if b.language == language)
+        blocks = [b for b in blocks_of(GUIDES / page) if b.file in (None, path.name)]
+        text = next(b.text for b in blocks if b.language == language)
         path.write_text(text.replace("/srv/models", str(tmp_path)))
 
     save("sweep.md", shell.folder / "conf/study/mine.yaml")
@@ -69,6 +70,16 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
     """)
     assert "stricter" in output
     assert "Our firewall" in output
+
+
+@pytest.mark.parametrize("name", ["configuration", "errors", "laws auroc", "real_data"])
+def test_script_writes_its_page_unchanged(
+    name: str, tmp_path: Path, request: pytest.FixtureRequest
+) -> None:
+    shell = copy_checkout(tmp_path)
+    if name == "real_data":
+        shell.environment["QUORUMLAB_DATA"] = str(request.getfixturevalue("data_folder"))
+    shell.run(f"python -m docs.write_{name}; diff -r docs/reference {ROOT}/docs/reference")
 
 
 @pytest.mark.parametrize("target", TARGETS)

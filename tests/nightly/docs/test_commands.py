@@ -116,7 +116,7 @@ def test_commands_in_tables_and_sentences_work(program: Program) -> None:
     (awk,) = re.findall(r"`('awk .+?')`", text_of(GUIDES / "your-own-model.md"))
     small = "experiment.replicates=2 tracking=off"
     for line, expected in {
-        "run --cfg job": "simulation:",
+        "run simulation.nodes=7 --cfg job": "nodes: 7",
         "run -cn config -c job": "simulation:",
         "run --info": "Hydra",
         "run --hydra-help": "Hydra",
