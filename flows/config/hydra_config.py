@@ -240,7 +240,7 @@ def _store(group: str, name: str, node: Values, package: str | None = None) -> N
 def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
     """Let Hydra's own command line answer --cfg, --info and completion."""
     others, workspace = check_overrides(overrides, config_name)
-    others += [f"{key}={quoted(str(path))}" for key, path in workspace.items()]
+    others += [f"++{key}={quoted(str(path))}" for key, path in workspace.items()]
     # Hydra's parser needs all KEY=VALUE words together, and not right after --info.
     overrides = sorted(others, key=lambda word: word.startswith("-") or not set(word) & set("=~"))
     for group in ENTRY_POINTS:

@@ -71,7 +71,8 @@ WALL_SECONDS = 600
 """A child that hangs for this long ends the whole command."""
 SANDBOX = (
     "bwrap --ro-bind / / --dev /dev --proc /proc --unshare-all --cap-drop ALL --die-with-parent "
-    "--setenv TMPDIR /dev/shm --setenv HOME /dev/shm --setenv NUMBA_CACHE_DIR /dev/shm/numba"
+    "--setenv TMPDIR /dev/shm --setenv HOME /dev/shm --setenv NUMBA_CACHE_DIR /dev/shm/numba "
+    "--unsetenv PREFECT_HOME"
 )
 BY_SCHEDULES, BY_TESTS, BROKEN = 10, 11, 12
 """Exit codes of a child."""

@@ -72,14 +72,22 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
     assert "Our firewall" in output
 
 
-@pytest.mark.parametrize("name", ["configuration", "errors", "laws auroc", "real_data"])
+@pytest.mark.parametrize(
+    "script",
+    [
+        "docs/write_configuration.py",
+        "docs/write_errors.py",
+        "docs/write_real_data.py",
+        "-m docs.write_laws auroc",
+    ],
+)
 def test_script_writes_its_page_unchanged(
-    name: str, tmp_path: Path, request: pytest.FixtureRequest
+    script: str, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
     shell = copy_checkout(tmp_path)
-    if name == "real_data":
+    if "real_data" in script:
         shell.environment["QUORUMLAB_DATA"] = str(request.getfixturevalue("data_folder"))
-    shell.run(f"python -m docs.write_{name}; diff -r docs/reference {ROOT}/docs/reference")
+    shell.run(f"python {script}; diff -r docs/reference {ROOT}/docs/reference")
 
 
 @pytest.mark.parametrize("target", TARGETS)
