@@ -25,6 +25,7 @@ from numpy.typing import NDArray
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.analysis.results import Interval, interval
 from quorumlab.sim_core.models.network.mesa_view import NetworkModel
+from quorumlab.sim_core.network.detectors import make_detector
 from quorumlab.sim_core.network.metrics import summarise
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic.datasets import STREAMS
@@ -120,7 +121,6 @@ def study_aurocs(study: str) -> dict[str, Interval]:
             model.step()
         (summary,) = summarise(model.collect(), model.traffic.targets, steps)
         values[plan.labels[run.point]].append(summary["auroc"])
-        model.close()
     return {label: interval(found) for label, found in values.items()}
 
 
@@ -170,13 +170,14 @@ def play_streams(overrides: list[str]) -> list[Played]:
 def play_side_by_side(names: list[str], n_rows: int, overrides: list[str]) -> list[Played]:
     """Return what nodes find in a stream each; rows of the probationary period count as ordinary."""
     model = NetworkModel(nab_config(names, n_rows, overrides), seed=1)
+    detector = make_detector(model.config.detector, model.streams[0])
     scores = np.zeros((n_rows, len(names)))
     flagged = np.zeros(scores.shape, dtype=np.bool_)
     for row in range(probation(n_rows), n_rows):
+        flows = model.traffic.draw(model.state.step)  # the model does not keep its scores
+        scores[row] = detector.score(model.state.nodes.detector, flows.x)[:, 0]
         model.step()
-        scores[row] = model.batches.score[:, 0]  # type: ignore[attr-defined]  # a NodeShard, one chunk
         flagged[row] = scores[row] > model.state.nodes.threshold
-    model.close()
     return [
         (scores[:, i], labelled_windows(name)[1], flagged[:, i]) for i, name in enumerate(names)
     ]
