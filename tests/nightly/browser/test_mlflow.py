@@ -30,6 +30,10 @@ def test_points_are_listed_with_their_means_and_compared(
     done = services.run("run", *SWEEP)
     assert done.returncode == 0, done.stderr
     links = mlflow_links("poisoners", services.workspace)
+    with pytest.MonkeyPatch.context() as patch:  # a password must not reach the links
+        address = links[ALL_POINTS].partition("/#")[0]
+        patch.setenv("MLFLOW_TRACKING_URI", address.replace("//", "//me:secret@"))
+        assert mlflow_links("poisoners", services.workspace) == links
     assert links[ALL_POINTS] in done.stdout
     tour = page.get_by_role("button", name="Got it")
     page.add_locator_handler(tour, lambda button: button.click())
