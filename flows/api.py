@@ -17,7 +17,6 @@ from typing import TYPE_CHECKING
 
 from rich.console import Console
 
-from quorumlab.flows.commands.inspect import find_experiment, opened
 from quorumlab.flows.commands.run import launch_experiment
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model, quoted
@@ -27,6 +26,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
+from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.models.network.sources import Source, top_sources
 from quorumlab.sim_core.runs.plan import plan_runs

@@ -9,10 +9,11 @@ from pydantic import Field
 from rich.console import Console
 
 from quorumlab.flows.commands.clean import clean_workspace
-from quorumlab.flows.commands.inspect import opened, replay_run
+from quorumlab.flows.commands.inspect import replay_run
 from quorumlab.flows.commands.reconcile import reconcile_workspace
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import workspace_folder
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.workspace import Workspace
 
 CANARY = (
@@ -55,7 +56,7 @@ def canary() -> None:
     """
     name, folder = run_from_form(list(CANARY)), workspace_folder()
     with opened(folder) as (_, ledger):
-        keys = [row["run_key"] for row in ledger.runs_of(name)]
+        keys = [row.run_key for row in ledger.runs_of(name)]
     run_command("canary", lambda c: {replay_run(folder, k, c) for k in keys} == {True})
 
 

@@ -86,7 +86,7 @@ def expect_named_metrics(ledger: Ledger, config: ExperimentConfig, name: str) ->
     """
     if load_model(config.model).metrics:
         return
-    known = {metric for run in ledger.runs_of(name) for metric in run["summary"] or ()}
+    known = {metric for run in ledger.runs_of(name) for metric in run.metrics}
     search, until = config.optimise, config.experiment.until
     named = {
         "comparison.metrics": config.comparison.metrics,
@@ -113,8 +113,8 @@ def _register(run: ExperimentRun, points: Sequence[Point]) -> None:
         check_growth(existing, plan, config)
         if config.experiment.until is not None or is_optimisation(config):
             rows = ledger.runs_of(plan.name)
-            registered = Counter(row["point"] for row in rows)
-            n_replicates = {row["run_key"]: registered[row["point"]] for row in rows}
+            registered = Counter(row.point for row in rows)
+            n_replicates = {row.run_key: registered[row.point] for row in rows}
             first = [run.spec.run_key for run in plan.runs if run.spec.replicate == 0]
             least = config.experiment.replicates
             plan = plan_runs(

@@ -17,10 +17,10 @@ from pydantic_core import CoreSchema, core_schema
 from rich.console import Console
 
 from quorumlab.flows.commands.compare import compare_experiments
-from quorumlab.flows.commands.inspect import opened
 from quorumlab.flows.config.overrides import choices_of, quoted
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import workspace_folder
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.prefect_artifacts import verdict_rows
 
 

@@ -148,6 +148,11 @@ class Progress:
     """CPU time used in other processes."""
     rss_mb: float = 0.0
     """Resident memory of the model's separate process, in MiB."""
+    details: Mapping[str, Any] = field(default_factory=dict)
+    """Facts about the run so far, as JSON values. They are stored with `results`, and not hashed.
+
+    The sentences under `warnings` are shown wherever the results are.
+    """
 
 
 class Simulation(Protocol):

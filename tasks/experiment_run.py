@@ -192,14 +192,14 @@ class ExperimentRun:
         Returns:
             The runs that have no result yet, or rows of too little detail.
         """
-        found = {row["run_key"]: row for row in self.ledger.runs_of(self.plan.name)}
-        committed = {key: min(row["steps"], row["horizon"]) for key, row in found.items()}
+        found = {row.run_key: row for row in self.ledger.runs_of(self.plan.name)}
+        committed = {key: row.steps_done for key, row in found.items()}
         self.telemetry.runs["planned"] = len(self.plan.runs)
         self.listener.planned(self.plan, committed)
         missing = []
         for run in self.plan.runs:
             row, model = found[run.spec.run_key], run.spec.model
-            kept = model.kept(run.spec.detail) <= kept_kinds(model, run.spec.run_key, row["detail"])
-            if row["summary"] is None or not kept:
+            kept = model.kept(run.spec.detail) <= kept_kinds(model, run.spec.run_key, row.detail)
+            if not row.has_result or not kept:
                 missing.append(run.spec)
         return missing

@@ -19,7 +19,6 @@ from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
 
 from quorumlab.sim_core.analysis.results import (
-    ENDED,
     ExperimentResults,
     Interval,
     RunRecord,
@@ -30,6 +29,7 @@ from quorumlab.sim_core.errors import MlflowUndeleted
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_registry import main_metrics, meaning_of
+from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
 from quorumlab.tasks.mlflow_client import DATABASE, find_experiment, mlflow_client, optional_files

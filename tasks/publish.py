@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.analysis.results import ENDED
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.fault_points import fault_point
+from quorumlab.sim_core.run_row import ENDED
 from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
 from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs
 

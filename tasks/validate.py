@@ -55,7 +55,7 @@ def validate_changed(
     `show` gets the progress as text, where there is more than one batch.
     """
     changed = changed_runs(run.ledger, finished, run.validated)
-    rows = [row for row in finished if row["id"] in changed]
+    rows = [row for row in finished if row.id in changed]
     if not rows:
         return ValidationReport(success=True, expectations=expectation_names(finished), failed=())
 
@@ -70,9 +70,9 @@ def validate_changed(
 
         report = validate_with_great_expectations(run.ledger, rows, show_progress)
     broken = {failure.run_id for failure in report.failed}
-    valid = [row for row in rows if row["run_key"] not in broken]
-    run.ledger.set_validated((r["id"], r["horizon"], changed[r["id"]]) for r in valid)
-    run.validated |= {row["id"]: changed[row["id"]] for row in valid}
+    valid = [row for row in rows if row.run_key not in broken]
+    run.ledger.set_validated((r.id, r.horizon, changed[r.id]) for r in valid)
+    run.validated |= {row.id: changed[row.id] for row in valid}
     return report
 
 

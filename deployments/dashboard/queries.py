@@ -10,7 +10,7 @@ from typing import Any
 import pandas as pd
 from sqlalchemy import Table, case, event, func, select
 
-from quorumlab.flows.commands.inspect import find_experiment, state_of
+from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES, entry_table

@@ -87,7 +87,7 @@ def compare(
     elif point or seed:
         raise UserError("--point and --seed are for tables: FILE.csv, FILE.parquet or mlflow:NAME")
     else:
-        from quorumlab.flows.commands.inspect import opened
+        from quorumlab.sim_core.ledger.access import opened
 
         asked |= {"across_versions": across_versions, "html_file": html_file}
         with opened(workspace) as (_, ledger):

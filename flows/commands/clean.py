@@ -21,10 +21,10 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.commands.inspect import opened
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.ledger import RetentionConfig
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.retention import (
     compact,

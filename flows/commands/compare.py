@@ -49,7 +49,7 @@ def compare_experiments(
             there is nothing to compare.
     """
     # Imported here, because `compare_table` works without `quorumlab[all]`.
-    from quorumlab.flows.commands.inspect import find_experiment
+    from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.row_checks import stored_points
     from quorumlab.tasks.report.page import Origin
 
@@ -61,7 +61,7 @@ def compare_experiments(
     for name in names:
         experiment, results = find_experiment(ledger, name), collect_results(ledger, name)
         seed = stored_points(experiment)[0].experiment.seed
-        versions = tuple(sorted({run["model_version"] for run in ledger.runs_of(name)}))
+        versions = tuple(sorted({run.model_version for run in ledger.runs_of(name)}))
         origins.append(
             Origin(
                 experiment=name,

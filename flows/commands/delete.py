@@ -12,10 +12,10 @@ from rich.console import Console
 from rich.markup import escape
 
 from quorumlab.flows.commands.clean import Removal, database_removals, removals_table
-from quorumlab.flows.commands.inspect import find_experiment, opened, state_of
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
+from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.experiment_locks import FOLDER, is_at_work
 from quorumlab.sim_core.ledger.retention import delete_experiment, footprint, revoke_claims
 from quorumlab.sim_core.ledger.store import Ledger

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 from rich.console import Console
 from rich.progress import track
 
-from quorumlab.flows.commands.inspect import find_experiment, opened
 from quorumlab.sim_core.analysis.results import collect_results, runs_frame
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.rows import stream_entries
 from quorumlab.sim_core.ledger.store import Ledger

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -16,9 +15,8 @@ from rich.table import Table
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
-from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.experiments import planned_run
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, stored_points
@@ -27,46 +25,9 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run, verify_runs
 from quorumlab.sim_core.messages import once_in_full
-from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
-from quorumlab.sim_core.workspace import Workspace, existing_workspace, read_ledger_settings
-
-
-@contextmanager
-def opened(folder: Path) -> Iterator[tuple[Workspace, Ledger]]:
-    """Open an existing workspace and its ledger.
-
-    Raises:
-        WorkspaceError: the workspace does not exist.
-    """
-    workspace = existing_workspace(folder)
-    engine = open_engine(workspace.database, read_ledger_settings(workspace))
-    ledger = Ledger(engine, CheckpointFolder(workspace.checkpoints))
-    try:
-        yield workspace, ledger
-    finally:
-        ledger.dispose()
-
-
-def find_experiment(ledger: Ledger, name: str) -> Experiment:
-    """Return an experiment.
-
-    Raises:
-        UserError: no experiment has this name.
-    """
-    found = ledger.experiment(name)
-    if found is None:
-        known = ", ".join(e.name for e in ledger.experiments()) or "none"
-        raise UserError(f"no experiment {name!r} in this workspace. Available: {known}")
-    return found
-
-
-def state_of(ledger: Ledger, experiment: Experiment) -> str:
-    """Return the state of an experiment, or `abandoned` if its process has died."""
-    if experiment.state == "running" and not is_at_work(ledger.engine, experiment.name):
-        return "abandoned"
-    return experiment.state
 
 
 def show_experiments(folder: Path, console: Console) -> None:
@@ -79,12 +40,12 @@ def show_experiments(folder: Path, console: Console) -> None:
             table.add_column(heading, no_wrap=heading != "experiment", overflow="fold")
         for experiment in ledger.experiments():
             rows = ledger.runs_of(experiment.name)
-            done = sum(min(row["steps"], row["horizon"]) for row in rows)
+            done = sum(row.steps_done for row in rows)
             numbers = (
                 len(experiment.points),
                 len(rows),
-                sum(row["summary"] is not None for row in rows),
-                f"{done:,} of {sum(row['horizon'] for row in rows):,}",
+                sum(row.has_result for row in rows),
+                f"{done:,} of {sum(row.horizon for row in rows):,}",
             )
             table.add_row(experiment.name, state_of(ledger, experiment), *map(str, numbers))
     console.print(table)
@@ -107,20 +68,20 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         table.add_column(heading, no_wrap=heading != "point", overflow="fold")
     for row in rows:
         table.add_row(
-            row["run_key"][:12],
+            row.run_key[:12],
             label_of(experiment, row),
-            str(row["replicate"]),
-            row["state"],
-            f"{min(row['steps'], row['horizon'])}/{row['horizon']}",
-            (row["summary_head"] or row["head"] or "-")[:12],
+            str(row.replicate),
+            row.state,
+            f"{row.steps_done}/{row.horizon}",
+            (row.summary_head or row.head or "-")[:12],
         )
     console.print(table)
     known = set[str]()
     for row in rows:
-        if row["error"]:
-            reason = escape(once_in_full(row["error"], known))
-            console.print(f"{row['run_key'][:12]} {row['state']}: {reason}")
-    states = Counter(row["state"] for row in rows)
+        if row.error:
+            reason = escape(once_in_full(row.error, known))
+            console.print(f"{row.run_key[:12]} {row.state}: {reason}")
+    states = Counter(row.state for row in rows)
     console.print(", ".join(f"{n} {state}" for state, n in sorted(states.items())))
     for what, verb in (("failed", "repeat"), ("quarantined", "restore")):
         if states[what]:
@@ -144,7 +105,7 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
     with opened(folder) as (workspace, ledger):
         names = [each.name for each in ledger.experiments()]
         chosen = names if target is None else [target] if target in names else []
-        rows = {r["run_key"]: r for name in chosen or names for r in ledger.runs_of(name)}
+        rows = {r.run_key: r for name in chosen or names for r in ledger.runs_of(name)}
         if target is not None and not chosen:
             rows = {key: row for key, row in rows.items() if key.startswith(target)}
             if not rows:
@@ -154,7 +115,7 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
         for found in verify_runs(ledger, rows.values()).values():
             place = f"run {found.run_key[:12]}, step {found.step}, {found.entry}"
             broken.append(f"{place}: {found.message}")
-        n_steps = sum(row["steps"] for row in rows.values())
+        n_steps = sum(row.steps for row in rows.values())
         console.print(f"{len(rows)} chains recomputed over {n_steps:,} blocks")
         for name in chosen:
             runs = finished_runs(ledger, name)
@@ -186,7 +147,7 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         UserError: no run, or several, begin with `start`.
     """
     with opened(folder) as (_, ledger):
-        rows = {r["run_key"]: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
+        rows = {r.run_key: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
         matching = [key for key in rows if key.startswith(start)]
         if len(matching) != 1:
             raise UserError(
@@ -194,9 +155,9 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
             )
         key, row = matching[0], rows[matching[0]]
         spec = replace(spec_of(ledger, key), max_seconds=float("inf"))
-        if row["detail"] in DETAILS:
-            spec = replace(spec, detail=row["detail"])
-        broken = row["state"] == "quarantined" or verify_run(ledger, row) is not None
+        if row.detail in DETAILS:
+            spec = replace(spec, detail=row.detail)
+        broken = row.state == State.QUARANTINED or verify_run(ledger, row) is not None
         if broken:
             ledger.erase(key, **planned_run(spec, spec.model.identity(spec.config)))
             (claim,) = ledger.claim([spec])
@@ -208,13 +169,15 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
         console.print("to update the results of its experiment: quorumlab resume EXPERIMENT")
         return True
-    console.print(f"run {key[:12]}: ledger head {head[:12]}, the record has {row['head'][:12]}")
-    return bool(head == row["head"])
+    console.print(
+        f"run {key[:12]}: ledger head {head[:12]}, the record has {(row.head or 'none')[:12]}"
+    )
+    return bool(head == row.head)
 
 
 def stored_plan(ledger: Ledger, experiment: Experiment) -> Plan:
     """Return the plan of an experiment, including every replicate in the ledger."""
-    replicates = Counter(row["point"] for row in ledger.runs_of(experiment.name))
+    replicates = Counter(row.point for row in ledger.runs_of(experiment.name))
     counts = [replicates[index] for index in range(len(experiment.points))]
     return plan_runs(*stored_points(experiment), counts)
 

@@ -6,13 +6,13 @@ from collections.abc import Sequence
 
 from rich.console import Console
 
-from quorumlab.flows.commands.inspect import opened
 from quorumlab.flows.commands.run import launch_experiment
 from quorumlab.flows.config.compose import compose_optimisation
 from quorumlab.flows.config.search import BATCH, MAY_CHANGE, START, Search, expect_same_search
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Point, result_relevant

@@ -18,13 +18,11 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.commands.inspect import find_experiment, opened, state_of
 from quorumlab.flows.commands.run import launch_experiment, stored_experiment
 from quorumlab.flows.config.overrides import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
 from quorumlab.flows.services.processes import use_services
-from quorumlab.sim_core.analysis import results
 from quorumlab.sim_core.config import OutputConfig, TrackingConfig
 from quorumlab.sim_core.errors import (
     LedgerFailed,
@@ -33,9 +31,11 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     UserError,
 )
+from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.run_row import ENDED, State
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.sim_core.workspace import existing_workspace
 from quorumlab.tasks.write_results import RECORD
@@ -45,7 +45,6 @@ if TYPE_CHECKING:  # importing Prefect takes seconds
 
 GRACE_SECONDS = 60.0
 """Time that a flow run may take from its start to its first entry in the ledger."""
-ENDED = ("finished", "failed")
 Action = Literal["resume", "publish", "finished", "failed", "crashed", "scheduled"]
 DONE: dict[Action, str] = {
     "resume": "resumed",
@@ -79,11 +78,11 @@ def find_repairs(
     for record in records:
         name = _experiment_of(record)
         state = states.get(name, "unknown")
-        if state == "running" or record.seconds_in_state < grace_seconds:
+        if state == State.RUNNING or record.seconds_in_state < grace_seconds:
             continue
         action: Action = "crashed"
         if state in ENDED:
-            action = "finished" if state == "finished" else "failed"
+            action = "finished" if state == State.FINISHED else "failed"
         elif record.is_deployed and name not in scheduled:
             action = "scheduled"
             scheduled.add(name)
@@ -92,7 +91,7 @@ def find_repairs(
             repairs.append(Repair(name, found, action, record))
     for experiment in experiments:
         state = states[experiment.name]
-        if state == "abandoned" and experiment.name not in scheduled:
+        if state == State.ABANDONED and experiment.name not in scheduled:
             repairs.append(Repair(experiment.name, "no process works on it", "resume"))
         is_tracked = experiment.config.get("tracking", {}).get("kind") != "off"
         if state in ENDED and is_tracked and (n := _unpublished(ledger, experiment.name)):
@@ -111,7 +110,7 @@ def _experiment_of(record: Record) -> str:
 
 
 def _unpublished(ledger: Ledger, name: str) -> int:
-    return sum(not r["published"] for r in ledger.runs_of(name) if r["state"] in results.ENDED)
+    return sum(not r.published for r in ledger.runs_of(name) if r.state in ENDED)
 
 
 def repair(found: Repair, folder: Path, console: Console) -> str:
@@ -164,7 +163,7 @@ def reconcile_workspace(
         names = {r.experiment for r in repairs if r.record is None and not dry_run}
         left = [r for r in find_repairs(ledger, []) if r.experiment in names]
         wrong = [f"{r.experiment}: {r.found}" for r in left]
-        rows = {r["run_key"]: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
+        rows = {r.run_key: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
         broken = verify_runs(ledger, rows.values()).values()
         wrong += [f"run {b.run_key[:12]}, step {b.step}: {b.message}" for b in broken]
     for text in wrong:

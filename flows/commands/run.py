@@ -16,13 +16,13 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
-from quorumlab.flows.commands.inspect import find_experiment, opened
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed, RunTimeout
+from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.growth import check_growth, has_results
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
@@ -120,7 +120,7 @@ def check_before_start(
             existing = ledger.experiment(plan.name)
             if existing is not None and has_results(ledger, existing):
                 check_growth(existing, plan, config)
-            finished = {row["run_key"] for row in ledger.runs_of(plan.name) if row["summary"]}
+            finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
     if execute and not is_complete:
         for run_config in plan.configs:

@@ -14,7 +14,6 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.commands.inspect import find_experiment, opened
 from quorumlab.flows.config.design_points import value_at
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.designs import Design, make_design
@@ -29,6 +28,7 @@ from quorumlab.sim_core.analysis.sensitivity import (
 )
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -134,9 +134,9 @@ def complete_replicates(ledger: Ledger, name: str, n_points: int) -> pd.DataFram
         UserError: there is no such replicate.
     """
     rows = [
-        {"point": row["point"], "replicate": row["replicate"], **row["summary"]}
+        {"point": row.point, "replicate": row.replicate, **row.metrics}
         for row in ledger.runs_of(name)
-        if row["summary"] is not None and row["state"] != "quarantined"
+        if row.is_finished
     ]
     found = pd.DataFrame(rows, columns=None if rows else ["point", "replicate"])
     complete = found[found.groupby("replicate")["point"].transform("size") == n_points]

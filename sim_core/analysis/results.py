@@ -14,6 +14,7 @@ from quorumlab.sim_core.analysis.tables import TableRun
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.model_registry import load_model, main_metrics
+from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.simulation import Metrics
 
 if TYPE_CHECKING:
@@ -25,7 +26,6 @@ CONFIDENCE = 0.95
 ROUNDING = 1e-9
 """A half-width below this fraction of the mean is treated as rounding error."""
 MAX_DIGITS = 8
-ENDED = ("finished", "failed", "quarantined")
 
 
 @dataclass(frozen=True)
@@ -73,6 +73,8 @@ class RunRecord:
     published: bool = False
     error: str | None = None
     steps_shared: int = 0
+    details: dict[str, Any] = field(default_factory=dict)
+    """What the model said about the run, see `Progress.details`."""
 
 
 @dataclass(frozen=True)
@@ -102,52 +104,52 @@ def run_records(
     experiment, rows = ledger.experiment(name), ledger.runs_of(name)
     settings = experiment.config.get("comparison", {}) if experiment else {}
     weights = validated(ComparisonConfig, settings).cost
-    counts = ledger.row_counts([row["id"] for row in rows])
+    counts = ledger.row_counts([row.id for row in rows])
     records = []
     for row in rows:
-        executed = (executions or {}).get(row["run_key"], Execution())
-        is_finished = row["summary"] is not None and row["state"] != "quarantined"
+        executed = (executions or {}).get(row.run_key, Execution())
         records.append(
             RunRecord(
-                run_id=row["run_key"],
-                number=row["id"],
-                point_index=row["point"],
-                label=labels[row["point"]],
-                point=dict(values[row["point"]]),
-                state="finished" if is_finished else row["state"],
-                steps=min(row["steps"], row["horizon"]),
+                run_id=row.run_key,
+                number=row.id,
+                point_index=row.point,
+                label=labels[row.point],
+                point=dict(values[row.point]),
+                state=str(State.FINISHED if row.is_finished else row.state),
+                steps=row.steps_done,
                 steps_executed=executed.steps_executed,
                 steps_shared=executed.steps_shared,
                 resumed_from_step=executed.resumed_from_step,
-                ledger_head=row["summary_head"] or row["head"],
-                ledger_rows=counts[row["id"]],
+                ledger_head=row.summary_head or row.head,
+                ledger_rows=counts[row.id],
                 metrics=_metrics(row, weights),
-                claimed_at=row["claimed_at"] or 0.0,
-                replicate=row["replicate"],
-                seed=row["seed"],
-                horizon=row["horizon"],
-                wall_seconds=row["wall_seconds"],
-                config=row["config"],
-                mlflow_run_id=row["mlflow_run_id"],
-                published=row["published"],
-                error=row["error"],
+                claimed_at=row.claimed_at or 0.0,
+                replicate=row.replicate,
+                seed=row.seed,
+                horizon=row.horizon,
+                wall_seconds=row.wall_seconds,
+                config=row.config,
+                mlflow_run_id=row.mlflow_run_id,
+                published=row.published,
+                error=row.error,
+                details=row.details,
             )
         )
     return records
 
 
-def _metrics(row: Mapping[str, Any], weights: Mapping[str, float]) -> Metrics:
+def _metrics(row: RunRow, weights: Mapping[str, float]) -> Metrics:
     """Return a run's metrics, or an empty dict if it has not finished."""
-    if row["summary"] is None:
+    if not row.has_result:
         return {}
-    seconds, summary = row["wall_seconds"], row["summary"]
+    seconds, summary = row.wall_seconds, row.metrics
     cost = sum(price * (summary.get(metric) or 0.0) for metric, price in weights.items())
     return {
         **summary,
         **({"cost": cost} if weights else {}),
-        "steps_per_minute": row["steps"] * 60 / seconds if seconds else None,
-        "peak_rss_mb": row["peak_rss_mb"],
-        "cpu_seconds": row["cpu_seconds"],
+        "steps_per_minute": row.steps * 60 / seconds if seconds else None,
+        "peak_rss_mb": row.peak_rss_mb,
+        "cpu_seconds": row.cpu_seconds,
         "wall_seconds": seconds,
     }
 
@@ -203,7 +205,7 @@ def finished_metrics(
     """Return the metrics of each point's finished runs."""
     finished: dict[str, list[Metrics]] = {label: [] for label in labels}
     for record in records:
-        if record.state == "finished":
+        if record.state == State.FINISHED:
             finished[record.label].append(record.metrics)
     return finished
 

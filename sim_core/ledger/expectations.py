@@ -11,16 +11,17 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import cache
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 
 from quorumlab.sim_core.config.ledger import DETAILS
+from quorumlab.sim_core.run_row import RunRow
 from quorumlab.sim_core.simulation import EntryKind, Model
 
 CHAIN = "the chain recomputes"
 """Name of the hash chain rule, which `verify` checks for every model."""
-Run = Mapping[str, Any]
+Run = RunRow
 """A row of `Ledger.runs_of`."""
 Kept = Callable[[str], frozenset[str]]
 """Maps `ledger.detail` to the entry kinds that are stored."""

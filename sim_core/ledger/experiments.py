@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Table, func, select, text, update
+from sqlalchemy import Connection, Table, func, null, select, text, update
 from sqlalchemy.dialects import postgresql, sqlite
 
 from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs
@@ -19,12 +19,13 @@ from quorumlab.sim_core.ledger.tables import (
     row_tables,
 )
 from quorumlab.sim_core.ledger.transactions import Database
+from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 
 KEYS_AT_ONCE = 1_000
 """Values in one IN (...)."""
 ERASED: dict[str, Any] = {
-    "state": "planned",
+    "state": State.PLANNED,
     "steps": 0,
     "head": None,
     "claimed_at": None,
@@ -157,7 +158,7 @@ class ExperimentTables(Database):
             statement = statement.where(EXPERIMENTS.c.state == was)
         self.execute(statement.values(updated_at=time.time(), **values))
 
-    def runs_of(self, name: str, keys: Sequence[str] | None = None) -> list[dict[str, Any]]:
+    def runs_of(self, name: str, keys: Sequence[str] | None = None) -> list[RunRow]:
         """Return the runs of an experiment with their summaries, by point and replicate.
 
         With `keys`, some hundreds at most, it returns these runs only.
@@ -175,6 +176,7 @@ class ExperimentTables(Database):
                 SUMMARIES.c.metrics.label("summary"),
                 SUMMARIES.c.head.label("summary_head"),
                 SUMMARIES.c.validated,
+                null().label("details"),
             )
             .join(EXPERIMENT_RUNS, EXPERIMENT_RUNS.c.run == RUNS.c.id)
             .outerjoin(
@@ -218,10 +220,10 @@ class ExperimentTables(Database):
         mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == name)
         passed = (
             RUNS.c.id.in_(mine)
-            & (RUNS.c.state == "quarantined")
+            & (RUNS.c.state == State.QUARANTINED)
             & RUNS.c.run_key.not_in(list(reasons))
         )
-        self.execute(update(RUNS).where(passed).values(state="finished", error=None))
+        self.execute(update(RUNS).where(passed).values(state=State.FINISHED, error=None))
         values = [{"key": key, "reason": reason} for key, reason in sorted(reasons.items())]
         statement = "UPDATE run SET state = 'quarantined', error = :reason WHERE run_key = :key"
         if values:

@@ -9,12 +9,13 @@ from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs, result_relevant
 
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:
     """Return False if the experiment failed before its first step, so its name can be reused."""
-    return existing.state != "failed" or any(run["steps"] for run in ledger.runs_of(existing.name))
+    return existing.state != State.FAILED or any(run.steps for run in ledger.runs_of(existing.name))
 
 
 def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> None:

@@ -23,6 +23,7 @@ from quorumlab.sim_core.ledger.tables import (
     SUMMARIES,
 )
 from quorumlab.sim_core.ledger.transactions import explained, kind_of
+from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.checkpoints import NAME, CheckpointFolder
 
 
@@ -48,7 +49,7 @@ def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any]]:
     stored = (
         select(table.run, table.step, table.n_bytes, following.label("following"))
         .join(RUNS, RUNS.c.id == table.run)
-        .where(RUNS.c.state == "finished")
+        .where(RUNS.c.state == State.FINISHED)
         .subquery()
         .c
     )
@@ -73,7 +74,7 @@ def drop_checkpoints(ledger: Ledger, checkpoints: Sequence[Row[Any]]) -> list[st
     def write(connection: Connection) -> list[str]:
         free = set[int]()
         for part in in_parts(sorted({found.run for found in checkpoints})):
-            finished = select(RUNS.c.id).where(RUNS.c.id.in_(part), RUNS.c.state == "finished")
+            finished = select(RUNS.c.id).where(RUNS.c.id.in_(part), RUNS.c.state == State.FINISHED)
             free |= set(_locked(connection, finished))
         places = [(found.run, found.step) for found in checkpoints if found.run in free]
         return delete_checkpoints(connection, places)
@@ -146,7 +147,7 @@ def find_garbage(
         runs = runs.where(RUNS.c.id.in_(mine))
     with ledger.reading() as connection:  # after the files were listed
         last_epochs = {
-            row.run_key[:24]: row.epoch - (row.state == "running")
+            row.run_key[:24]: row.epoch - (row.state == State.RUNNING)
             for row in connection.execute(runs)
         }
         known = set(connection.execute(select(CHECKPOINTS.c.name)).scalars())

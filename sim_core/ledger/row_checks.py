@@ -9,7 +9,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Any
 
-from pydantic import AfterValidator, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
+from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.ledger import DETAILS
@@ -17,28 +17,13 @@ from quorumlab.sim_core.errors import ConfigurationError, LedgerFailed, PluginEr
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.messages import shortened, shown
 from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.run_row import RunRow, Seconds, StoredState, Text
 from quorumlab.sim_core.runs.plan import Label, Point
 from quorumlab.sim_core.schema import Name
 from quorumlab.sim_core.simulation import Model
 
 ADVICE = "Another program or quorumlab version may have written it: restore a copy of the ledger, or choose another workspace"
 MAX_REASON = 200
-MAX_STEPS = 10_000_000
-"""The upper limit of `simulation.steps`."""
-
-
-def _printable(text: str) -> str:
-    if not text.isprintable():
-        raise ValueError("contains a control character")
-    return text
-
-
-Text = Annotated[str, AfterValidator(_printable)]
-State = Annotated[Text, Field(min_length=1, max_length=40)]
-"""Unknown states are displayed but otherwise ignored."""
-Hash = Annotated[str, Field(pattern=r"^[0-9a-f]{64}$")]
-Count = Annotated[int, Field(ge=0)]
-Seconds = Annotated[float, Field(ge=0)]
 
 
 class _Row(BaseModel):
@@ -57,7 +42,7 @@ class _Experiment(_Row):
     name: Name
     key: Text
     revision: Annotated[int, Field(ge=1)]
-    state: State
+    state: StoredState
     config: dict[str, Any]
     points: list[_Point]
     environment: dict[str, Any]
@@ -66,33 +51,7 @@ class _Experiment(_Row):
     updated_at: Seconds
 
 
-class _Run(_Row):
-    run_key: Hash
-    config: dict[str, Any]
-    seed: Count
-    replicate: Count
-    model_version: Text
-    detail: Text
-    """Unknown values are reported by `verify` and validation; see `kept_kinds`."""
-    epoch: Count
-    state: State
-    steps: Annotated[int, Field(ge=0, le=MAX_STEPS)]
-    head: Text | None
-    claimed_at: Seconds | None
-    wall_seconds: Seconds
-    cpu_seconds: Seconds
-    peak_rss_mb: Seconds
-    error: str | None
-    tries: Count
-    point: Count
-    horizon: Annotated[int, Field(ge=1, le=MAX_STEPS)]
-    mlflow_run_id: Text | None
-    summary: dict[str, float | None] | None
-    summary_head: Text | None
-    validated: Hash | None
-
-
-RUNS = TypeAdapter(list[_Run])
+RUNS = TypeAdapter(list[RunRow])
 
 
 def damaged(location: str, column: str, reason: object) -> LedgerFailed:
@@ -124,7 +83,7 @@ def checked_experiment(row: Mapping[str, Any]) -> Experiment:
     return Experiment(**row)
 
 
-def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:
+def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[RunRow]:
     """Validate and return rows of `Ledger.runs_of`.
 
     Raises:
@@ -132,13 +91,12 @@ def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[dict[s
     """
     location = f"experiment {experiment}, run "
     try:
-        RUNS.validate_python(rows)
+        return RUNS.validate_python(rows)
     except ValidationError as error:
         number = error.errors()[0]["loc"][0]
         key = rows[number]["run_key"] if isinstance(number, int) else ""
         name = shown(key[:12] if isinstance(key, str) else key)
         raise _first_error(location + name, error, skip=1) from error
-    return list(rows)
 
 
 def model_of(run: Mapping[str, Any]) -> Model:
@@ -191,19 +149,17 @@ def kept_kinds(model: Model, run_key: str, detail: str) -> frozenset[str]:
     return model.kept(detail)
 
 
-def label_of(experiment: Experiment, row: Mapping[str, Any]) -> str:
+def label_of(experiment: Experiment, row: RunRow) -> str:
     """Return the label of a run's point.
 
     Raises:
         LedgerFailed: the experiment has no such point.
     """
     n_points = len(experiment.points)
-    if row["point"] >= n_points:
-        location = f"experiment {experiment.name}, run {row['run_key'][:12]}"
-        raise damaged(
-            location, "point", f"{row['point']}, but the experiment has {n_points} points"
-        )
-    return str(experiment.points[row["point"]]["label"])
+    if row.point >= n_points:
+        location = f"experiment {experiment.name}, run {row.run_key[:12]}"
+        raise damaged(location, "point", f"{row.point}, but the experiment has {n_points} points")
+    return str(experiment.points[row.point]["label"])
 
 
 def read_json(text: Any) -> Any:

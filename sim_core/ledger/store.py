@@ -25,6 +25,7 @@ from quorumlab.sim_core.ledger.tables import (
     row_tables,
 )
 from quorumlab.sim_core.operations import Operations
+from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.simulation import Model
@@ -101,10 +102,13 @@ class Ledger(ExperimentTables):
                     detail = _detail_of_both(spec.model, spec.detail, detail)
                     outdated.append(run)
                     steps, known = 0, []
-                was_abandoned = row["state"] == "running"
+                was_abandoned = row["state"] == State.RUNNING
+                # Only deaths in a row count, and only those that this run alone can have caused.
+                earlier_tries = row["tries"] if was_abandoned else 0
+                is_alone = len(specs) == 1
                 values = {
                     "epoch": row["epoch"] + 1,
-                    "tries": row["tries"] * was_abandoned + (len(specs) == 1),
+                    "tries": earlier_tries + 1 if is_alone else earlier_tries,
                     "detail": detail,
                     "claimed_at": row["claimed_at"] or round(time.time(), 3),
                 }
@@ -125,7 +129,7 @@ class Ledger(ExperimentTables):
                 return [], []
             old = erase_runs(connection, outdated)
             own = update(RUNS).where(RUNS.c.id == bindparam("run"))
-            connection.execute(own.values(state="running", error=None), changed)
+            connection.execute(own.values(state=State.RUNNING, error=None), changed)
             used, runs = set[int](), [claim.run for claim in claims]
             for part in in_parts(runs):
                 uses = update(EXPERIMENT_RUNS).where(EXPERIMENT_RUNS.c.run.in_(part))
@@ -245,7 +249,7 @@ class Ledger(ExperimentTables):
             for claim, segment, _ in written
         ]
         progress = [
-            {**row, "state": "finished" if s.is_last else "running", **asdict(s.resources)}
+            {**row, "state": State.FINISHED if s.is_last else State.RUNNING, **asdict(s.resources)}
             for row, (_, s, _) in zip(summaries, written, strict=True)
         ]
         connection.execute(ADVANCE_RUN, progress)
@@ -257,7 +261,7 @@ class Ledger(ExperimentTables):
         Raises:
             OwnershipLost: another driver has claimed the run.
         """
-        self._end(claim, state="failed", error=error)
+        self._end(claim, state=State.FAILED, error=error)
 
     def release_claim(self, claim: Claim) -> None:
         """Give up a run that is not over; this does not count as a failed try.
@@ -265,12 +269,12 @@ class Ledger(ExperimentTables):
         Raises:
             OwnershipLost: another driver has claimed the run.
         """
-        self._end(claim, state="planned", tries=0)
+        self._end(claim, state=State.PLANNED, tries=0)
 
     def _end(self, claim: Claim, **values: Any) -> None:
         owned = (RUNS.c.id == claim.run) & (RUNS.c.epoch == claim.epoch)
         # Its last segment may have arrived meanwhile, and this statement may be repeated.
-        owned &= RUNS.c.state.in_(("running", values["state"]))
+        owned &= RUNS.c.state.in_((State.RUNNING, values["state"]))
         if self.execute(update(RUNS).where(owned).values(**values)) != 1:
             raise OwnershipLost(run=claim.run_key[:12])
 

@@ -97,7 +97,7 @@ Ask = Callable[[Rules, Sequence[Run]], Iterable[Broken]]
 
 def finished_runs(ledger: Ledger, experiment: str, keys: Sequence[str] | None = None) -> list[Run]:
     """Return an experiment's runs that have reached their horizon, optionally filtered by key."""
-    return [run for run in ledger.runs_of(experiment, keys) if run["summary"] is not None]
+    return [run for run in ledger.runs_of(experiment, keys) if run.has_result]
 
 
 def validate_runs(
@@ -120,7 +120,7 @@ def validate_runs(
             for name, run, mismatches in compare_runs(ledger, rules, part):
                 at, expected, found = mismatches[0]
                 detail = f"expected {expected}, found {found}" if expected else found
-                broken.append((name, run["run_key"], len(mismatches), f"{at}: {detail}"))
+                broken.append((name, run.run_key, len(mismatches), f"{at}: {detail}"))
             failed += [
                 Failure(name, key, detail if n == 1 else f"{detail} (and {n - 1} more)")
                 for name, key, n, detail in broken
@@ -147,7 +147,7 @@ def compare_runs(
     with ledger.reading() as connection:
         for run in runs:
             mismatches = dict(rules.compare(connection, run))
-            if (broken := breaks.get(run["id"])) is not None:
+            if (broken := breaks.get(run.id)) is not None:
                 mismatches[CHAIN] = [Compared(f"step {broken.step}", "", broken.message)]
             yield from ((name, run, found) for name, found in mismatches.items() if found)
 
@@ -161,16 +161,16 @@ def changed_runs(
     chain check is skipped for runs whose fingerprint is in `known`.
     """
     fingerprints = {
-        run["id"]: content_hash([code_of_rules(model_of(run)), *(run[c] for c in FINGERPRINTED)])
+        run.id: content_hash([code_of_rules(model_of(run)), *(run[c] for c in FINGERPRINTED)])
         for run in runs
     }
     verified = known or {}
-    unchanged = [run for run in runs if run["validated"] == fingerprints[run["id"]]]
-    broken = verify_runs(ledger, [r for r in unchanged if verified.get(r["id"]) != r["validated"]])
+    unchanged = [run for run in runs if run.validated == fingerprints[run.id]]
+    broken = verify_runs(ledger, [r for r in unchanged if verified.get(r.id) != r.validated])
     return {
-        run["id"]: fingerprints[run["id"]]
+        run.id: fingerprints[run.id]
         for run in runs
-        if run["validated"] != fingerprints[run["id"]] or run["id"] in broken
+        if run.validated != fingerprints[run.id] or run.id in broken
     }
 
 

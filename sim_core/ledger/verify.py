@@ -22,6 +22,8 @@ from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_hash
 from quorumlab.sim_core.simulation import EntryKind, Model
 
+Columns = Mapping[str, Any]
+"""A row of the table `run`, unchecked."""
 MAX_RUNS, MAX_STEPS = 200, 10_000
 """Maximum runs and total steps per read transaction."""
 ROWS_AT_ONCE = 1_000
@@ -39,7 +41,7 @@ class Break:
     message: str
 
 
-def verify_run(ledger: Ledger, run: Run) -> Break | None:
+def verify_run(ledger: Ledger, run: Columns) -> Break | None:
     """Return the first break of a run, see `verify_runs`."""
     return _verify(ledger, [run["id"]]).get(run["id"])
 
@@ -117,7 +119,7 @@ Mismatches = Iterator[tuple[int, str, str]]
 
 
 def _breaks(
-    run: Run, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
+    run: Columns, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
 ) -> Mismatches:
     """Yield the breaks in a run."""
     if run["detail"] not in DETAILS:
@@ -130,7 +132,7 @@ def _breaks(
     yield from _strays(run, steps)
 
 
-def _strays(run: Run, steps: Mapping[str, _Steps], before: int | None = None) -> Mismatches:
+def _strays(run: Columns, steps: Mapping[str, _Steps], before: int | None = None) -> Mismatches:
     """Yield a break for leftover rows outside the run's steps or stored entry kinds."""
     for name, rows in steps.items():
         step = rows.stray(run["id"])
@@ -141,7 +143,7 @@ def _strays(run: Run, steps: Mapping[str, _Steps], before: int | None = None) ->
 
 
 def _chain(
-    run: Run, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
+    run: Columns, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
 ) -> Mismatches:
     """Yield a break for each digest or hash that differs from its recomputed value."""
     model = model_of(run)

@@ -6,7 +6,7 @@ import resource
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
@@ -88,6 +88,8 @@ class Segment:
     resources: Resources = Resources(0.0, 0.0, 0.0)
     shared: bool = False
     """Whether the segment was reused from another run's prefix."""
+    details: Mapping[str, Any] = field(default_factory=dict)
+    """See `Progress.details`."""
 
 
 def resident_mb() -> float:
@@ -200,6 +202,7 @@ def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: byte
         metrics=progress.results,
         is_last=step == run.steps,
         resources=Resources(0.0, progress.cpu_seconds, progress.rss_mb),
+        details=progress.details,
     )
 
 

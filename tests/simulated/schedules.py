@@ -25,11 +25,11 @@ import tenacity.nap
 from rich.console import Console
 
 from quorumlab.flows import execute, experiment, registration
-from quorumlab.flows.commands import inspect, reconcile
+from quorumlab.flows.commands import reconcile
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
-from quorumlab.sim_core.ledger import experiments, store, transactions, writer
+from quorumlab.sim_core.ledger import access, experiments, store, transactions, writer
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_registry import RESOURCE_METRICS
 from quorumlab.sim_core.runs import checkpoints
@@ -108,7 +108,7 @@ class Simulator:
             experiment: {"write_results": lambda *_: Files()},
             experiment_run: storage | {"describe_environment": dict, "present": locks.present},
             experiments: {"time": clock},
-            inspect: storage | {"is_at_work": locks.is_at_work},
+            access: storage | {"is_at_work": locks.is_at_work},
             mlflow_runs: {"mlflow_client": lambda *_: self.mlflow.client()},
             Ledger: {"row_counts": lambda _, runs: dict.fromkeys(runs, 0)},  # slow, and only shown
             publish: {"add_mlflow_runs": lambda *_: None},

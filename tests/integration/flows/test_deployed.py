@@ -15,12 +15,12 @@ from prefect.schedules import Cron
 from prefect.utilities.importtools import import_object
 from sqlalchemy import text
 
-from quorumlab.flows.commands.inspect import opened
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import CONF
 from quorumlab.flows.maintenance import benchmark, canary, reconcile
 from quorumlab.flows.sweep import compare, sweep
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
+from quorumlab.sim_core.ledger.access import opened
 
 ROOT = Path(__file__).parents[3]
 DEPLOYMENTS = yaml.safe_load((ROOT / "prefect.yaml").read_text())["deployments"]

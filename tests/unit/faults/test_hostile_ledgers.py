@@ -13,12 +13,13 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.commands.inspect import opened, show_experiments, show_runs, verify_workspace
+from quorumlab.flows.commands.inspect import show_experiments, show_runs, verify_workspace
 from quorumlab.flows.commands.reconcile import find_repairs
 from quorumlab.flows.commands.run import check_before_start, stored_experiment
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.errors import ExperimentConflict, QuorumlabError, WorkspaceError
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.tables import BLOCKS
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.workspace import Workspace, read_ledger_settings

@@ -17,11 +17,11 @@ from rich.console import Console
 
 from quorumlab.flows.commands.clean import REPORT
 from quorumlab.flows.commands.delete import delete_named
-from quorumlab.flows.commands.inspect import opened
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.execute import Orchestrator
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.errors import OwnershipLost, UserError
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder

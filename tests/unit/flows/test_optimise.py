@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from quorumlab.flows.commands import optimise
-from quorumlab.flows.commands.inspect import opened, stored_plan
+from quorumlab.flows.commands.inspect import stored_plan
 from quorumlab.flows.commands.optimise import named, points_so_far
 from quorumlab.flows.commands.run import stored_experiment
 from quorumlab.flows.config import search
@@ -19,6 +19,7 @@ from quorumlab.flows.config.compose import compose_experiment, compose_optimisat
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.experiment_run import Outcome

@@ -12,13 +12,13 @@ from unittest.mock import patch
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.commands.inspect import opened
 from quorumlab.flows.commands.reconcile import (
     GRACE_SECONDS,
     find_repairs,
     reconcile_workspace,
     repair,
 )
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.tasks.prefect_records import Record

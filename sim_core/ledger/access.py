@@ -1,0 +1,52 @@
+"""Open the ledger of a workspace, and look up its experiments."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.experiment_locks import is_at_work
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.run_row import State
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.workspace import Workspace, existing_workspace, read_ledger_settings
+
+
+@contextmanager
+def opened(folder: Path) -> Iterator[tuple[Workspace, Ledger]]:
+    """Open an existing workspace and its ledger.
+
+    Raises:
+        WorkspaceError: the workspace does not exist.
+    """
+    workspace = existing_workspace(folder)
+    engine = open_engine(workspace.database, read_ledger_settings(workspace))
+    ledger = Ledger(engine, CheckpointFolder(workspace.checkpoints))
+    try:
+        yield workspace, ledger
+    finally:
+        ledger.dispose()
+
+
+def find_experiment(ledger: Ledger, name: str) -> Experiment:
+    """Return an experiment.
+
+    Raises:
+        UserError: no experiment has this name.
+    """
+    found = ledger.experiment(name)
+    if found is None:
+        known = ", ".join(e.name for e in ledger.experiments()) or "none"
+        raise UserError(f"no experiment {name!r} in this workspace. Available: {known}")
+    return found
+
+
+def state_of(ledger: Ledger, experiment: Experiment) -> str:
+    """Return the state of an experiment, or `abandoned` if its process has died."""
+    if experiment.state == State.RUNNING and not is_at_work(ledger.engine, experiment.name):
+        return State.ABANDONED
+    return experiment.state

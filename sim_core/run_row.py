@@ -1,0 +1,124 @@
+"""A run as the ledger returns it, and the states of runs and experiments."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from enum import StrEnum
+from typing import Annotated, Any
+
+from pydantic import (
+    AfterValidator,
+    BeforeValidator,
+    ConfigDict,
+    Field,
+    StrictFloat,
+    StrictInt,
+    StrictStr,
+    with_config,
+)
+
+MAX_STEPS = 10_000_000
+"""The upper limit of `simulation.steps`."""
+
+
+class State(StrEnum):
+    """The state of a run or an experiment, as it is stored."""
+
+    PLANNED = "planned"
+    RUNNING = "running"
+    FINISHED = "finished"
+    FAILED = "failed"
+    QUARANTINED = "quarantined"
+    """A run whose rows are invalid."""
+    INTERRUPTED = "interrupted"
+    """An experiment whose command was stopped."""
+    ABANDONED = "abandoned"
+    """A running experiment whose process has died. Never stored."""
+
+
+ENDED = (State.FINISHED, State.FAILED, State.QUARANTINED)
+
+
+def _printable(text: str) -> str:
+    if not text.isprintable():
+        raise ValueError("contains a control character")
+    return text
+
+
+def _state(word: str) -> State | str:
+    return next((state for state in State if state == word), word)
+
+
+Text = Annotated[StrictStr, AfterValidator(_printable)]
+StoredState = Annotated[Text, Field(min_length=1, max_length=40), AfterValidator(_state)]
+"""A `State`. An unknown word stays text: it is displayed but otherwise ignored."""
+Hash = Annotated[StrictStr, Field(pattern=r"^[0-9a-f]{64}$")]
+Count = Annotated[StrictInt, Field(ge=0)]
+Seconds = Annotated[StrictFloat, Field(ge=0)]
+
+
+@with_config(ConfigDict(allow_inf_nan=False))
+@dataclass(frozen=True)
+class RunRow(Mapping[str, Any]):
+    """A run of an experiment, with its result at that experiment's horizon.
+
+    It is a mapping too, since that is how the validation rules of plug-ins read it.
+    """
+
+    id: int
+    run_key: Hash
+    config: dict[str, Any]
+    seed: Count
+    replicate: Count
+    model_version: Text
+    detail: Text
+    """Unknown values are reported by `verify` and validation."""
+    epoch: Count
+    state: StoredState
+    steps: Annotated[StrictInt, Field(ge=0, le=MAX_STEPS)]
+    head: Text | None
+    claimed_at: Seconds | None
+    wall_seconds: Seconds
+    cpu_seconds: Seconds
+    peak_rss_mb: Seconds
+    error: StrictStr | None
+    tries: Count
+    point: Count
+    horizon: Annotated[StrictInt, Field(ge=1, le=MAX_STEPS)]
+    mlflow_run_id: Text | None
+    published: bool
+    summary: dict[str, StrictFloat | None] | None
+    summary_head: Text | None
+    validated: Hash | None
+    details: Annotated[dict[str, Any], BeforeValidator(lambda found: found or {})]
+    """What the model said about the run, see `Progress.details`."""
+
+    @property
+    def has_result(self) -> bool:
+        """Whether the run has reached the horizon."""
+        return self.summary is not None
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether it has a result that counts. Another experiment may be extending it."""
+        return self.has_result and self.state != State.QUARANTINED
+
+    @property
+    def metrics(self) -> dict[str, float | None]:
+        """The model's metrics at the horizon; none without a result."""
+        return self.summary or {}
+
+    @property
+    def steps_done(self) -> int:
+        """Committed steps up to the horizon."""
+        return min(self.steps, self.horizon)
+
+    def __getitem__(self, column: str) -> Any:
+        return vars(self)[column]
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(vars(self))
+
+    def __len__(self) -> int:
+        return len(vars(self))
