@@ -125,11 +125,11 @@ class LedgerUnreadable(WorkspaceError):
 
 
 class LedgerVersion(WorkspaceError):
-    """The ledger has the schema of another quorumlab version."""
+    """The ledger has the schema of a newer or unreleased quorumlab version."""
 
     message = (
-        "{place} was written by another version of quorumlab (schema {found}, this one reads "
-        "{expected}). Use that version, or choose another workspace"
+        "{place} was written by {another} version of quorumlab (schema {found}, this one reads "
+        "{expected}) and is unchanged. Use that version, or choose another workspace"
     )
 
 

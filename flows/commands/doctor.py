@@ -32,9 +32,10 @@ from quorumlab.sim_core.errors import (
     WorkspaceError,
 )
 from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.migrations.upgrade import schema_of
 from quorumlab.sim_core.ledger.retention import damage, find_garbage, size_of
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import missing_parts, refuse_unknown, schema_of
+from quorumlab.sim_core.ledger.tables import HEAD, missing_parts
 from quorumlab.sim_core.messages import shortened, without_logins
 from quorumlab.sim_core.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
@@ -246,7 +247,7 @@ def _check_tables(
 ) -> Iterator[CheckResult]:
     place, size = ledger.engine.url.render_as_string(hide_password=True), size_of(ledger.engine)
     with ledger.reading() as connection:
-        refuse_unknown(schema_of(connection), place)
+        is_old = schema_of(connection, place) not in (None, HEAD)
         broken, missing = damage(connection), missing_parts(connection)
     if broken:
         advice = "Restore a backup; quorumlab verify names the runs that are intact"
@@ -255,6 +256,10 @@ def _check_tables(
         log = f"write-ahead log {size.log / MEGABYTE:,.1f} MB"
         found = f"{place}, {size.database / MEGABYTE:,.1f} MB, {log}"
         yield CheckResult("ledger", "ok", found)
+    if is_old:
+        advice = "The next command upgrades them, for example quorumlab status"
+        yield CheckResult("ledger tables", "warn", "written by an earlier release", advice)
+        return
     for name, statement in missing.items():
         yield CheckResult("ledger tables", "problem", f"{name} is missing", f"{statement};")
     if not any(statement.startswith("CREATE TABLE") for statement in missing.values()):

@@ -4,20 +4,28 @@ from __future__ import annotations
 
 import logging
 import os
+import shutil
+import sqlite3
+import tempfile
 import time
+import weakref
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, Engine, create_engine, event
+from sqlalchemy import Connection, Engine, NullPool, create_engine, event
 from sqlalchemy.engine import ExceptionContext, make_url
 from sqlalchemy.exc import DatabaseError
 
 from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.config.ledger import checked_url
 from quorumlab.sim_core.errors import ConfigurationError, LedgerUnreachable, LedgerUnreadable
+from quorumlab.sim_core.ledger.migrations.upgrade import schema_of, upgrade
 from quorumlab.sim_core.ledger.row_checks import read_json
-from quorumlab.sim_core.ledger.tables import create_tables, refuse_other_file
+from quorumlab.sim_core.ledger.sqlite_files import connect_read_only, copy_database, is_read_only
+from quorumlab.sim_core.ledger.tables import HEAD
 from quorumlab.sim_core.messages import shortened
 from quorumlab.sim_core.operations import Operations
 
@@ -44,36 +52,81 @@ def open_engine(
 ) -> Engine:
     """Return an engine on the ledger: in SQLite the file `path`, which PostgreSQL ignores.
 
-    Missing tables are created. With `as_it_is`, nothing is changed.
+    Missing tables are created, and those of an earlier release are migrated. With `as_it_is`,
+    nothing is changed.
 
     A connection with the option `{"readonly": True}` takes no lock, sees one
     state of the database, and its statements have a time limit.
 
     Raises:
-        WorkspaceError: the file cannot be opened, or is from another version of this program.
+        WorkspaceError: the file cannot be opened, or is from a newer version of this program.
         ServiceUnavailable: PostgreSQL does not answer.
     """
     settings = settings or SqliteLedger()
     if isinstance(settings, SqliteLedger):
-        refuse_other_file(path)
-        engine = _sqlite_engine(path, settings, as_it_is=as_it_is)
-    else:
-        engine = _postgres_engine(settings)
-    is_file = engine.dialect.name == "sqlite"
-    place = str(path) if is_file else engine.url.render_as_string(hide_password=True)
+        try:
+            return _open_file(path, settings, as_it_is=as_it_is)
+        except (DatabaseError, UnicodeDecodeError, sqlite3.Error, OSError) as error:
+            raise LedgerUnreadable(place=path, reason=_reason(error)) from error
+    engine = _postgres_engine(settings)
+    place = engine.url.render_as_string(hide_password=True)
     try:
-        if not as_it_is:
-            create_tables(engine, place)
-        elif not is_file:
-            engine.connect().close()
-    except (DatabaseError, UnicodeDecodeError) as error:
-        engine.dispose()
-        reason = shortened(
-            str(getattr(error, "orig", "its schema is not valid text")).strip(), MAX_REASON
-        )
-        kind = LedgerUnreadable if is_file else LedgerUnreachable
-        raise kind(place=place, reason=reason) from error
+        with _disposed_on_error(engine):
+            if _schema(engine, place) != HEAD and not as_it_is:
+                upgrade(engine, place)
+    except DatabaseError as error:
+        raise LedgerUnreachable(place=place, reason=_reason(error)) from error
     return engine
+
+
+def _open_file(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Engine:
+    reader = _sqlite_engine(path, settings, read_from=path)
+    found = _schema(reader, str(path)) if path.exists() else None
+    needs_upgrade = found != HEAD and not as_it_is
+    if is_read_only(path):
+        return _upgraded_copy(path, settings) if needs_upgrade else reader
+    engine = _sqlite_engine(path, settings, as_it_is=as_it_is)
+    with _disposed_on_error(engine):
+        if needs_upgrade:
+            upgrade(engine, str(path), file_to_copy=path)
+        elif not as_it_is:
+            engine.connect().close()
+    return engine
+
+
+def _upgraded_copy(path: Path, settings: SqliteLedger) -> Engine:
+    """Return an engine that reads a temporary, upgraded copy of a read-only ledger."""
+    copy = Path(tempfile.mkdtemp(prefix="quorumlab-")) / path.name
+    reader = _sqlite_engine(path, settings, read_from=copy)
+    weakref.finalize(reader, shutil.rmtree, copy.parent, ignore_errors=True)
+    copy_database(path, copy)
+    copy.chmod(0o600)
+    writer = _sqlite_engine(copy, settings)
+    try:
+        upgrade(writer, f"a temporary copy of the read-only {path}")
+    finally:
+        writer.dispose()
+    return reader
+
+
+def _schema(engine: Engine, place: str) -> int | None:
+    with engine.execution_options(readonly=True).connect() as connection:
+        return schema_of(connection, place)
+
+
+@contextmanager
+def _disposed_on_error(engine: Engine) -> Iterator[None]:
+    try:
+        yield
+    except BaseException:
+        engine.dispose()
+        raise
+
+
+def _reason(error: Exception) -> str:
+    if isinstance(error, UnicodeDecodeError):
+        return "its schema is not valid text"
+    return shortened(str(getattr(error, "orig", error)).strip(), MAX_REASON)
 
 
 def postgres_url(settings: PostgresLedger) -> str:
@@ -98,12 +151,18 @@ def _as_json(value: Any) -> str:
     return msgspec.json.encode(value).decode()
 
 
-def _sqlite_engine(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Engine:
+def _sqlite_engine(
+    path: Path, settings: SqliteLedger, *, as_it_is: bool = False, read_from: Path | None = None
+) -> Engine:
+    """Return an engine on a file. With `read_from`, it reads that file instead and cannot write."""
+    connections: dict[str, Any] = {"connect_args": {"timeout": settings.lock_timeout_seconds}}
+    if read_from is not None:
+        connections = {"creator": lambda: connect_read_only(read_from), "poolclass": NullPool}
     engine = create_engine(
         f"sqlite:///{path}",
-        connect_args={"timeout": settings.lock_timeout_seconds},
         json_serializer=_as_json,
         json_deserializer=read_json,
+        **connections,
     )
     pragmas = {
         "busy_timeout": int(settings.lock_timeout_seconds * 1000),
@@ -114,7 +173,7 @@ def _sqlite_engine(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Eng
         "temp_store": settings.temp_store,
         "wal_autocheckpoint": settings.wal_checkpoint_pages,
     }
-    if as_it_is:
+    if as_it_is or read_from is not None:
         del pragmas["journal_mode"]  # the only one that is written into the file
 
     @event.listens_for(engine, "connect")

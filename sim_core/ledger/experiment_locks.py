@@ -8,10 +8,10 @@ from __future__ import annotations
 
 import fcntl
 import hashlib
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import IO
 
 from sqlalchemy import Connection, Engine, text
 from sqlalchemy.exc import DBAPIError
@@ -23,7 +23,9 @@ FOLDER = "drivers"
 def present(engine: Engine, experiment: str) -> Iterator[None]:
     """Mark an experiment as running in this process until the block ends."""
     if engine.dialect.name == "sqlite":
-        with _lock_file(engine, experiment) as file:
+        path = _lock_path(engine, experiment)
+        path.parent.mkdir(exist_ok=True)
+        with path.open("a+") as file:  # on NFS, a shared lock needs read access
             fcntl.flock(file, fcntl.LOCK_SH)
             yield
         return
@@ -35,7 +37,10 @@ def present(engine: Engine, experiment: str) -> Iterator[None]:
 def is_at_work(engine: Engine, experiment: str) -> bool:
     """Return whether some process works on an experiment."""
     if engine.dialect.name == "sqlite":
-        with _lock_file(engine, experiment) as file:
+        path = _lock_path(engine, experiment)
+        if not path.exists():
+            return False
+        with path.open("a+" if os.access(path, os.W_OK) else "r") as file:
             try:
                 fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
@@ -46,10 +51,8 @@ def is_at_work(engine: Engine, experiment: str) -> bool:
         return not connection.execute(taken, {"key": _key(experiment)}).scalar_one()
 
 
-def _lock_file(engine: Engine, experiment: str) -> IO[str]:
-    folder = Path(str(engine.url.database)).parent / FOLDER
-    folder.mkdir(exist_ok=True)
-    return (folder / experiment).open("a+")  # on NFS, a shared lock needs read access
+def _lock_path(engine: Engine, experiment: str) -> Path:
+    return Path(str(engine.url.database)).parent / FOLDER / experiment
 
 
 @contextmanager

@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Table, func, null, select, text, update
+from sqlalchemy import Connection, Table, func, select, text, update
 from sqlalchemy.dialects import postgresql, sqlite
 
 from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs
@@ -176,7 +176,7 @@ class ExperimentTables(Database):
                 SUMMARIES.c.metrics.label("summary"),
                 SUMMARIES.c.head.label("summary_head"),
                 SUMMARIES.c.validated,
-                null().label("details"),
+                SUMMARIES.c.details,
             )
             .join(EXPERIMENT_RUNS, EXPERIMENT_RUNS.c.run == RUNS.c.id)
             .outerjoin(

@@ -49,6 +49,7 @@ class _Experiment(_Row):
     validation: dict[str, Any] | None
     created_at: Seconds
     updated_at: Seconds
+    metrics: dict[str, Any] | None
 
 
 RUNS = TypeAdapter(list[RunRow])
@@ -106,7 +107,7 @@ def model_of(run: Mapping[str, Any]) -> Model:
         LedgerFailed: its configuration names no model.
         ConfigurationError: the model is not installed.
     """
-    name = run["config"].get("model")
+    name = run["config"].get("model", "network")  # the only model of the first release
     if not isinstance(name, str):
         raise damaged(f"run {run['run_key'][:12]}", "config", "it names no model")
     return load_model(name)

@@ -245,6 +245,7 @@ class Ledger(ExperimentTables):
                 "horizon": segment.next_step,
                 "head": segment.head.hex(),
                 "metrics": segment.metrics,
+                "details": dict(segment.details) or None,
             }
             for claim, segment, _ in written
         ]

@@ -1,4 +1,4 @@
-"""The ledger's tables, their creation and schema version checks.
+"""The ledger's tables.
 
 The columns of an entry's table are `run` and the fields of its record, in this order; arrays are stored as
 the record's own bytes (little-endian), so that digests can be recomputed from rows.
@@ -6,10 +6,7 @@ the record's own bytes (little-endian), so that digests can be recomputed from r
 
 from __future__ import annotations
 
-import sqlite3
-from contextlib import closing
 from functools import cache
-from pathlib import Path
 from typing import Any
 
 from sqlalchemy import (
@@ -17,18 +14,15 @@ from sqlalchemy import (
     BigInteger,
     Column,
     Connection,
-    Engine,
     Float,
     LargeBinary,
     String,
     Table,
     inspect,
-    text,
 )
 from sqlalchemy.schema import CreateIndex, CreateTable
 from sqlmodel import Field, SQLModel
 
-from quorumlab.sim_core.errors import LedgerUnreadable, LedgerVersion
 from quorumlab.sim_core.model_registry import MODELS, load_model
 from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind
 
@@ -48,6 +42,8 @@ class Experiment(SQLModel, table=True):
     validation: dict[str, Any] | None = Field(default=None, sa_column=Column(JSON))
     created_at: float
     updated_at: float
+    metrics: dict[str, Any] | None = Field(default=None, sa_column=Column(JSON(none_as_null=True)))
+    """The model's descriptions of its metrics, by name."""
 
 
 class Run(SQLModel, table=True):
@@ -99,6 +95,8 @@ class Summary(SQLModel, table=True):
     metrics: dict[str, Any] = Field(sa_column=Column(JSON, nullable=False))
     validated: str | None = None
     """Fingerprint of the run when it last passed validation; see `validation.changed_runs`."""
+    details: dict[str, Any] | None = Field(default=None, sa_column=Column(JSON(none_as_null=True)))
+    """What the model said about the run, see `Progress.details`."""
 
 
 class CheckpointFile(SQLModel, table=True):
@@ -171,76 +169,8 @@ def all_tables() -> tuple[Table, ...]:
     return (EXPERIMENTS, RUNS, EXPERIMENT_RUNS, SUMMARIES, CHECKPOINTS, *row_tables())
 
 
-HEAD = 7
-"""Schema version. Increment it whenever the tables or the stored settings change."""
-VERSION_TABLE = "alembic_version"
-"""Alembic can take over once a released schema changes."""
-CREATE_LOCK = 0x71756F72
-"""Key of the PostgreSQL advisory lock that serialises table creation."""
-
-
-def create_tables(engine: Engine, place: str) -> None:
-    """Create the tables of a new database, in one transaction.
-
-    Raises:
-        WorkspaceError: the database has another schema.
-    """
-    with engine.execution_options(readonly=True).connect() as connection:
-        if schema_of(connection) == HEAD:
-            return
-    with engine.begin() as connection:
-        if connection.dialect.name == "postgresql":
-            connection.execute(text("SELECT pg_advisory_xact_lock(:n)"), {"n": CREATE_LOCK})
-        found = schema_of(connection)
-        refuse_unknown(found, place)
-        if found is None:
-            SQLModel.metadata.create_all(connection, tables=all_tables())
-            connection.execute(
-                text(f"CREATE TABLE {VERSION_TABLE} (version_num VARCHAR(32) NOT NULL PRIMARY KEY)")
-            )
-            connection.execute(
-                text(f"INSERT INTO {VERSION_TABLE} VALUES (:head)"),  # noqa: S608 - a constant
-                {"head": str(HEAD)},
-            )
-        if connection.dialect.name == "sqlite":  # can be read without changing the file
-            connection.execute(text(f"PRAGMA user_version={HEAD}"))
-
-
-def schema_of(connection: Connection) -> int | None:
-    """Return the schema version, or None if the database has no tables yet."""
-    if connection.dialect.name == "sqlite":
-        return int(connection.execute(text("PRAGMA user_version")).scalar_one()) or None
-    if not inspect(connection).has_table(VERSION_TABLE):
-        return None
-    statement = text(f"SELECT version_num FROM {VERSION_TABLE}")  # noqa: S608 - a constant
-    found = str(connection.execute(statement).scalar_one())
-    return int(found) if found.isdecimal() else HEAD + 1
-
-
-def refuse_unknown(found: int | None, place: str) -> None:
-    """Check that this program can read a schema.
-
-    Raises:
-        WorkspaceError: the schema version differs.
-    """
-    if found is not None and found != HEAD:
-        raise LedgerVersion(place=place, found=found, expected=HEAD)
-
-
-def refuse_other_file(path: Path) -> None:
-    """Check the schema version of a SQLite file without modifying it.
-
-    Raises:
-        WorkspaceError: the version differs, or the file is not a database.
-    """
-    if not path.exists():
-        return
-    try:
-        with closing(sqlite3.connect(f"{path.absolute().as_uri()}?mode=ro", uri=True)) as file:
-            (found,) = file.execute("PRAGMA user_version").fetchone()
-    except sqlite3.Error as error:
-        raise LedgerUnreadable(place=path, reason=error) from error
-    refuse_unknown(found or None, str(path))
+HEAD = 8
+"""Schema version. A change of the tables needs a new one, and a revision in `migrations`."""
 
 
 def missing_parts(connection: Connection) -> dict[str, str]:

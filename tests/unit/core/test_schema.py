@@ -1,4 +1,4 @@
-"""Ledgers of other versions of the program are refused."""
+"""Ledgers of unknown versions of the program are refused."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.tables import HEAD
 
 
-@pytest.mark.parametrize("version", [HEAD + 1, HEAD - 1])
+@pytest.mark.parametrize("version", [HEAD + 1, 5])
 def test_ledger_of_an_unknown_version_is_refused_and_not_changed(
     tmp_path: Path, open_ledger, version: int
 ):

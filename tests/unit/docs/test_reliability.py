@@ -36,5 +36,6 @@ def test_the_matrix_reaches_every_fault_point_of_the_code() -> None:
     )
     matrix = (ROOT / "tests" / "nightly" / "faults" / "test_matrix.py").read_text("utf-8")
     points = set(re.findall(r'^ +fault_point\("(.+)"\)', code, re.MULTILINE))
+    points -= {"upgrade.copied", "upgrade.migrated"}  # see tests/integration/releases
     assert points
     assert points == set(re.findall(r'"([a-z.]+):[\d{]', matrix))

@@ -1,0 +1,1 @@
+"""Upgrades of ledgers that earlier releases wrote."""

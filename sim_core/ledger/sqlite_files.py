@@ -1,0 +1,38 @@
+"""Read and copy SQLite files without changing them."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+from quorumlab.sim_core.fault_points import fault_point
+
+
+def is_read_only(path: Path) -> bool:
+    """Return whether a database exists that cannot be written. SQLite writes beside it too."""
+    return path.is_file() and not (os.access(path, os.W_OK) and os.access(path.parent, os.W_OK))
+
+
+def connect_read_only(path: Path) -> sqlite3.Connection:
+    """Return a connection that cannot write. Use it for one transaction only."""
+    # Even a reader creates the write-ahead log, unless it is told that nobody writes.
+    is_at_rest = is_read_only(path) and not path.with_name(f"{path.name}-wal").exists()
+    address = f"{path.absolute().as_uri()}?mode=ro&immutable={int(is_at_rest)}"
+    return sqlite3.connect(address, uri=True, check_same_thread=False)
+
+
+def copy_database(source: Path, target: Path) -> None:
+    """Copy what is committed, the write-ahead log included. The target appears whole or not at all."""
+    partial = target.with_name(f".{target.name}.partial")
+    try:
+        partial.write_bytes(b"")
+        with closing(connect_read_only(source)) as old, closing(sqlite3.connect(partial)) as new:
+            old.backup(new)
+        fault_point("upgrade.copied")
+        shutil.copymode(source, partial)
+        partial.replace(target)
+    finally:
+        partial.unlink(missing_ok=True)
