@@ -129,7 +129,7 @@ services:
   ray-head:
     <<: *ray
     profiles: [ray]
-    command: [ray, start, --head, --block, --port=6379, --num-cpus=0, --dashboard-agent-listen-port=52365]
+    command: [quorumlab, ray, start, --head, --block, --port=6379, --num-cpus=0, --dashboard-agent-listen-port=52365]
 
   ray-worker:
     <<: *ray

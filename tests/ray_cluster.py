@@ -19,7 +19,7 @@ PATIENCE_SECONDS = 120.0
 ANY_PORTS = ("--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0")
 PATIENT = {"RAY_agent_register_timeout_ms": "180000", "RAY_worker_register_timeout_seconds": "180"}
 """Ray's default registration timeout of 30 seconds is too short on a busy machine."""
-SMALL = ("--object-store-memory=80000000", "--disable-usage-stats", "--block")
+SMALL = ("--object-store-memory=80000000", "--block")
 
 
 class RayCluster:
@@ -57,7 +57,7 @@ class RayCluster:
         clean = {k: v for k, v in os.environ.items() if not k.startswith(("RAY_", "COV_"))}
         with log.open("w") as output:
             node = subprocess.Popen(
-                [str(COMMAND.parent / "ray"), "start", *argv, *SMALL],
+                [str(COMMAND), "ray", "start", *argv, *SMALL],
                 env=clean | PATIENT | self.environment,
                 stdin=subprocess.DEVNULL,
                 stdout=output,

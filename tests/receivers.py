@@ -20,6 +20,12 @@ class Receiver:
         receiver = self
 
         class Handler(BaseHTTPRequestHandler):
+            def do_GET(self) -> None:
+                self.keep()
+
+            def do_CONNECT(self) -> None:
+                self.keep()
+
             def do_POST(self) -> None:
                 self.keep()
 
@@ -27,7 +33,7 @@ class Receiver:
                 self.keep()
 
             def keep(self) -> None:
-                body = self.rfile.read(int(self.headers["Content-Length"]))
+                body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 receiver.received.append((self.command, self.path, body))
                 self.send_response(receiver.status)
                 self.end_headers()

@@ -11,7 +11,7 @@ auth:
 idle_timeout_minutes: 5
 head_start_ray_commands:
   - ~/quorumlab/.venv/bin/ray stop
-  - set -a && . ~/ray.env && ~/quorumlab/.venv/bin/ray start --head --port=6379 --num-cpus=0 --autoscaling-config=~/ray_bootstrap_config.yaml
+  - set -a && . ~/ray.env && RAY_USAGE_STATS_ENABLED=0 ~/quorumlab/.venv/bin/quorumlab ray start --head --port=6379 --num-cpus=0 --autoscaling-config=~/ray_bootstrap_config.yaml
 worker_start_ray_commands:
   - ~/quorumlab/.venv/bin/ray stop
   - set -a && . ~/ray.env && ~/quorumlab/.venv/bin/ray start --address=$RAY_HEAD_IP:6379 --num-cpus=2

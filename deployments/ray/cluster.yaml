@@ -24,7 +24,7 @@ docker:
     - --pids-limit=1024
 head_start_ray_commands:
   - ray stop
-  - ray start --head --port=6379 --num-cpus=0 --autoscaling-config=~/ray_bootstrap_config.yaml
+  - RAY_USAGE_STATS_ENABLED=0 quorumlab ray start --head --port=6379 --num-cpus=0 --autoscaling-config=~/ray_bootstrap_config.yaml
 worker_start_ray_commands:
   - ray stop
   - ray start --address=$RAY_HEAD_IP:6379 --num-cpus=2

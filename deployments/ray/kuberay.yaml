@@ -48,7 +48,9 @@ spec:
             volumeMounts: &mounts
               - {name: tmp, mountPath: /tmp}
               - {name: shm, mountPath: /dev/shm}
+              - {name: quiet, mountPath: /tmp/ray_bootstrap_config.yaml, subPath: empty, readOnly: true}
         volumes: &volumes
+          - {name: quiet, configMap: {name: ray-quiet}}
           - {name: tmp, emptyDir: {sizeLimit: 8Gi}}
           - {name: shm, emptyDir: {medium: Memory, sizeLimit: 1Gi}} # the object store
   workerGroupSpecs:
@@ -96,3 +98,8 @@ spec:
   policyTypes: [Egress]
   egress: # the Kubernetes API; fill in its address in your cluster
     - ports: [{port: 443}, {port: 6443}]
+---
+apiVersion: v1
+kind: ConfigMap # with this file in its home, Ray asks no cloud metadata address
+metadata: {name: ray-quiet, namespace: quorumlab}
+data: {empty: "{}"}

@@ -107,6 +107,25 @@ def dashboard(
     serve_dashboard(workspace, Console(), port=port)
 
 
+@app.command(
+    rich_help_panel=PANEL,
+    context_settings={
+        "allow_extra_args": True,
+        "ignore_unknown_options": True,
+        "allow_interspersed_args": False,
+    },
+    options_metavar="start [RAY'S OPTIONS]",
+)
+def ray(context: typer.Context) -> None:
+    """Run Ray's command line, without usage reports or cloud detection."""
+    from ray.scripts.scripts import cli
+
+    from quorumlab.tasks.execution.quiet_ray import quiet_ray
+
+    with quiet_ray():
+        cli(context.args, prog_name="quorumlab ray")
+
+
 @app.command(rich_help_panel=PANEL)
 def reconcile(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,

@@ -32,6 +32,7 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, Executor
+from quorumlab.tasks.execution.quiet_ray import quiet_ray, token_file
 from quorumlab.tasks.execution.ray_worker import program, simulate_on_node
 from quorumlab.tasks.execution.utilisation import WorkerId
 from quorumlab.tasks.machine import usable_processors
@@ -201,7 +202,7 @@ def find_token() -> None:
     """
     if "RAY_AUTH_MODE" in os.environ:
         return
-    file = Path(os.environ.get("RAY_AUTH_TOKEN_PATH") or "~/.ray/auth_token").expanduser()
+    file = token_file()
     if not os.environ.get("RAY_AUTH_TOKEN") and not file.is_file():
         raise UserError(
             f"executor=ray_cluster: no token in RAY_AUTH_TOKEN or {file}. Set the one that the cluster was "
@@ -227,6 +228,7 @@ def _start_local(config: ExecutorConfig) -> None:
             ExecutorStartError,
             address="local",
             num_cpus=n_cpus(config),
+            resources={"TPU": 0},  # Ray would ask a metadata address about a TPU
             object_store_memory=config.object_store_mb * 1024 * 1024,
             include_dashboard=config.dashboard,
         )
@@ -252,7 +254,8 @@ def _init(failure: type[ServiceUnavailable], place: str = "", **settings: Any) -
     import ray
 
     try:
-        ray.init(log_to_driver=False, logging_level=logging.ERROR, **settings)
+        with quiet_ray():
+            ray.init(log_to_driver=False, logging_level=logging.ERROR, **settings)
     except Exception as error:  # Ray also raises plain `Exception`
         raise failure(what="Ray", place=place, reason=first_line(error)) from error
 

@@ -1,0 +1,8 @@
+"""The project: the user's folder, with models, `conf/` and `prefect.yaml`."""
+
+from pathlib import Path
+
+
+def project_folder() -> Path:
+    """Return the folder that relative paths start from. Commands and deployed flows run in it."""
+    return Path.cwd()

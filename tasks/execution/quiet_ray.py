@@ -1,0 +1,62 @@
+"""Keep Ray from contacting anything outside the cluster.
+
+Even with usage statistics off, the API server of a head node asks the metadata addresses of three clouds
+unless `~/ray_bootstrap_config.yaml` exists. After `ray start` it also reports that statistics are off.
+"""
+
+from __future__ import annotations
+
+import os
+import site
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.user_folders import private_folder
+
+
+@contextmanager
+def quiet_ray() -> Iterator[None]:
+    """Make a head node that starts in this block quiet, unless the user has switched statistics on.
+
+    Only its API server gets another home; this process and the workers keep theirs. Ray has no setting
+    for that, so this wraps its private function that starts processes. It imports Ray.
+    """
+    if os.environ.setdefault("RAY_USAGE_STATS_ENABLED", "0") == "1":
+        yield
+        return
+    import ray._private.services
+
+    services: Any = ray._private.services  # noqa: SLF001
+    start, quiet = services.start_ray_process, _api_server_environment()
+
+    def start_quietly(command: list[str], process_type: str, *more: Any, **options: Any) -> Any:
+        if process_type == "dashboard":
+            options["env_updates"] = (options.get("env_updates") or {}) | quiet
+        return start(command, process_type, *more, **options)
+
+    services.start_ray_process = start_quietly
+    try:
+        yield
+    finally:
+        services.start_ray_process = start
+
+
+def token_file() -> Path:
+    """Return the file in which Ray looks for its token."""
+    return Path(os.environ.get("RAY_AUTH_TOKEN_PATH") or "~/.ray/auth_token").expanduser()
+
+
+def _api_server_environment() -> dict[str, str]:
+    home = private_folder() / "ray-home"
+    home.mkdir(exist_ok=True)
+    (home / "ray_bootstrap_config.yaml").write_text("{}\n")
+    environment = {
+        "HOME": str(home),
+        "RAY_USAGE_STATS_REPORT_URL": "",
+        "PYTHONUSERBASE": site.getuserbase(),  # Ray may be installed with `pip install --user`
+    }
+    if os.access(token_file(), os.R_OK):
+        environment["RAY_AUTH_TOKEN_PATH"] = str(token_file())
+    return environment

@@ -1,0 +1,89 @@
+"""Ray contacts nothing outside. A recording proxy on loopback gets what a failing test would send."""
+
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import pytest
+import requests
+
+from tests.ports import free_port
+from tests.program import COMMAND, kill_everything
+from tests.ray_cluster import PATIENCE_SECONDS, PATIENT, SMALL, TOKEN
+from tests.receivers import receiving
+
+LOCAL = """
+import os, time
+from quorumlab.sim_core.config import ExecutorConfig
+from quorumlab.tasks.execution.ray_executor import ray_executor
+with ray_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
+    import ray
+    print("home:", ray.get(ray.remote(lambda: os.environ["HOME"]).remote()))
+    time.sleep(600)
+"""
+
+
+@pytest.fixture
+def outside(monkeypatch):
+    """Yield the proxy for every host but this one. It forwards nothing."""
+    for name in list(os.environ):
+        if name.lower().endswith("_proxy") or name.startswith("RAY_"):
+            monkeypatch.delenv(name)
+    with receiving() as proxy:
+        for name in ("http_proxy", "https_proxy", "RAY_USAGE_STATS_REPORT_URL"):
+            monkeypatch.setenv(name, proxy.address)
+        with monkeypatch.context() as probing:  # Ray uses `requests`: see that it obeys the proxy
+            probing.setenv("no_proxy", "")
+            requests.get(f"{proxy.address}/probe", timeout=30)
+        assert proxy.received.pop() == ("GET", f"{proxy.address}/probe", b"")
+        monkeypatch.setenv("no_proxy", "127.0.0.1,localhost")
+        yield proxy
+
+
+def start_ray(command, home, ready, **environment):
+    """Run a command until Ray is past its usage statistics, and return the output."""
+    with tempfile.TemporaryDirectory() as short, Path(short, "output").open("w") as output:
+        environment |= PATIENT | {"HOME": str(home), "RAY_TMPDIR": short, "PYTHONUNBUFFERED": "1"}
+        process = subprocess.Popen(
+            command,
+            env=os.environ | environment,
+            stdout=output,
+            stderr=output,
+            start_new_session=True,
+        )
+        said, log = Path(output.name), Path(short, "ray/session_latest/logs/dashboard.log")
+        end = time.monotonic() + PATIENCE_SECONDS
+        try:
+            while ready not in said.read_text() or "reporting is disabled" not in log.read_text():
+                assert process.poll() is None, said.read_text()
+                assert time.monotonic() < end, said.read_text()
+                time.sleep(0.2)
+            time.sleep(1)  # the report would follow that line of the log
+        finally:
+            kill_everything(process)
+        return said.read_text()
+
+
+def test_local_ray_is_quiet_and_workers_keep_their_home(outside, tmp_path):
+    output = start_ray([sys.executable, "-P", "-c", LOCAL], tmp_path, ready="home:")
+    assert outside.received == []
+    assert f"home: {tmp_path}\n" in output
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_head_of_a_cluster_is_quiet_and_finds_its_token_at_home(outside, tmp_path):
+    (tmp_path / ".ray").mkdir()
+    (tmp_path / ".ray/auth_token").write_text(TOKEN)
+    head = ["--head", f"--port={free_port()}", "--num-cpus=0", "--include-dashboard=false"]
+    start_ray(
+        [COMMAND, "ray", "start", *head, *SMALL],
+        tmp_path,
+        ready="Ray runtime started",
+        RAY_AUTH_MODE="token",
+        RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER="0",  # on loopback
+    )
+    assert outside.received == []
+    assert {path.name for path in tmp_path.rglob("*")} == {".ray", "auth_token"}
