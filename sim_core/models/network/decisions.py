@@ -38,7 +38,7 @@ def stored_config(run: Run) -> NetworkConfig:
         ValidationError: the stored configuration is invalid.
     """
     stored = without_plugins(run["config"])
-    config = {key: part for key, part in stored.items() if key != "data"}
+    config = {key: part for key, part in stored.items() if key not in ("data", "reader")}
     simulation = config["simulation"] | {"steps": max(1, run["steps"])}
     return _configuration(json.dumps(config | {"simulation": simulation}))
 

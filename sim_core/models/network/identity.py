@@ -14,6 +14,7 @@ import numpy as np
 from quorumlab.sim_core.errors import ConfigurationError, DataError
 from quorumlab.sim_core.hashing import code_hash, content_hash, file_hash, library_versions
 from quorumlab.sim_core.messages import shown
+from quorumlab.sim_core.models.network.pin import file_hashes, read_pin
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic import data_files
 from quorumlab.sim_core.plugins import ENTRY_POINTS, PLUGINS, load, offers, package_of, plugins_in
@@ -25,10 +26,13 @@ FOLDER = Path(__file__).parents[2] / "network"
 def model_version() -> str:
     """Return a hash of the code in `network/` and the NumPy and Numba versions.
 
-    Comments, formatting, docstrings and error messages are ignored.
+    Comments, formatting, docstrings and error messages are ignored, and so are the edits that
+    the pin records as harmless.
     """
+    pin, files = read_pin(), file_hashes(FOLDER)
+    code = pin.version if files == pin.files else content_hash(files)
     libraries = {"numpy": np.__version__, "numba": numba.__version__}
-    return content_hash({"code": code_hash(FOLDER), **libraries})
+    return content_hash({"code": code, **libraries})
 
 
 def identity(config: NetworkConfig) -> dict[str, Any]:
@@ -47,6 +51,8 @@ def identity(config: NetworkConfig) -> dict[str, Any]:
     ):
         relevant[group].pop(key, None)
     relevant["data"] = data_hashes(config)
+    if corrections := read_pin().readers.get(config.traffic.kind):
+        relevant["reader"] = corrections
     if plugins := plugins_of(config):
         relevant[PLUGINS] = plugins
     return relevant
