@@ -1,0 +1,47 @@
+"""Settings in which a user's model describes its metrics."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any
+
+from pydantic import BeforeValidator, Field, field_validator
+
+from quorumlab.sim_core.metrics.meanings import Direction, Metric
+from quorumlab.sim_core.schema import Frozen
+
+
+class MetricConfig(Frozen):
+    """The description of a metric. It never affects a run."""
+
+    better: Direction = Direction.NEITHER
+    """Which values are better."""
+    unit: str = Field("", max_length=100)
+    """Unit in tables, sentences and charts."""
+    title: str = Field("", max_length=200)
+    """Title of its charts."""
+    phrase: str = Field("", max_length=200)
+    """Wording of a mean in verdicts, with `{}` for the number."""
+    share: bool = False
+    """Whether it is a share or a score from 0 to 1."""
+    main: bool = False
+    """If any metric is a main one, tables and comparisons show only the main ones by default."""
+
+    @field_validator("phrase")
+    @classmethod
+    def _has_one_place(cls, phrase: str) -> str:
+        if phrase and phrase.count("{}") != 1:
+            raise ValueError('expected one {} for the number, as in "customers wait {} minutes"')
+        return phrase
+
+    def meaning(self) -> Metric:
+        """Return the description. Other braces in the phrase stay text."""
+        parts = (part.replace("{", "{{").replace("}", "}}") for part in self.phrase.split("{}"))
+        phrase = "{}".join(parts)
+        return Metric(self.better, phrase, self.share, self.main, self.title, unit=self.unit)
+
+
+def _from_direction(given: Any) -> Any:
+    return {"better": given} if isinstance(given, str) else given
+
+
+DeclaredMetrics = dict[str, Annotated[MetricConfig, BeforeValidator(_from_direction)]]

@@ -1,0 +1,157 @@
+"""Expressions that turn a run's series into one number, such as `max(ill)` or `mean(ill[200:])`."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Callable, Container
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import ArrayLike, NDArray
+
+Floats = NDArray[np.float64]
+LENGTH = "length"
+"""The number of steps until a run stopped. It belongs to the run, not to one series."""
+OF_VALUES: dict[str, Callable[[Floats], Any]] = {
+    "max": np.max,
+    "min": np.min,
+    "mean": np.mean,
+    "sum": np.sum,
+    "first": lambda values: values[0],
+    "last": lambda values: values[-1],
+}
+OF_STEPS: dict[str, Callable[[Floats], Any]] = {"argmax": np.argmax, "argmin": np.argmin}
+FUNCTIONS = (*OF_VALUES, *OF_STEPS)
+OPERATORS: dict[str, np.ufunc] = {
+    "<=": np.less_equal,
+    ">=": np.greater_equal,
+    "==": np.equal,
+    "!=": np.not_equal,
+    "<": np.less,
+    ">": np.greater,
+}
+NUMBER = r"[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?"
+CALL = re.compile(rf"({'|'.join(FUNCTIONS)})\((.+)\)", re.DOTALL)
+CONDITION = re.compile(rf"(.+?)({'|'.join(OPERATORS)}) *({NUMBER}) *", re.DOTALL)
+WINDOW = re.compile(r"(.+)\[ *(-?\d{1,8})? *: *(-?\d{1,8})? *\] *", re.DOTALL)
+FORMS = (
+    f"Write FUNCTION(NAME), FUNCTION(NAME[START:STOP]) or FUNCTION(NAME>NUMBER) with one of "
+    f"{', '.join(FUNCTIONS)}"
+)
+
+
+@dataclass(frozen=True)
+class Expression:
+    """A function of one series, or of a condition on it, over all steps or a window of them."""
+
+    function: str
+    series: str
+    window: tuple[int | None, int | None] | None = None
+    """First step, and the step after the last. Negative numbers count from the horizon."""
+    condition: tuple[str, float] | None = None
+    """Operator and number."""
+
+    @property
+    def is_step(self) -> bool:
+        """Whether the result is the number of a step."""
+        is_search = self.condition is not None and self.function in ("first", "last")
+        return is_search or self.function in OF_STEPS
+
+    def evaluate(
+        self, values: ArrayLike, *, steps: ArrayLike | None = None, horizon: int | None = None
+    ) -> float | None:
+        """Return the value for one run, or None if it is undefined.
+
+        Args:
+            values: The series `[n]` until the run stopped. Steps with NaN are left out.
+            steps: Their ascending numbers `[n]`; by default 0, 1, 2 and so on.
+            horizon: The step after the last of a run that does not stop early, if there is one.
+
+        >>> parse_expression("first(ill>1)").evaluate([1, 2, 3, 0])
+        1.0
+        >>> parse_expression("mean(dead[1:])").evaluate([0, 1, 5], horizon=5)
+        4.0
+        """
+        series = np.asarray(values, dtype=np.float64)
+        at = np.arange(len(series)) if steps is None else np.asarray(steps)
+        is_defined = ~np.isnan(series)
+        if not is_defined.any():
+            return None
+        length = int(at[-1]) + 1
+        series, at = series[is_defined], at[is_defined]
+        if self.window is not None:
+            start, stop = self._bounds(length, horizon)
+            carried = _later_steps(at, max(length, start), stop)
+            is_inside = (start <= at) & (at < stop)
+            series = np.concatenate([series[is_inside], np.full(len(carried), series[-1])])
+            at = np.concatenate([at[is_inside], carried])
+        return self._reduce(series, at)
+
+    def carries_forward(self, length: int, horizon: int | None = None) -> bool:
+        """Return whether the window uses the final state of a run for steps after it stopped."""
+        if self.window is None:
+            return False
+        start, stop = self._bounds(length, horizon)
+        return stop > max(start, length)
+
+    def _bounds(self, length: int, horizon: int | None) -> tuple[int, int]:
+        start, stop = self.window or (None, None)
+        end = max(length, horizon or 0)
+        first = max(0, end + start) if start and start < 0 else start or 0
+        if stop is None:
+            return first, max(end, first + 1) if horizon is None else end
+        if stop < 0:
+            return first, end + stop
+        return first, stop if horizon is None else min(stop, end)
+
+    def _reduce(self, series: Floats, at: NDArray[Any]) -> float | None:
+        if self.condition is not None:
+            operator, number = self.condition
+            holds = OPERATORS[operator](series, number)
+            if self.is_step and not holds.any():
+                return None
+            series = at[holds] if self.function in ("first", "last") else holds.astype(np.float64)
+        if not len(series):
+            return None
+        if self.function in OF_STEPS:
+            return float(at[OF_STEPS[self.function](series)])
+        with np.errstate(over="ignore", invalid="ignore"):  # infinities are values
+            found = float(OF_VALUES[self.function](series))
+            if self.function == "mean" and not math.isfinite(found):  # the sum may overflow
+                found = float(np.sum(series / len(series)))
+        return None if math.isnan(found) else found
+
+
+def _later_steps(at: NDArray[Any], start: int, stop: int) -> NDArray[Any]:
+    """Return the steps from `start` to `stop - 1` at which a series would have been recorded."""
+    every = max(1, int(np.median(np.diff(at)))) if len(at) > 1 else 1
+    return np.arange(start + (int(at[-1]) - start) % every, stop, every)
+
+
+def parse_expression(text: str, known: Container[str] = ()) -> Expression | None:
+    """Return the expression in a text, or None if it is not one.
+
+    A name in `known` is taken whole, even if it looks like a window or a condition.
+
+    >>> parse_expression("first(ill[10:] > 100)")
+    Expression(function='first', series='ill', window=(10, None), condition=('>', 100.0))
+    >>> parse_expression("max(age>65)", ["age>65"]).series, parse_expression("P(wait>5)")
+    ('age>65', None)
+    """
+    call = CALL.fullmatch(text.strip())
+    if call is None:
+        return None
+    function, name = call.groups()
+    window = condition = None
+
+    def is_name(part: str) -> bool:
+        return part in known or part.strip() in known
+
+    if not is_name(name) and (found := CONDITION.fullmatch(name)):
+        name, condition = found[1], (found[2], float(found[3]))
+    if not is_name(name) and (found := WINDOW.fullmatch(name)):
+        start, stop = (None if part is None else int(part) for part in found.group(2, 3))
+        name, window = found[1], (start, stop)
+    return Expression(function, name if name in known else name.strip(), window, condition)

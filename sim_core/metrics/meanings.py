@@ -1,0 +1,143 @@
+"""What the metrics of a model mean: direction, unit and wording."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from enum import StrEnum
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.metrics.expressions import Expression, parse_expression
+from quorumlab.sim_core.metrics.names import COST, PREFIX, RESERVED, RESOURCES
+
+MAX_SHOWN = 10
+"""Maximum number of metrics in summary tables when a model declares no main metrics."""
+
+
+class Direction(StrEnum):
+    """Whether higher or lower values of a metric are better."""
+
+    HIGHER = "higher"
+    LOWER = "lower"
+    NEITHER = "neither"
+    """Differences are reported as higher or lower, never as better or worse."""
+
+
+class Metric(NamedTuple):
+    """How to interpret and display a metric."""
+
+    better: Direction = Direction.NEITHER
+    phrase: str = ""
+    """Sentence template for a mean. Defaults to "METRIC is VALUE"."""
+    is_share: bool = False
+    """Whether it is a share or a score from 0 to 1."""
+    is_main: bool = False
+    """Whether summary tables show the metric by default."""
+    title: str = ""
+    """Chart title. Defaults to the metric's key."""
+    axis: str = ""
+    """Axis label. Defaults to the metric's key and unit."""
+    is_count: bool = False
+    """Whether the metric is a count per step. Charts show its cumulative sum."""
+    unit: str = ""
+
+
+RESOURCE_METRICS = dict.fromkeys(RESOURCES, Metric(Direction.LOWER)) | {
+    "steps_per_minute": Metric(Direction.HIGHER)
+}
+
+
+@dataclass(frozen=True)
+class Meanings:
+    """The metrics of an experiment."""
+
+    declared: Mapping[str, Metric] = field(default_factory=dict)
+    """What its model says about them."""
+    named: tuple[str, ...] = ()
+    """Metrics that the user has asked about."""
+    has_cost: bool = False
+
+    def of(self, name: str) -> Metric:
+        """Return a metric's description. An undeclared one has no preferred direction.
+
+        >>> meanings = Meanings({"ill": Metric(Direction.LOWER)})
+        >>> [str(meanings.of(name).better) for name in ("max(ill)", "argmax(ill)", "recall")]
+        ['lower', 'neither', 'neither']
+        """
+        if name == COST and self.has_cost:
+            return Metric(Direction.LOWER)
+        if name in RESOURCE_METRICS:
+            return RESOURCE_METRICS[name]
+        for key in (name, name.removeprefix(PREFIX)):
+            if key in self.declared:
+                return self.declared[key]
+        expression = parse_expression(name, self.declared)
+        return Metric() if expression is None else self._of_expression(expression)
+
+    def _of_expression(self, expression: Expression) -> Metric:
+        if expression.is_step or expression.condition is not None:
+            return Metric(is_share=expression.function == "mean")
+        series = self.declared.get(expression.series, Metric())
+        if expression.function == "sum":
+            return Metric(series.better)
+        return Metric(series.better, is_share=series.is_share, unit=series.unit)
+
+    def main(self, names: Iterable[str]) -> list[str]:
+        """Return the metrics among `names` that tables and comparisons show by default."""
+        present = dict.fromkeys(names)
+        asked = [*self.named, COST] if self.has_cost else self.named
+        chosen = [n for n, metric in self.declared.items() if metric.is_main and n in present]
+        if not chosen:
+            own = [
+                n for n in present if n not in RESOURCE_METRICS and not self._is_copy(n, present)
+            ]
+            chosen = sorted(own, key=lambda name: name not in self.declared)[:MAX_SHOWN]
+        return list(dict.fromkeys([*chosen, *(name for name in asked if name in present)]))
+
+    def _is_copy(self, name: str, present: Mapping[str, None]) -> bool:
+        """Return whether `metrics.NAME` only repeats NAME."""
+        own = name.removeprefix(PREFIX)
+        is_taken = own in RESOURCE_METRICS or (own == COST and self.has_cost)
+        return own != name and own in RESERVED and own in present and not is_taken
+
+    def heading(self, name: str) -> str:
+        """Return a metric's name with its unit.
+
+        >>> Meanings({"wait": Metric(unit="min")}).heading("max(wait)")
+        'max(wait) (min)'
+        """
+        unit = self.of(name).unit
+        return f"{name} ({unit})" if unit else name
+
+
+def merged(meanings: Iterable[Meanings]) -> Meanings:
+    """Return the meanings of several experiments. Where they disagree, the first holds."""
+    distinct = {id(each): each for each in meanings}.values()
+    declared: dict[str, Metric] = {}
+    for each in distinct:
+        declared |= {name: m for name, m in each.declared.items() if name not in declared}
+    named = dict.fromkeys(name for each in distinct for name in each.named)
+    return Meanings(declared, tuple(named), any(each.has_cost for each in distinct))
+
+
+def as_json(metrics: Mapping[str, Metric]) -> dict[str, dict[str, Any]]:
+    """Return descriptions as the ledger stores them, without default values."""
+    defaults = Metric()._asdict()
+    return {
+        name: {key: value for key, value in metric._asdict().items() if value != defaults[key]}
+        for name, metric in metrics.items()
+    }
+
+
+def directed(metrics: Iterable[str]) -> dict[str, Direction | None]:
+    """Parse NAME, NAME:higher and NAME:lower into a mapping from name to direction.
+
+    >>> directed(["sheep", "wolves:lower"])
+    {'sheep': None, 'wolves': <Direction.LOWER: 'lower'>}
+    """
+    found: dict[str, Direction | None] = {}
+    for metric in metrics:
+        name, _, better = metric.rpartition(":")
+        has_direction = bool(name) and better in (Direction.HIGHER, Direction.LOWER)
+        found[name if has_direction else metric] = Direction(better) if has_direction else None
+    return found

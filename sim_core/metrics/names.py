@@ -1,0 +1,46 @@
+"""Keep a model's metrics apart from the columns and metrics that quorumlab adds."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Container, Mapping
+from typing import TypeVar
+
+Value = TypeVar("Value")
+RESOURCES = ("steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds")
+"""Resource usage, recorded for every run."""
+COST = "cost"
+"""The weighted sum of metrics that `comparison.cost` defines."""
+COLUMNS = frozenset(
+    {"run", "run_id", "label", "replicate", "state", "step", "steps", "horizon", "error"}
+    | {"ledger_head", "ledger_rows"}
+)
+"""Columns of result tables that are not metrics."""
+RESERVED = COLUMNS | {COST, *RESOURCES}
+PREFIX = "metrics."
+"""Marks a model's metric whose name quorumlab uses too."""
+PREFIXES = re.compile(rf"\A({re.escape(PREFIX)})*")
+
+
+def stored_name(metric: str) -> str:
+    """Return the name under which a metric of a user's model is stored.
+
+    >>> stored_name("sheep"), stored_name("state"), stored_name("metrics.state")
+    ('sheep', 'metrics.state', 'metrics.metrics.state')
+    """
+    return PREFIX + metric if PREFIXES.sub("", metric) in RESERVED else metric
+
+
+def under_own_names(stored: Mapping[str, Value], taken: Container[str]) -> dict[str, Value]:
+    """Return metrics under their stored names and their own, except for names that are `taken`.
+
+    >>> under_own_names({"metrics.cost": 1, "metrics.state": 2, "label": 3}, COLUMNS)
+    {'cost': 1, 'metrics.cost': 1, 'metrics.state': 2, 'metrics.label': 3}
+    """
+    found: dict[str, Value] = {}
+    for name, value in stored.items():
+        own = name.removeprefix(PREFIX)
+        if own in RESERVED and own not in taken and own not in stored:
+            found[own] = value
+        found[PREFIX + name if name in taken else name] = value
+    return found
