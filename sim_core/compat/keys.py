@@ -1,0 +1,153 @@
+"""Configuration keys of earlier releases.
+
+A key that leaves the schema gets a line here, so that commands, studies and stored experiments that
+have it keep working. A key that changes results never leaves.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from copy import deepcopy
+from typing import Any
+
+from quorumlab.sim_core.compat.notes import note
+from quorumlab.sim_core.errors import ConfigurationError
+
+Values = dict[str, Any]
+RENAMED = {
+    "cost.blocked": "comparison.cost.benign_blocked",
+    "cost.missed": "comparison.cost.missed",
+    "executor.network_shards": "executor.partitions",
+    "ledger.busy_timeout_seconds": "ledger.lock_timeout_seconds",
+    "ledger.pool_timeout_seconds": "ledger.lock_timeout_seconds",
+}
+UNSET = {"ledger.pool_timeout_seconds": 30}
+"""Old defaults, other than null, that must not replace the value of the new key."""
+RENAMED_VALUES = {("profiling.kind", "objects"): "growth"}
+_REMOVED = {
+    "adaptation": "cpu_percent every_seconds memory_percent transaction_seconds",
+    "alerts": "cpu_spike driver_mb every_seconds growth_mb memory_spike most_per_hour "
+    "repeat_seconds window_seconds",
+    "cache": "compress memory_mb ttl_seconds warm_up warm_up_seconds",
+    "checkpoint": "compress keep",
+    "executor": "shard_runs",
+    "experiment": "fork",
+    "ledger": "attempts flush_seconds pool_recycle_seconds replica_url slow_query_seconds",
+    "limits": "max_flows max_nodes max_steps",
+    "logging": "backups console file max_mb sample",
+    "monitoring": "trace_runs",
+    "profiling": "runs",
+    "retention": "checkpoints",
+    "validation": "engine",
+}
+REMOVED = [f"{section}.{name}" for section, names in _REMOVED.items() for name in names.split()]
+"""Keys that tuned how work was done. They are accepted and have no effect."""
+REMOVED_SECTIONS = ("cache", "cost")
+"""Only the built-in model had them. Other models may use these names for their own settings."""
+NOT_IN_CONF = (*RENAMED, *REMOVED, "optimise.direction", "experiment.title")
+DIRECTIONS = {"maximise": "higher", "minimise": "lower"}
+
+
+def upgrade_settings(stored: Mapping[str, Any]) -> Values:
+    """Return the stored settings of any release with today's keys.
+
+    Of a search for several metrics, the first one remains.
+
+    >>> upgrade_settings({"cost": {"missed": 3, "blocked": None}, "checkpoint": {"keep": 2}})
+    {'checkpoint': {}, 'comparison': {'cost': {'missed': 3}}}
+    """
+    return _upgraded(stored)[0]
+
+
+def translate_settings(given: Mapping[str, Any]) -> Values:
+    """Return a user's settings with today's keys, and say what was translated.
+
+    Raises:
+        ConfigurationError: they ask for a search for several metrics.
+    """
+    if len(_listed(_section(given, "optimise").get("metric"))) > 1:
+        raise ConfigurationError(
+            "optimise.metric: a search has one metric. Bound the others with optimise.constraints, "
+            "or weigh them in comparison.cost and set optimise.metric=cost"
+        )
+    values, notes = _upgraded(given)
+    for text in notes:
+        note(text)
+    return values
+
+
+def allow_old_key(override: str) -> str:
+    """Let Hydra add a key that `conf/` no longer has, so that it reaches `translate_settings`.
+
+    >>> [allow_old_key(w) for w in ("checkpoint.keep=3", "cost={missed: 1}", "checkpoint.every=3")]
+    ['++checkpoint.keep=3', '++cost={missed: 1}', 'checkpoint.every=3']
+    """
+    key, _, value = override.partition("=")
+    keys = [key, *(f"{key}.{name}" for name in re.findall(r"[{,]\s*(\w+)\s*:", value))]
+    is_old = any(".".join(each.split(".")[:2]) in NOT_IN_CONF for each in keys)
+    return f"++{override}" if is_old else override
+
+
+def _upgraded(settings: Mapping[str, Any]) -> tuple[Values, list[str]]:
+    is_network = settings.get("model", "network") == "network"
+    values = deepcopy(dict(settings))
+    own = {} if is_network else {n: values.pop(n) for n in REMOVED_SECTIONS if n in values}
+    notes = [*_rename(values), *_join_direction(values), *_remove(values)]
+    return values | own, notes
+
+
+def _rename(values: Values) -> Iterator[str]:
+    for old, new in RENAMED.items():
+        section, name = old.split(".")
+        value = _section(values, section).pop(name, None)
+        if value not in (None, UNSET.get(old)):
+            *path, last = new.split(".")
+            place = values
+            for part in path:
+                place[part] = _section(place, part)
+                place = place[part]
+            place[last] = value
+            yield f"{old} is now {new}"
+    for (key, old), new in RENAMED_VALUES.items():
+        section, name = key.split(".")
+        if _section(values, section).get(name) == old:
+            values[section][name] = new
+            yield f"{key}={old} is now {key}={new}"
+
+
+def _join_direction(values: Values) -> Iterator[str]:
+    search = _section(values, "optimise")
+    if isinstance(search.get("metric"), list | tuple):
+        search["metric"] = next(iter(search["metric"]), None)
+    directions = _listed(search.pop("direction", None))
+    if directions and search.get("metric"):
+        if str(directions[0]) not in DIRECTIONS:
+            raise ConfigurationError("optimise.direction: expected maximise or minimise")
+        search["metric"] = f"{search['metric']}:{DIRECTIONS[directions[0]]}"
+        yield f"optimise.direction is now part of the metric: optimise.metric={search['metric']}"
+
+
+def _remove(values: Values) -> Iterator[str]:
+    found = []
+    for key in REMOVED:
+        section, name = key.split(".")
+        if name in _section(values, section):
+            del values[section][name]
+            found.append(key)
+    for section in REMOVED_SECTIONS:
+        if values.get(section) == {}:
+            del values[section]
+    if found:
+        yield f"no longer used, and ignored: {', '.join(found)}"
+
+
+def _section(values: Mapping[str, Any], name: str) -> Values:
+    found = values.get(name)
+    return found if isinstance(found, dict) else {}
+
+
+def _listed(value: Any) -> list[Any]:
+    if value is None:
+        return []
+    return list(value) if isinstance(value, list | tuple) else [value]
