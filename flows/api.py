@@ -53,6 +53,11 @@ class Results:
     """A row per point and metric: n, mean, 95 % t interval, standard deviation."""
     _results: ExperimentResults = field(repr=False)
 
+    @property
+    def warnings(self) -> list[str]:
+        """What the model's runs say against trusting the results."""
+        return self._results.warnings
+
     def compare(
         self,
         baseline: str | None = None,

@@ -23,8 +23,9 @@ from quorumlab.flows.environment import prepare_environment, workspace_folder
 from quorumlab.flows.prefect_flow import experiment
 from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
-from quorumlab.tasks.experiment_run import LISTENER, ExperimentRun, Outcome, ProgressListener
+from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect_artifacts import show_results
+from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 
 MAX_VERDICTS = 20
 
@@ -62,9 +63,9 @@ class OutcomeListener(ProgressListener):
 
     outcome: Outcome | None = None
 
-    def finished(self, outcome: Outcome, run: ExperimentRun) -> None:
+    def finished(self, outcome: Outcome, session: Session) -> None:
         """Store the outcome."""
-        del run
+        del session
         self.outcome = outcome
 
 

@@ -1,42 +1,30 @@
-"""An experiment from its points to its results: plan, execute, validate, write, publish.
+"""An experiment from its points to its results. Each stage is a module of `tasks`.
 
-`compose` makes the points from what a user typed. `launch_experiment` starts the experiment: here, or as a flow of
-Prefect, see `prefect_flow`.
+`run_experiment` needs the model. `report_experiment` needs the ledger alone.
 """
 
 from __future__ import annotations
 
 import logging
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
-from quorumlab.flows.config.search import is_optimisation, stored_trials
-from quorumlab.flows.execute import LOG, Orchestrator, execute_missing
-from quorumlab.flows.registration import open_run
-from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
-from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
-from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
-from quorumlab.sim_core.analysis.results import (
-    Execution,
-    ExperimentResults,
-    collect_results,
-    shown_metrics,
-)
+from quorumlab.flows.config.search import Search, is_optimisation
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import SampledDesign
-from quorumlab.sim_core.errors import RunFailed
-from quorumlab.sim_core.ledger.retention import remove_garbage
-from quorumlab.sim_core.ledger.validation import ValidationReport
-from quorumlab.sim_core.runs.plan import Point
-from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
-from quorumlab.tasks.monitoring.logs import open_log
+from quorumlab.sim_core.errors import OwnershipLost, RunFailed
+from quorumlab.sim_core.run_row import ENDED, State
+from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.tasks.compare import compare_points
+from quorumlab.tasks.orchestrator import Orchestrator
+from quorumlab.tasks.outcome import Effort, Outcome
+from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.publish import publish
+from quorumlab.tasks.read_results import read_results
+from quorumlab.tasks.register import register
+from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
+from quorumlab.tasks.simulate import simulate
 from quorumlab.tasks.validate import validate
 from quorumlab.tasks.write_results import write_results
-
-MAX_COMPARISONS = 2_000
-"""Most comparisons made at the end of an experiment. This many take a few seconds."""
 
 
 def run_experiment(
@@ -45,125 +33,111 @@ def run_experiment(
     orchestrator: Orchestrator | None = None,
     *,
     execute: bool = True,
-) -> None:
+) -> Outcome:
     """Run every replicate of every point that has no result yet, and publish the results.
 
-    Without points, the configuration alone is run. Without `execute`, the results in the ledger are
-    validated, written and published. By default its stages run in this process.
+    Without points, the configuration alone is run. Without `execute`, see `report_experiment`.
 
     Raises:
         UserError: the configuration, a data file or the workspace cannot be used.
         ServiceUnavailable: a service that is needed does not start.
         RunFailed: a run failed, or broke the protocol.
     """
-    orchestrator = orchestrator or Orchestrator()
-    run = open_run(config, points)
-    run.log = orchestrator.log
-    about: dict[str, str | int] = {"key": run.plan.key, "executor": config.executor.kind}
-    about |= {"points": len(run.plan.labels), "runs": len(run.plan.runs)}
-    with logged(run), run.closing(), run.telemetry.exporting(about):
-        with run.telemetry.sampling():
-            executions: dict[str, Execution] = {}
-            if execute:
-                executions = execute_missing(run, orchestrator)
-            else:
-                run.announce_plan()
-            remove_garbage(run.ledger, run.checkpoints, run.plan.name)
-            report = orchestrator.stage("validate", lambda: validate(run))
-            outcome = conclude(run, executions, report)
-            files = orchestrator.stage("write-results", lambda: write_results(run, outcome, report))
-            orchestrator.show_results(outcome)
-        orchestrator.stage("publish", lambda: publish(run, outcome, files))
-        run.log_figures()
-        level = logging.INFO if outcome.state == "finished" else logging.ERROR
-        counts = ", ".join(f"{n} {state}" for state, n in outcome.counts.items())
-        LOG.log(level, "experiment %s: %s runs", outcome.state, counts)
-        run.listener.finished(outcome, run)
-    if outcome.state != "finished":
-        raise RunFailed(describe_failure(outcome))
+    stages = orchestrator or Orchestrator()
+    if not execute:
+        name = config.experiment.name or plan_experiment(config, points).name
+        return expect_finished(report_experiment(name, config, stages))
+    plan = stages.run(plan_experiment, config, points)
+    with open_session(plan.name, config, log=stages.log) as session:
+        plan = stages.run(register, session, plan)
+        with _running(session, plan):
+            with session.telemetry.sampling():
+                effort = stages.run(simulate, session, plan, stages, _search(config))
+            outcome = _report(session, stages, effort)
+    return expect_finished(outcome)
 
 
-def conclude(
-    run: ExperimentRun, executions: dict[str, Execution], report: ValidationReport | None
+def _report(session: Session, stages: Orchestrator, effort: Effort | None = None) -> Outcome:
+    validation = stages.run(validate, session, effort)
+    results = stages.run(read_results, session, validation, effort)
+    compared = stages.run(compare_points, session, results, _search(session.config))
+    files = stages.run(write_results, session, compared, validation)
+    stages.show_results(compared)
+    outcome = stages.run(publish, session, compared, files, again=effort is None)
+    _announce(session, outcome)
+    return outcome
+
+
+def report_experiment(
+    name: str,
+    config: ExperimentConfig,
+    orchestrator: Orchestrator | None = None,
+    *,
+    listener: ProgressListener | None = None,
 ) -> Outcome:
-    """Collect the results, and write the final state of the experiment to the ledger."""
-    run.expect_experiment()
-    findings = collect_results(run.ledger, run.plan.name, executions)
-    states = [record.state for record in findings.records]
-    finished = [r.run_id for r in findings.records if r.state == "finished"]
-    counts = {
-        "planned": len(states),
-        "finished": len(finished),
-        "reused": len(set(finished) - set(executions)),
-        "failed": states.count("failed"),
-        "quarantined": states.count("quarantined"),
-    }
-    is_valid = report is None or report.success or run.config.validation.mode != "strict"
-    state = "finished" if is_valid and len(finished) == len(states) else "failed"
-    validation = report.to_json() if report else None
-    optimisation = None
-    if is_optimisation(run.config):
-        trials = stored_trials(run.config, findings)[1]
-        optimisation = optimisation_of(run.config, trials, findings.records)
-    run.ledger.set_experiment(run.plan.name, state=state, validation=validation)
-    return Outcome(
-        name=run.plan.name,
-        key=run.plan.key,
-        state=state,
-        counts=counts,
-        findings=findings,
-        validation=validation,
-        environment=run.environment,
-        wall_seconds=round(time.monotonic() - run.began, 3),
-        comparison=compare_points(run, findings),
-        optimisation=optimisation,
-    )
+    """Validate, compare, write and publish what the ledger has of an experiment.
 
-
-def compare_points(run: ExperimentRun, findings: ExperimentResults) -> Report | None:
-    """Compare the points with the baseline.
-
-    None for a single point, for points that a design or an optimisation has chosen, without
-    `output.tables`, and for so many comparisons that they are left to `quorumlab compare`.
+    Raises:
+        UserError: the workspace cannot be used.
+        OwnershipLost: there is no such experiment any more.
     """
-    config, settings = run.config, run.config.comparison
-    n = (len(findings.labels) - 1) * len(settings.metrics or shown_metrics(findings.points))
-    is_drawn = isinstance(config.design, SampledDesign) or is_optimisation(config)
-    if is_drawn or not config.output.tables or not 0 < n <= MAX_COMPARISONS:
-        return None
-    question = Question(
-        baseline=settings.baseline,
-        metrics=settings.metrics,
-        smallest=SmallestEffect(settings.smallest_effect),
-    )
-    with run.stage("compare", "comparing points"):
-        return compare(findings.records, findings.labels, question)
+    stages = orchestrator or Orchestrator()
+    with open_session(name, config, listener=listener, log=stages.log) as session:
+        return _report(session, stages)
 
 
-def describe_failure(outcome: Outcome) -> str:
-    """Return which runs have no valid result, and why, as one paragraph."""
-    counts = outcome.counts
-    parts = [f"{counts[s]} {s}" for s in ("failed", "quarantined") if counts[s]]
-    first = next((r for r in outcome.findings.records if r.error), None)
+def _search(config: ExperimentConfig) -> Search | None:
+    return Search(config) if is_optimisation(config) else None
+
+
+@contextmanager
+def _running(session: Session, plan: Plan) -> Iterator[None]:
+    """Export an experiment's telemetry during the block, and record an interruption."""
+    LOG.info("experiment begins: %d points, %d runs", len(plan.labels), len(plan.runs))
+    about: dict[str, str | int] = {"key": plan.key, "executor": session.config.executor.kind}
+    about |= {"points": len(plan.labels), "runs": len(plan.runs)}
+    try:
+        with session.telemetry.exporting(about):
+            yield
+    except OwnershipLost:  # another process sets the state
+        raise
+    except BaseException:
+        session.ledger.set_experiment(plan.name, was=State.RUNNING, state=State.INTERRUPTED)
+        raise
+
+
+def _announce(session: Session, outcome: Outcome) -> None:
+    """Log how an experiment has ended, and tell its listener."""
+    if (utilisation := outcome.effort.utilisation) is not None:
+        session.log.info("%s", utilisation)
+    session.log.info("queue ledger: %s", outcome.effort.queue)
+    level = logging.INFO if outcome.state == State.FINISHED else logging.ERROR
+    counts = ", ".join(f"{n} {state}" for state, n in outcome.counts.items())
+    LOG.log(level, "experiment %s: %s runs", outcome.state, counts)
+    session.listener.finished(outcome, session)
+
+
+def expect_finished(outcome: Outcome) -> Outcome:
+    """Return the outcome if every run has a valid result.
+
+    Raises:
+        RunFailed: saying which runs have none, and why.
+    """
+    if outcome.state == State.FINISHED:
+        return outcome
+    counts, records = outcome.counts, outcome.findings.records
+    parts = [f"{counts[s]} {s}" for s in (State.FAILED, State.QUARANTINED) if counts[s]]
+    restored = "restore a quarantined" if counts["quarantined"] else "repeat a failed"
+    advice = f"To {restored} run: quorumlab replay RUN"
+    if n_left := sum(record.state not in ENDED for record in records):
+        parts.append(f"{n_left} not run")
+        advice = f"To run them all: quorumlab resume {outcome.name}"
+        if counts["failed"] and not counts["finished"]:
+            advice = f"The first runs of every point failed alike. {advice}"
+    first = next((r for r in records if r.error), None)
     reason = ""
     if first is not None and first.error:
         why = first.error.partition("\n")[0]
         reason = f"; first: run {first.run_id[:12]} ({first.label}): {why}"
-    restored = "restore a quarantined" if counts["quarantined"] else "repeat a failed"
-    advice = f". To {restored} run: quorumlab replay RUN"
     broken = ", ".join(parts) or "validation refused"
-    return f"{broken} of {counts['planned']} runs{reason}{advice}"
-
-
-@contextmanager
-def logged(run: ExperimentRun) -> Iterator[None]:
-    """Write the log of an experiment while the block lasts, with the error that ends it early."""
-    with open_log(run.log_target):
-        n_points, n_runs = len(run.plan.labels), len(run.plan.runs)
-        LOG.info("experiment begins: %d points, %d runs", n_points, n_runs)
-        try:
-            yield
-        except BaseException as error:
-            LOG.error("experiment stops: %s", str(error) or type(error).__name__)
-            LOG.debug("traceback", exc_info=error)
-            raise
+    raise RunFailed(f"{broken} of {counts['planned']} runs{reason}. {advice}")

@@ -2,25 +2,22 @@
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from contextvars import ContextVar
-from typing import Annotated, Any
+from typing import Annotated, Any, cast
 
 import httpx
-from prefect import flow, get_run_logger, task
-from prefect.cache_policies import NO_CACHE
+from prefect import flow, get_run_logger
 from prefect.runtime import deployment, flow_run
 from prefect.settings import get_current_settings
+from prefect.utilities.annotations import opaque
 from pydantic import BeforeValidator, GetJsonSchemaHandler
 
 from quorumlab.flows.config.overrides import refuse_unregistered
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment, workspace_folder
-from quorumlab.flows.execute import LOG, Orchestrator, Result
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.services.prefect_server import expect_server
-from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
@@ -32,25 +29,15 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.messages import shortened
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.tasks import prefect_tasks
 from quorumlab.tasks.execution.batches import Batch
-from quorumlab.tasks.experiment_run import LISTENER, Outcome
 from quorumlab.tasks.monitoring.logs import Log
+from quorumlab.tasks.orchestrator import Orchestrator, P, Result
+from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect_artifacts import ProgressArtifact, show_results
-from quorumlab.tasks.simulate import BatchContext, simulate_batch
-
-
-class BothLogs(logging.LoggerAdapter[logging.Logger]):
-    """Logs to the logger of a flow run or task run, which Prefect shows, and to the log of the workspace."""
-
-    def __init__(self, of_run: Log) -> None:
-        """Log to `of_run` as well."""
-        super().__init__(LOG, {})
-        self._of_run = of_run
-
-    def log(self, level: int, msg: object, *args: object, **kwargs: Any) -> None:
-        """Log to both. Each has a level of its own."""
-        self._of_run.log(level, msg, *args, **kwargs)
-        LOG.log(level, msg, *args, **kwargs)
+from quorumlab.tasks.prefect_tasks import BothLogs
+from quorumlab.tasks.session import LISTENER, LOG
+from quorumlab.tasks.simulate_batch import BatchContext
 
 
 class PrefectOrchestrator(Orchestrator):
@@ -63,14 +50,13 @@ class PrefectOrchestrator(Orchestrator):
         """Logger of the flow run or task run, and of the workspace."""
         return BothLogs(get_run_logger())
 
-    def stage(self, name: str, work: Callable[[], Result]) -> Result:
-        """Do the work as a task of this name."""
-        run = task(name=name, cache_policy=NO_CACHE, persist_result=False)(work)
-        return run()
+    def run(self, stage: Callable[P, Result], *arguments: P.args, **options: P.kwargs) -> Result:
+        """Run a stage as its task. Prefect links values to their tasks, but need not search them."""
+        return cast("Result", prefect_tasks.task_of(stage)(*map(opaque, arguments), **options))
 
     def submit(self, batch: Batch, context: BatchContext) -> Any:
         """Start a batch as a task; return its future."""
-        return simulate_as_task.submit(batch.index, batch, context)
+        return prefect_tasks.simulate_in_batch.submit(batch.index, batch, context)
 
     def show_progress(self, done_steps: int, total_steps: int) -> None:
         """Update the progress bar of the flow run."""
@@ -93,15 +79,6 @@ class PrefectOrchestrator(Orchestrator):
         if self._progress is not None:
             self._progress.close()
             self._progress = None
-
-
-@task(
-    name="simulate", task_run_name="simulate-{index}", cache_policy=NO_CACHE, persist_result=False
-)
-def simulate_as_task(index: int, batch: Batch, context: BatchContext) -> dict[str, Execution]:
-    """Execute a batch, see `simulate_batch`."""
-    del index
-    return simulate_batch(batch, context, BothLogs(get_run_logger()))
 
 
 class FlowOutcome:
@@ -176,7 +153,7 @@ def experiment(
     LISTENER.get().stage("waiting for Prefect's server, two minutes at most")
 
 
-def run_as_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool) -> None:
+def run_as_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
     """Run the flow in this process. The work continues if Prefect's server stops.
 
     Raises:

@@ -31,9 +31,10 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_registry import main_metrics, meaning_of
 from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.point_values import flatten
-from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
 from quorumlab.tasks.mlflow_client import DATABASE, find_experiment, mlflow_client, optional_files
 from quorumlab.tasks.monitoring.sampling import read_resources
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:  # importing them takes seconds
     import pandas as pd
@@ -77,7 +78,7 @@ class Content:
         return content_hash(asdict(replace(self, start_ms=0)))
 
 
-def publish_experiment(run: ExperimentRun, outcome: Outcome, *, renew: bool) -> dict[str, str]:
+def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> dict[str, str]:
     """Publish an experiment, and return the MLflow run of each point by its label.
 
     `renew` says that the files of its folder have changed, which are artifacts of the experiment's own run.
@@ -86,7 +87,7 @@ def publish_experiment(run: ExperimentRun, outcome: Outcome, *, renew: bool) -> 
         ConfigurationError: the address of the MLflow server is missing.
         ServiceUnavailable: MLflow does not answer, or refuses. Publish again to continue.
     """
-    config, name, findings = run.config, outcome.name, outcome.findings
+    config, name, findings = session.config, outcome.name, outcome.findings
     points, common = describe_points(findings)
     whole = Content(
         name=name,
@@ -119,15 +120,15 @@ def publish_experiment(run: ExperimentRun, outcome: Outcome, *, renew: bool) -> 
                 ids[point.digest] = created
         if renew or whole.digest not in ids:
             with (
-                _created(client, target, name, whole, system_metrics(run.folder)) as created,
+                _created(client, target, name, whole, system_metrics(session.folder)) as created,
                 optional_files(client, config.tracking, created, problems),
             ):
-                client.log_artifacts(created, str(run.folder))
+                client.log_artifacts(created, str(session.folder))
             ids[whole.digest] = created
         kept = {ids[content.digest] for content in (*points, whole)}
         _delete(client, [old for old in found if old.info.run_id not in kept], config.workspace)
     if problems:
-        run.warn(problems[0])
+        session.warn(problems[0])
     return {point.name: ids[point.digest] for point in points}
 
 

@@ -2,32 +2,43 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.run_row import ENDED
-from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
+from quorumlab.tasks.outcome import Outcome, Publication
+from quorumlab.tasks.session import Session
 from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs
 
 
-def publish(run: ExperimentRun, outcome: Outcome, made: GeneratedFiles) -> None:
-    """Publish to MLflow. If it is unavailable, warn; the next command publishes.
+def publish(
+    session: Session, outcome: Outcome, made: GeneratedFiles, *, again: bool = False
+) -> Outcome:
+    """Publish to MLflow, and return the outcome with its publication.
 
-    Files count as up to date only once MLflow has them.
+    If MLflow is unavailable, warn; the next command publishes. Files count as up to date only once
+    MLflow has them. With `again`, MLflow is asked even if the ledger says that it has everything.
     """
-    if run.config.tracking.kind == "off":
+    if session.config.tracking.kind == "off":
         made.note()
-        return
+        return outcome
     ended = [r for r in outcome.findings.records if r.state in ENDED]
-    if made.are_current() and all(r.published for r in ended):
-        return
+    if not ended or outcome.state not in ENDED:  # another command is extending it, and will publish
+        return outcome
+    if not again and made.are_current() and all(r.published for r in ended):
+        known = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}
+        return replace(outcome, publication=Publication(known))
     from quorumlab.tasks.mlflow_runs import publish_experiment
 
     try:
-        with run.stage("publish", "publishing to MLflow"):
+        with session.stage("publish", "publishing to MLflow"):
             fault_point("publish.begin")
-            runs = publish_experiment(run, outcome, renew=bool(made.new))
-            run.ledger.set_published(outcome.name, {r.number: runs.get(r.label) for r in ended})
-            add_mlflow_runs(run.folder, runs)
+            runs = publish_experiment(session, outcome, renew=bool(made.new))
+            session.ledger.set_published(outcome.name, {r.number: runs.get(r.label) for r in ended})
+            add_mlflow_runs(session.folder, runs)
             made.note()
     except ServiceUnavailable as error:
-        run.warn(str(error))
+        session.warn(str(error))
+        return outcome
+    return replace(outcome, publication=Publication(runs))

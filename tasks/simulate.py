@@ -1,232 +1,187 @@
-"""Execute a batch of runs, from the claim to the last committed segment."""
+"""The stage `simulate`: execute the runs without a result, in batches, a bounded number at once."""
 
 from __future__ import annotations
 
-import logging
-import threading
+import contextlib
+import queue
 import time
 from collections import deque
-from collections.abc import Callable, Sequence
-from concurrent.futures import Future
-from contextlib import closing, suppress
-from dataclasses import replace
+from collections.abc import Sequence
+from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
-from quorumlab.sim_core.errors import (
-    CheckpointMismatch,
-    FileWriteError,
-    Interrupted,
-    OwnershipLost,
-    QuorumlabError,
-    WorkerDied,
-)
-from quorumlab.sim_core.ledger.store import Claim
-from quorumlab.sim_core.ledger.writer import LedgerWriter
-from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError
-from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
-from quorumlab.sim_core.runs.simulate import RunSpec, Segment
-from quorumlab.sim_core.simulation import Model
-from quorumlab.sim_core.workspace import write_whole
-from quorumlab.tasks.execution.batches import Batch
+from quorumlab.sim_core.ledger.retention import remove_garbage
+from quorumlab.sim_core.ledger.row_checks import kept_kinds
+from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
+from quorumlab.sim_core.run_row import RunRow, State
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.tasks.execution.batches import Adaptation, make_batches, next_batch
+from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
-from quorumlab.tasks.experiment_run import ExperimentRun
-from quorumlab.tasks.monitoring.logs import Log, about_run
+from quorumlab.tasks.execution.open_executor import open_executor, worth_starting
+from quorumlab.tasks.execution.utilisation import Occupancy
+from quorumlab.tasks.monitoring.profilers import with_profiler
+from quorumlab.tasks.orchestrator import Orchestrator
+from quorumlab.tasks.outcome import Effort
+from quorumlab.tasks.rounds import PointSearch, next_round
+from quorumlab.tasks.session import Session
+from quorumlab.tasks.simulate_batch import BatchContext
+from quorumlab.tasks.validate import EarlyValidation
 
-LOG = logging.getLogger("quorumlab.runs")
-FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 0.1, 10.0
-
-
-class BatchContext:
-    """State that all batches share. Not a dataclass, because Prefect would copy its fields."""
-
-    def __init__(
-        self,
-        run: ExperimentRun,
-        writer: LedgerWriter,
-        executor: Executor,
-        on_finished: Callable[[str], None] | None = None,
-    ) -> None:
-        """`on_finished` is called with the key of each run that has its result."""
-        self.run = run
-        self.writer = writer
-        self.executor = executor
-        self.on_finished = on_finished
-        self.steps = 0
-        """Steps that were committed."""
-        self.stopping = threading.Event()
-        """Set when the experiment ends early: batches release the runs that are not over."""
+POLL_SECONDS = 1.0
+STOP_SECONDS = 10.0
+"""Time for stopped batches to commit their steps and to release their runs."""
 
 
-def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, Execution]:
-    """Execute a batch's runs and commit their segments; return what was done for each run.
+def simulate(
+    session: Session,
+    plan: Plan,
+    orchestrator: Orchestrator | None = None,
+    search: PointSearch | None = None,
+) -> Effort:
+    """Execute the runs of a registered plan that have no result, and return what was done.
 
-    When a worker dies, its runs resume from their checkpoints in another one. Any of them may have
-    killed it, so each resumes alone. The run that kills its worker fails after
-    `limits.attempts` deaths without progress, and the others finish.
+    Runs are executed in rounds: with `experiment.until`, results ask for more replicates of a point, and
+    a `search` chooses further points. Without missing runs, no executor starts.
+
+    Raises:
+        Interrupted: another process has claimed a run.
+        ServiceLost: Ray has ended.
+        ServiceUnavailable: the executor does not start.
     """
-    log.info("batch %d begins: %d runs", batch.index, len(batch.specs))
-    work = _Work(batch.index, context, log)
-    n_deaths = 0
-    while specs := [spec for spec in batch.specs if not work.is_over(spec.run_key)]:
-        try:
-            work.attempt(specs[:1] if work.one_by_one else specs)
-        except WorkerDied as error:
-            work.one_by_one, n_deaths = True, n_deaths + 1
-            text = f"{error}; its runs resume from their checkpoints"
-            log.warning("batch %d: %s", batch.index, text)
-            context.run.listener.warn(text)
-            time.sleep(min(FIRST_BACKOFF_SECONDS * 2**n_deaths, MAX_BACKOFF_SECONDS))
-    log.info("batch %d ends: %d runs", batch.index, len(batch.specs))
-    return work.done
+    dispatcher: _Dispatcher | None = None
+    current: Plan | None = plan
+    n_executed = 0
+    with contextlib.ExitStack() as stack:
+        while current is not None:
+            rows = session.ledger.runs_of(session.name)
+            session.telemetry.planned(len(current.runs))
+            session.listener.planned(current, {row.run_key: row.steps_done for row in rows})
+            if missing := missing_runs(current, rows):
+                if dispatcher is None:
+                    missing[0] = with_profiler(missing[0], session.config.profiling.kind)
+                    executor = _start_executor(session, current, stack)
+                    dispatcher = _Dispatcher(session, executor, orchestrator or Orchestrator())
+                    stack.callback(dispatcher.close)
+                # A search expects some points to fail, and a second command is meant to try all.
+                may_give_up = search is None and all(row.state == State.PLANNED for row in rows)
+                what = f"simulating {len(missing)} more runs" if n_executed else "simulating"
+                with session.stage("simulate", what):
+                    dispatcher.execute(missing, EarlyFailure(missing) if may_give_up else None)
+                n_executed += len(missing)
+            current = next_round(session, current, search, n_executed)
+    remove_garbage(session.ledger, session.checkpoints, session.name)
+    return dispatcher.effort() if dispatcher else Effort()
 
 
-class _Work:
-    """The runs of a batch: their claims, and segments on their way into the ledger."""
+def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
+    """Return the runs that have no result yet, or rows of too little detail."""
+    found = {row.run_key: row for row in rows}
+    missing = []
+    for run in plan.runs:
+        row, model = found[run.spec.run_key], run.spec.model
+        has_detail = model.kept(run.spec.detail) <= kept_kinds(model, row.run_key, row.detail)
+        if not row.has_result or not has_detail:
+            missing.append(run.spec)
+    return missing
 
-    def __init__(self, index: int, context: BatchContext, log: Log) -> None:
-        self.done: dict[str, Execution] = {}
-        self.one_by_one = False
-        """Whether each run is executed alone, to find the one that kills its process."""
-        self._death: str | None = None
-        """Why the last worker died."""
-        self._index, self._context, self._log = index, context, log
-        self._run, self._ledger = context.run, context.run.ledger
-        self._specs: dict[str, RunSpec] = {}
-        self._claims: dict[str, Claim] = {}
-        self._pending: deque[tuple[Future[None], Segment]] = deque()
 
-    def is_over(self, run_key: str) -> bool:
-        """Return whether a run has its result, or has failed."""
-        return run_key in self.done and self.done[run_key].is_over
+def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -> Executor:
+    settings = worth_starting(session.config.executor, plan.size)
+    with session.stage("executor", f"starting {settings.kind}"):
+        return stack.enter_context(open_executor(settings, session.log_target))
 
-    def attempt(self, specs: Sequence[RunSpec]) -> None:
-        """Execute runs until they are over, their worker dies, or they must run one by one."""
-        self._specs = {spec.run_key: spec for spec in specs}
-        self._claims = {claim.run_key: claim for claim in self._ledger.claim(specs)}
-        for spec in specs:
-            if spec.run_key not in self._claims:  # another command was faster
-                self.done[spec.run_key] = Execution(spec.steps, is_over=True)
-                self._run.listener.ended(spec.run_key, None)
-        specs = [spec for spec in specs if spec.run_key in self._claims]
-        if len(specs) > 1 and any(claim.was_abandoned for claim in self._claims.values()):
-            self.one_by_one = True
-            return
-        if not specs or (len(specs) == 1 and self._has_killed(specs[0])):
-            return
-        jobs = [self._job(spec) for spec in specs]
+
+class _Dispatcher:
+    """Hands batches to an executor, and keeps the account of all rounds."""
+
+    def __init__(self, session: Session, executor: Executor, orchestrator: Orchestrator) -> None:
+        self._session, self._executor, self._orchestrator = session, executor, orchestrator
+        self._description = session.config.executor.kind
+        self._occupancy = Occupancy(operations=session.ledger.operations)
+        self._executions: dict[str, Execution] = {}
+        self._adjustments: list[dict[str, Any]] = []
+        self._queue = QueueCounts()
+        is_validated = session.config.validation.mode != "off" and not executor.dies_with_driver
+        self._validation = EarlyValidation(session) if is_validated else None
+
+    def execute(self, specs: Sequence[RunSpec], early_failure: EarlyFailure | None) -> None:
+        """Execute the runs of one round."""
+        session, executor, validation = self._session, self._executor, self._validation
+        if validation is not None:
+            validation.expect(len(specs))
+        segments = session.config.ledger.segments_at_once
         with (
-            self._run.telemetry.batch(self._index, len(specs)) as trace,
-            self._run.occupancy.batch(self._index, len(specs)) as placed,
-            closing(self._context.executor.execute(jobs, placed)) as items,  # type: ignore[type-var]
+            LedgerWriter(session.ledger, segments=segments, flush_seconds=FLUSH_SECONDS) as writer,
+            session.telemetry.watching(executor.figures, lambda: writer.counts),
         ):
-            try:
-                for item in items:
-                    self._take(item, trace)
-                    if self._context.stopping.is_set():
-                        raise Interrupted("the experiment was stopped")
-                self._await_written()
-            except BaseException as error:
-                if isinstance(error, WorkerDied):
-                    self._death = str(error)
-                while self._pending:  # segments after a failed one fail too
-                    with suppress(QuorumlabError):
-                        self._await_written()
-                if self._context.stopping.is_set():
-                    self._release()
-                raise
+            on_finished = validation.ended if validation else None
+            context = BatchContext(session, writer, executor, self._occupancy, on_finished)
+            self._dispatch(specs, context, early_failure)
+        self._queue = writer.counts
 
-    def _take(self, item: Item, trace: object) -> None:
-        if isinstance(item, Attachment):
-            self._keep(item)
-        elif isinstance(item, RunError):
-            self._await_written()
-            with about_run(self._specs[item.run_key]):
-                self._fail(self._claims[item.run_key], item.message)
-        else:
-            self._run.telemetry.segment(trace, item, self._specs[item.run_key])
-            written = self._context.writer.submit(self._claims[item.run_key], item)
-            self._pending.append((written, item))
-            while self._pending and self._pending[0][0].done():
-                self._count(*self._pending.popleft())
-
-    def _has_killed(self, spec: RunSpec) -> bool:
-        """Fail a run if its process has died too often, and return whether it has.
-
-        The death of a driver counts half, because it may have another cause.
-        """
-        claim, attempts = self._claims[spec.run_key], self._run.config.limits.attempts
-        was_seen = self._death is not None or self._context.executor.dies_with_driver
-        if claim.tries <= (attempts if was_seen else 2 * attempts):
-            return False
-        why = self._death or "the process that executed it died"
-        with about_run(spec, claim.steps):
-            self._fail(claim, f"{why} ({claim.tries - 1} times at step {claim.steps})")
-        return True
-
-    def _job(self, spec: RunSpec) -> Job:
-        """Return a run with its newest checkpoint; without a profiler where its worker has died."""
-        claim = self._claims[spec.run_key]
-        with about_run(spec), self._run.telemetry.operations.timed("checkpoint.read"):
-            start, checkpoint = load_checkpoint(spec.model, claim, self._run.checkpoints, self._log)
-        self.done[spec.run_key] = Execution(resumed_from_step=start)
-        profile = spec.profile if self._death is None else "off"
-        return replace(spec, detail=claim.detail, profile=profile), checkpoint
-
-    def _await_written(self) -> None:
-        self._context.writer.flush()
-        while self._pending:
-            self._count(*self._pending.popleft())
-
-    def _count(self, written: Future[None], segment: Segment) -> None:
-        written.result()
-        key, n_steps = segment.run_key, segment.next_step - segment.first_step
-        is_over = segment.is_last
-        self.done[key] = self.done[key].advanced(n_steps, is_over=is_over, shared=segment.shared)
-        self._context.steps += n_steps
-        self._run.listener.committed(key, n_steps)
-        with about_run(self._specs[key], segment.next_step):
-            LOG.debug("committed steps %d to %d", segment.first_step, segment.next_step)
-            if is_over:
-                LOG.info("run finished")
-                self._run.telemetry.ended(None)
-                self._run.listener.ended(key, None)
-                if self._context.on_finished is not None:
-                    self._context.on_finished(key)
-
-    def _keep(self, file: Attachment) -> None:
-        """Save a worker's profile. A failure does not affect the run."""
+    def _dispatch(
+        self, specs: Sequence[RunSpec], context: BatchContext, early_failure: EarlyFailure | None
+    ) -> None:
+        executor, orchestrator = self._executor, self._orchestrator
+        total = sum(spec.steps for spec in specs)
+        running: list[Any] = []
+        ended: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        n_workers = max(1, executor.max_in_flight - 1)  # one batch more than workers is in flight
+        waiting = deque(make_batches(specs, n_workers))
+        adaptation = Adaptation(
+            self._session.config.adaptation,
+            in_flight=executor.max_in_flight,
+            batch_runs=max(len(batch.specs) for batch in waiting),
+        )
         try:
-            write_whole(self._run.folder / "profiles" / file.run_key[:12] / file.name, file.content)
-        except FileWriteError as error:
-            LOG.warning("%s", error)
-            self._run.listener.warn(str(error))
+            while waiting or running:
+                adaptation.allow(executor.max_in_flight)
+                while waiting and len(running) < adaptation.in_flight:
+                    batch = next_batch(waiting, adaptation.batch_runs)
+                    future = orchestrator.submit(batch, context)
+                    running.append(future)
+                    future.add_done_callback(ended.put)
+                with contextlib.suppress(queue.Empty):
+                    future = ended.get(timeout=POLL_SECONDS)
+                    running.remove(future)
+                    done = future.result()
+                    self._executions |= done
+                    if early_failure is not None:
+                        errors = {key: context.errors.get(key) for key in done}
+                        waiting = early_failure.remaining(waiting, errors)
+                orchestrator.show_progress(context.steps, total)
+                if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
+                    orchestrator.log.info("adapted to the machine: %s", adjustment)
+        finally:
+            self._adjustments += adaptation.report
+            context.stopping.set()
+            if running:
+                executor.close()
+                _await_stopped(running)
+            orchestrator.close()
 
-    def _fail(self, claim: Claim, message: str) -> None:
-        LOG.error("run failed: %s", message)
-        self._ledger.fail(claim, message)
-        execution = self.done.get(claim.run_key, Execution(resumed_from_step=claim.steps))
-        self.done[claim.run_key] = execution.advanced(0, is_over=True)
-        self._run.telemetry.ended(message)
-        self._run.listener.ended(claim.run_key, message)
+    def close(self) -> None:
+        """Stop validating."""
+        if self._validation is not None:
+            self._validation.close()
 
-    def _release(self) -> None:
-        """Give up the runs that are not over, so that stopping them counts as no failed try."""
-        for claim in self._claims.values():
-            if not self.is_over(claim.run_key):
-                with suppress(OwnershipLost):
-                    self._ledger.release_claim(claim)
+    def effort(self) -> Effort:
+        """Return what was done in all rounds."""
+        return Effort(
+            executions=self._executions,
+            executor=self._description,
+            batches=tuple(self._occupancy.stays()),
+            adjustments=tuple(self._adjustments),
+            queue=self._queue,
+            validated=self._validation.validated if self._validation else {},
+        )
 
 
-def load_checkpoint(
-    model: Model, claim: Claim, folder: CheckpointFolder, log: Log
-) -> tuple[int, bytes | None]:
-    """Return step and bytes of a run's newest checkpoint that is whole; step 0 and None without."""
-    for stored in claim.checkpoints:
-        try:
-            content = folder.read(stored)
-            step = decode(content, claim.run_key, model, source=stored.name).step
-            LOG.debug("resumes at step %d from checkpoint %s", step, stored.name)
-            return step, content
-        except CheckpointMismatch as error:
-            log.warning("%s; the one before it is used", error)
-    return 0, None
+def _await_stopped(running: Sequence[Any]) -> None:
+    """Wait until the batches of a closed executor have ended."""
+    end = time.monotonic() + STOP_SECONDS
+    for future in running:
+        with contextlib.suppress(Exception):  # the experiment ends for a reason of its own
+            future.result(timeout=max(0.0, end - time.monotonic()))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 
 from quorumlab.sim_core.config.experiment import OwnExpectation
@@ -17,7 +17,8 @@ from quorumlab.sim_core.ledger.validation import (
     finished_runs,
     validate_runs,
 )
-from quorumlab.tasks.experiment_run import ExperimentRun
+from quorumlab.tasks.outcome import Effort
+from quorumlab.tasks.session import Session
 
 RUNS_AT_ONCE = 200
 """Batch size. Smaller batches increase the overhead of Great Expectations."""
@@ -25,55 +26,61 @@ LAST_RUNS_AT_ONCE = 25
 """Minimum batch size. Batches shrink near the end to shorten the final validation."""
 
 
-def validate(run: ExperimentRun) -> ValidationReport | None:
+def validate(session: Session, effort: Effort | None = None) -> ValidationReport | None:
     """Validate the ledger of all finished runs; quarantine those that break the protocol."""
-    if run.config.validation.mode == "off":
+    if session.config.validation.mode == "off":
         return None
-    with run.stage("validate", "validating the ledger"):
+    with session.stage("validate", "validating the ledger"):
         fault_point("validate.begin")
-        finished = finished_runs(run.ledger, run.plan.name)
-        report = validate_changed(run, finished, run.listener.stage)
-        report = with_own_expectations(report, finished, run.config.validation.expectations)
+        finished = finished_runs(session.ledger, session.name)
+        known = effort.validated if effort else {}
+        report, _ = validate_changed(session, finished, known, session.listener.stage)
+        report = with_own_expectations(report, finished, session.config.validation.expectations)
     reasons: dict[str, str] = {}
     for failure in report.failed:
         rule, detail = failure.expectation, failure.detail
-        run.log.error("%s", RunInvalid(run=failure.run_id[:12], rule=rule, detail=detail))
+        session.log.error("%s", RunInvalid(run=failure.run_id[:12], rule=rule, detail=detail))
         reasons.setdefault(failure.run_id, f"{rule}: {detail}")
     n_failed = len(report.failed)
-    run.log.info("validation: %d expectations, %d failures", len(report.expectations), n_failed)
+    session.log.info("validation: %d expectations, %d failures", len(report.expectations), n_failed)
     fault_point("validate.end")
-    if run.config.validation.mode == "strict":
-        run.ledger.quarantine(run.plan.name, reasons)
+    if session.config.validation.mode == "strict":
+        session.ledger.quarantine(session.name, reasons)
     return report
 
 
 def validate_changed(
-    run: ExperimentRun, finished: Sequence[Run], show: Callable[[str], None] = lambda _: None
-) -> ValidationReport:
+    session: Session,
+    finished: Sequence[Run],
+    known: Mapping[int, str],
+    show: Callable[[str], None] = lambda _: None,
+) -> tuple[ValidationReport, dict[int, str]]:
     """Validate the finished runs that have changed since they were found valid.
 
+    Return the report and the fingerprints of the valid ones, which a later call takes as `known`.
     `show` gets the progress as text, where there is more than one batch.
     """
-    changed = changed_runs(run.ledger, finished, run.validated)
+    changed = changed_runs(session.ledger, finished, known)
     rows = [row for row in finished if row.id in changed]
     if not rows:
-        return ValidationReport(success=True, expectations=expectation_names(finished), failed=())
+        return ValidationReport(
+            success=True, expectations=expectation_names(finished), failed=()
+        ), {}
 
     def show_progress(n_done: int) -> None:
         if n_done < len(rows):
             show(f"validating the ledger: {n_done:,} of {len(rows):,} runs")
 
-    if run.config.orchestrator.kind == "none":  # for a quick start
-        report = validate_runs(run.ledger, rows, on_progress=show_progress)
+    if session.config.orchestrator.kind == "none":  # for a quick start
+        report = validate_runs(session.ledger, rows, on_progress=show_progress)
     else:
         from quorumlab.tasks.expectations import validate_with_great_expectations
 
-        report = validate_with_great_expectations(run.ledger, rows, show_progress)
+        report = validate_with_great_expectations(session.ledger, rows, show_progress)
     broken = {failure.run_id for failure in report.failed}
     valid = [row for row in rows if row.run_key not in broken]
-    run.ledger.set_validated((r.id, r.horizon, changed[r.id]) for r in valid)
-    run.validated |= {row.id: changed[row.id] for row in valid}
-    return report
+    session.ledger.set_validated((r.id, r.horizon, changed[r.id]) for r in valid)
+    return report, {row.id: changed[row.id] for row in valid}
 
 
 def with_own_expectations(
@@ -100,8 +107,11 @@ class EarlyValidation:
     `validate` handles the runs that remain when the simulation ends.
     """
 
-    def __init__(self, run: ExperimentRun) -> None:
-        self._run = run
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._n_expected = 0
+        self.validated: dict[int, str] = {}
+        """Fingerprints of the runs that were found valid, by their numbers."""
         self._pending: list[str] = []
         self._lock = threading.Lock()
         self._thread = ThreadPoolExecutor(1, thread_name_prefix="validation")
@@ -110,10 +120,14 @@ class EarlyValidation:
         """Stop the thread after its current batch."""
         self._thread.shutdown(cancel_futures=True)
 
+    def expect(self, n_runs: int) -> None:
+        """Count runs that are about to be executed."""
+        self._n_expected += n_runs
+
     def ended(self, run_key: str) -> None:
         """Add a finished run."""
-        counts = self._run.telemetry.runs
-        n_remaining = self._run.n_executed - counts["finished"] - counts["failed"]
+        counts = self._session.telemetry.runs
+        n_remaining = self._n_expected - counts["finished"] - counts["failed"]
         with self._lock:
             self._pending.append(run_key)
             enough = max(LAST_RUNS_AT_ONCE, n_remaining)
@@ -124,7 +138,7 @@ class EarlyValidation:
 
     def _validate(self, keys: Sequence[str]) -> None:
         try:
-            runs = finished_runs(self._run.ledger, self._run.plan.name, keys)
-            validate_changed(self._run, runs)
+            runs = finished_runs(self._session.ledger, self._session.name, keys)
+            self.validated |= validate_changed(self._session, runs, self.validated)[1]
         except Exception as error:  # noqa: BLE001 - `validate` will report it
-            self._run.log.warning("validation waits until all runs have ended: %s", error)
+            self._session.log.warning("validation waits until all runs have ended: %s", error)

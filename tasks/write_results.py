@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping
-from dataclasses import asdict, fields
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, fields, replace
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from omegaconf import OmegaConf
 
@@ -19,9 +19,10 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.workspace import write_whole
 from quorumlab.tasks.execution.utilisation import trace
-from quorumlab.tasks.experiment_run import ExperimentRun, Outcome
 from quorumlab.tasks.monitoring.sampling import read_resources
+from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.page import Origin
+from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:  # charts are slow to import
     from quorumlab.tasks.charts.theme import Picture
@@ -33,50 +34,57 @@ MIN_SAMPLES_OF_CURVE = 3
 
 
 def write_results(
-    run: ExperimentRun, outcome: Outcome, report: ValidationReport | None
+    session: Session, outcome: Outcome, report: ValidationReport | None
 ) -> GeneratedFiles:
     """Write the files of an experiment: summary, tables, plots, pages.
 
     Tables, plots and the report are skipped if they are up to date. Call `note` on the result
     after publishing the new files.
     """
-    with run.stage("write", "writing results"):
+    with session.stage("write", "writing results"):
         fault_point("write.begin")
-        write_summary(run, outcome)
-        if run.config.output.tables and (stays := run.occupancy.stays()):
-            write_whole(run.folder / "timeline.json", trace(stays))
+        write_summary(session, outcome)
+        if session.config.output.tables and outcome.effort.batches:
+            write_whole(session.folder / "timeline.json", trace(outcome.effort.batches))
         if outcome.optimisation is not None:
             found = outcome.optimisation
-            write_json(run.folder / OPTIMISATION, document(found, outcome.name))
+            write_json(session.folder / OPTIMISATION, document(found, outcome.name))
         if report is not None:
-            write_json(run.folder / "validation.json", report.to_json())
-            write_whole(run.folder / "validation.html", render_html(report, outcome.name))
-        config, points = run.config.model_dump(mode="json"), outcome.findings.point_descriptions
+            write_json(session.folder / "validation.json", report.to_json())
+            write_whole(session.folder / "validation.html", render_html(report, outcome.name))
+        config, points = session.config.model_dump(mode="json"), outcome.findings.point_descriptions
         runs = [  # the ledger head covers the steps
             [r.run_id, r.state, r.horizon, r.ledger_head, r.ledger_rows, r.metrics, r.error]
             for r in outcome.findings.records
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
-        made = GeneratedFiles(run.folder, origin)
+        made = GeneratedFiles(session.folder, content_hash(origin))
         if not made.are_current():
-            made.new = make_files(run, outcome)
+            return replace(made, new=tuple(make_files(session, outcome)))
     return made
 
 
-def make_files(run: ExperimentRun, outcome: Outcome) -> list[Path]:
+def report_page(session: Session, outcome: Outcome) -> Path | None:
+    """Return the page that compares the points; None for one point or without `output.tables`."""
+    is_made = session.config.output.tables and len(outcome.findings.labels) > 1
+    return session.folder / "report.html" if is_made else None
+
+
+def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
     files: list[Path] = []
     findings, counts, environment = outcome.findings, outcome.counts, outcome.environment
-    if run.config.output.tables:
+    if session.config.output.tables:
         tables = {"runs.parquet": runs_frame(findings.records), "steps.parquet": findings.steps}
         for name, table in tables.items():
-            write_whole(run.folder / name, table.to_parquet(index=False))
-            files.append(run.folder / name)
-    if run.page is None and not run.config.output.plots:
+            write_whole(session.folder / name, table.to_parquet(index=False))
+            files.append(session.folder / name)
+    page = report_page(session, outcome)
+    if page is None and not session.config.output.plots:
         return files
     from quorumlab.tasks.report.page import ReportData, write_report
 
-    seed, versions = run.config.experiment.seed, (environment["model_version"],)
+    seed, versions = session.config.experiment.seed, (environment["model_version"],)
     origin = Origin(
         outcome.name, seed, versions, counts["finished"], counts["planned"], environment
     )
@@ -89,7 +97,7 @@ def make_files(run: ExperimentRun, outcome: Outcome) -> list[Path]:
         lambda runs: findings.steps[findings.steps["run_id"].isin([r.run_id for r in runs])],
     )
     pictures: dict[str, list[Picture]] = {}
-    if run.config.output.plots:
+    if session.config.output.plots:
         from quorumlab.tasks.charts.gallery import gallery, optimisation, resource_curves
         from quorumlab.tasks.charts.theme import render_chart
 
@@ -97,22 +105,24 @@ def make_files(run: ExperimentRun, outcome: Outcome) -> list[Path]:
             chart = optimisation(outcome.optimisation)
             pictures["Optimisation"] = [render_chart("optimisation", chart)]
         pictures |= gallery(subject.points, subject.records, subject.report, subject.steps_of)
-        run.telemetry.sample_now()  # the last regular one may be many steps before the end
-        if run.n_executed and len(history := read_resources(run.folder)) >= MIN_SAMPLES_OF_CURVE:
+        if (
+            outcome.effort.executions
+            and len(history := read_resources(session.folder)) >= MIN_SAMPLES_OF_CURVE
+        ):
             pictures["Resources"] = [render_chart("resources", resource_curves(history))]
         for picture in chain.from_iterable(pictures.values()):
-            files += picture.save(run.folder / "plots")
-    if run.page is not None:
-        write_report(subject, pictures, run.page)
-        files.append(run.page)
+            files += picture.save(session.folder / "plots")
+    if page is not None:
+        write_report(subject, pictures, page)
+        files.append(page)
     return files
 
 
-def write_summary(run: ExperimentRun, outcome: Outcome) -> None:
+def write_summary(session: Session, outcome: Outcome) -> None:
     """Write config.yaml, summary.json and, where points were compared, comparison.json."""
-    config, findings, comparison = run.config, outcome.findings, outcome.comparison
-    operations = run.ledger.operations.figures() if config.monitoring.enabled else {}
-    utilisation = run.occupancy.utilisation()
+    config, findings, comparison = session.config, outcome.findings, outcome.comparison
+    operations = session.ledger.operations.figures() if config.monitoring.enabled else {}
+    utilisation = outcome.effort.utilisation
     mlflow_runs = {record.label: record.mlflow_run_id for record in findings.records}
     stops = stops_of(findings.records, findings.labels, config.experiment.until)
     points = [
@@ -136,22 +146,23 @@ def write_summary(run: ExperimentRun, outcome: Outcome) -> None:
         "wall_seconds": outcome.wall_seconds,
         "environment": outcome.environment,
         "validation": outcome.validation,
-        "queues": {"ledger": asdict(run.telemetry.queue_counts())},
-        "adaptation": run.adjustments,
+        "queues": {"ledger": asdict(outcome.effort.queue)},
+        "adaptation": outcome.effort.adjustments,
         "utilisation": asdict(utilisation) if utilisation else None,
         "operations": {name: asdict(found) for name, found in operations.items()},
-        "issues": run.telemetry.issues,
+        "warnings": findings.warnings,
+        "issues": session.telemetry.issues,
         "runs": [{name: getattr(record, name) for name in SHOWN} for record in findings.records],
         "points": points,
         "comparisons": comparison.rows() if comparison else [],
     }
     settings = {point["label"]: point["settings"] for point in findings.point_descriptions}
     resolved = {**config.model_dump(mode="json"), "points": settings}
-    write_whole(run.folder / "config.yaml", OmegaConf.to_yaml(OmegaConf.create(resolved)))
-    write_json(run.folder / "summary.json", summary)
+    write_whole(session.folder / "config.yaml", OmegaConf.to_yaml(OmegaConf.create(resolved)))
+    write_json(session.folder / "summary.json", summary)
     if comparison is not None:
         compared = {"experiments": [outcome.name], **comparison.to_json()}
-        write_json(run.folder / "comparison.json", compared)
+        write_json(session.folder / "comparison.json", compared)
 
 
 def write_json(path: Path, content: object) -> None:
@@ -168,21 +179,22 @@ def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
     write_json(path, summary)
 
 
+@dataclass(frozen=True)
 class GeneratedFiles:
-    """Tracks whether generated files are up to date with their inputs."""
+    """The generated files of an experiment, and whether they are up to date with their inputs."""
 
-    def __init__(self, folder: Path, origin: Any) -> None:
-        """`origin` is the inputs of the files, as JSON-compatible values."""
-        self._folder, self._origin = folder, content_hash(origin)
-        self.new: list[Path] = []
-        """Regenerated files that `note` has yet to record."""
+    folder: Path
+    origin: str
+    """Hash of the inputs."""
+    new: tuple[Path, ...] = ()
+    """Regenerated files that `note` has yet to record."""
 
     def are_current(self) -> bool:
         """Return whether the files exist, are unmodified, and have the same inputs."""
         try:
-            record = json.loads((self._folder / RECORD).read_bytes())
-            files = [self._folder / name for name in record["files"]]
-            return bool(record["made_of"] == self._origin and record["files"] == self._times(files))
+            record = json.loads((self.folder / RECORD).read_bytes())
+            files = [self.folder / name for name in record["files"]]
+            return bool(record["made_of"] == self.origin and record["files"] == self._times(files))
         except (OSError, ValueError, KeyError, TypeError):
             return False
 
@@ -190,9 +202,9 @@ class GeneratedFiles:
         """Record the new files as published and up to date."""
         if self.new:
             write_json(
-                self._folder / RECORD, {"made_of": self._origin, "files": self._times(self.new)}
+                self.folder / RECORD, {"made_of": self.origin, "files": self._times(self.new)}
             )
 
-    def _times(self, files: list[Path]) -> dict[str, int]:
+    def _times(self, files: Sequence[Path]) -> dict[str, int]:
         """Return when each file was changed, in nanoseconds since 1970."""
-        return {str(path.relative_to(self._folder)): path.stat().st_mtime_ns for path in files}
+        return {str(path.relative_to(self.folder)): path.stat().st_mtime_ns for path in files}

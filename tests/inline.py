@@ -19,7 +19,8 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.network.entries import KINDS
-from quorumlab.tasks.experiment_run import LISTENER, ExperimentRun, Outcome, ProgressListener
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 
 QUICK = {
     "executor": "inline",
@@ -72,9 +73,9 @@ class OutcomeListener(ProgressListener):
         """Keep a warning."""
         self.warnings.append(text)
 
-    def finished(self, outcome: Outcome, run: ExperimentRun) -> None:
+    def finished(self, outcome: Outcome, session: Session) -> None:
         """Keep the outcome."""
-        del run
+        del session
         self.outcome = outcome
 
 

@@ -145,9 +145,9 @@ def resume(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Continue an experiment after a crash or an interruption."""
-    from quorumlab.flows.commands.run import launch_experiment, stored_experiment
+    from quorumlab.flows.commands.run import resume_experiment
 
-    launch_experiment(*stored_experiment(workspace, experiment))
+    resume_experiment(workspace, experiment)
 
 
 @app.command(rich_help_panel=PANEL)

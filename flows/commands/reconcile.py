@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import os
 from collections.abc import Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
@@ -18,7 +17,7 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.commands.run import launch_experiment, stored_experiment
+from quorumlab.flows.commands.run import launch_experiment, show_report, stored_experiment
 from quorumlab.flows.config.overrides import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
@@ -38,7 +37,7 @@ from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.run_row import ENDED, State
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.sim_core.workspace import existing_workspace
-from quorumlab.tasks.write_results import RECORD
+from quorumlab.tasks.mlflow_client import tracking_address
 
 if TYPE_CHECKING:  # importing Prefect takes seconds
     from quorumlab.tasks.prefect_records import Record
@@ -219,18 +218,18 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
 
 
 def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
-    with opened(folder) as (_, ledger):
-        stored = find_experiment(ledger, name).config
-    config, points = stored_experiment(folder, name)
+    config, _ = stored_experiment(folder, name)
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:
         tracking = TrackingConfig(kind="mlflow_server", uri=to)
-    config = config.model_copy(update={"tracking": tracking, "output": OutputConfig()})
-    record = config.workspace / "experiments" / name / RECORD
-    record.unlink(missing_ok=True)  # it is written again once MLflow has everything
-    with suppress(RunFailed):  # known since the experiment ended
-        launch_experiment(config, points, execute=False, console=console)
-    if not record.exists():
-        with opened(folder) as (_, ledger):
-            ledger.set_experiment(name, config=stored)  # without an address that does not answer
+    tracking_address(tracking, config.workspace)
+    changes = {"tracking": tracking, "output": OutputConfig()}
+    outcome = show_report(name, config.model_copy(update=changes), console)
+    if outcome.state not in ENDED:
+        raise UserError(f"{name} is running again: publish it when it has ended")
+    if outcome.publication is None:
         raise ServiceUnavailable(f"{name} is not published: MLflow does not answer, see above")
+    with opened(folder) as (_, ledger):  # later commands look for it in the same place
+        stored = find_experiment(ledger, name).config
+        changed = {key: section.model_dump(mode="json") for key, section in changes.items()}
+        ledger.set_experiment(name, config=stored | changed)

@@ -17,7 +17,7 @@ from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
-from quorumlab.flows.experiment import run_experiment
+from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
@@ -29,18 +29,26 @@ from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.network.settings.traffic import TABLES_FOLDER
+from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, encode
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.runs.simulate import peak_rss_mb
 from quorumlab.sim_core.simulation import Rehearsal
-from quorumlab.sim_core.workspace import Workspace, open_workspace, write_whole
-from quorumlab.tasks.experiment_run import LISTENER
+from quorumlab.sim_core.workspace import (
+    Workspace,
+    open_workspace,
+    read_ledger_settings,
+    write_whole,
+)
 from quorumlab.tasks.machine import refuse_what_does_not_fit, usable_processors
 from quorumlab.tasks.mlflow_client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
 from quorumlab.tasks.monitoring.sampling import append_entry, resource_samples
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.session import LISTENER
 
 SAMPLED_POINTS, SAMPLED_SECONDS = 4, 10
 """Limits on the points and the time that a dry run samples."""
@@ -63,9 +71,13 @@ def launch_experiment(
         UserError: before anything is started or written.
         RunFailed: a run failed or is invalid.
     """
+    if not execute:
+        name = config.experiment.name or plan_experiment(config, points).name
+        expect_finished(show_report(name, config, console))
+        return
     with tempfile.TemporaryDirectory(prefix="quorumlab-tables-") as tables:
         os.environ[TABLES_FOLDER] = tables  # workers inherit it
-        plan, is_complete = check_before_start(config, points, execute=execute)
+        plan, is_complete = check_before_start(config, points)
         workspace = open_workspace(config.workspace).folder
         config = config.model_copy(update={"workspace": workspace})
         console = console or Console(highlight=False)
@@ -86,22 +98,46 @@ def launch_experiment(
         with cleaning_afterwards(config, console), terminal.display:
             token = LISTENER.set(terminal)
             try:
-                if execute and not is_complete:
+                if not is_complete:
                     for _, text in load_model(config.model).describe(plan.configs[0]):
                         if text.startswith("WARNING: "):
                             terminal.warn(text.removeprefix("WARNING: "))
                 if is_flow:
                     terminal.stage("starting Prefect")
-                    run_as_flow(config, points, execute=execute)
+                    run_as_flow(config, points)
                 else:
-                    run_experiment(config, points, execute=execute)
+                    run_experiment(config, points)
             finally:
                 LISTENER.reset(token)
 
 
-def check_before_start(
-    config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True
-) -> tuple[Plan, bool]:
+def show_report(name: str, config: ExperimentConfig, console: Console | None = None) -> Outcome:
+    """Write, publish and show the results that the ledger has. The model is not needed."""
+    prepare_environment(config.workspace)
+    terminal = Terminal(console or Console(highlight=False))
+    with terminal.display:
+        return report_experiment(name, config, listener=terminal)
+
+
+def resume_experiment(workspace: Path, name: str, console: Console | None = None) -> None:
+    """Continue a stored experiment. If nothing is left to simulate, the model is not needed.
+
+    Raises:
+        UserError: there is no such experiment, or it cannot continue.
+        RunFailed: a run failed or is invalid.
+    """
+    config, points = stored_experiment(workspace, name)
+    with opened(workspace) as (_, ledger):
+        has_ended = find_experiment(ledger, name).state in ENDED
+        rows = ledger.runs_of(name)
+    may_ask_for_more = config.experiment.until is not None or bool(config.optimise.factors)
+    has_detail = all(row.detail == config.ledger.detail for row in rows)
+    is_over = has_ended or (has_detail and not may_ask_for_more)
+    is_complete = is_over and all(row.has_result for row in rows)
+    launch_experiment(config, points, execute=not is_complete, console=console)
+
+
+def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tuple[Plan, bool]:
     """Check for user errors before anything is written.
 
     Return the plan and whether all its runs already have results.
@@ -109,11 +145,9 @@ def check_before_start(
     Raises:
         UserError: a point, a data file, the workspace or the name cannot be used.
     """
-    plan = plan_runs(config, points)
+    plan = plan_experiment(config, points)
     if config.tracking.kind != "off":
         tracking_address(config.tracking, config.workspace)
-    limit = config.limits.max_estimated_mb
-    refuse_what_does_not_fit(plan.configs, len(plan.runs), config.executor, limit)
     finished: set[str] = set()
     if Workspace(config.workspace.expanduser().absolute()).has_ledger:
         with opened(config.workspace) as (_, ledger):
@@ -122,7 +156,7 @@ def check_before_start(
                 check_growth(existing, plan, config)
             finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
-    if execute and not is_complete:
+    if not is_complete:
         for run_config in plan.configs:
             load_model(run_config.model).check(run_config)
         if config.validation.expectations:
@@ -217,7 +251,11 @@ def stored_experiment(workspace: Path, name: str) -> tuple[ExperimentConfig, lis
         found = find_experiment(ledger, name)
     config, points = stored_points(found)
     section = config.experiment.model_copy(update={"name": name})
-    return config.model_copy(update={"experiment": section, "workspace": place.folder}), points
+    changes: dict[str, object] = {"experiment": section, "workspace": place.folder}
+    settings = read_ledger_settings(place)
+    if "postgresql" in (settings.kind, config.ledger.kind):  # the server may have moved since
+        changes["ledger"] = settings.model_copy(update={"detail": config.ledger.detail})
+    return config.model_copy(update=changes), points
 
 
 def _warm_up(config: ExperimentConfig, plan: Plan) -> None:

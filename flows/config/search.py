@@ -78,6 +78,29 @@ class Search:
             for index, point in enumerate(points)
         ]
 
+    def trials_of(self, results: ExperimentResults) -> tuple[list[Point], list[Trial]]:
+        """Return the stored points of an optimisation and their trials."""
+        stored = results.point_descriptions
+        points = [Point(label=p["label"], settings=p["settings"]) for p in stored]
+        return points, self.trials(points, results.records)
+
+    def next_plan(
+        self, points: Sequence[Point], trials: Sequence[Trial], n_replicates: Mapping[str, int]
+    ) -> Plan:
+        """Return the plan with the next runs added, if there are any.
+
+        First come the trials that are asked for, batch by batch; then fresh replicates of the best and the
+        start, which no choice has used. Both follow from results alone, in whatever order they came in.
+        """
+        config, least = self.config, self.config.experiment.replicates
+        n = min(BATCH, config.optimise.trials - len(trials))
+        more = self.next_points(trials, n) if n > 0 else []
+        again = [] if more else fresh_labels(best_trial(trials, self.aim), trials[0])
+        enough = dict.fromkeys(again, least + n_fresh(config))
+        points = [*points, *more]
+        counts = [max(enough.get(p.label, least), n_replicates.get(p.label, 0)) for p in points]
+        return plan_runs(config, points, counts)
+
     def next_points(self, trials: Sequence[Trial], n: int) -> list[Point]:
         """Return the points to try after these trials; fewer than `n` where no more are left."""
         seed = self.config.experiment.seed
@@ -141,35 +164,6 @@ def _combinations(factors: dict[str, Any]) -> list[tuple[Any, ...]]:
             f"{MAX_COMBINATIONS}. Use fewer choices"
         )
     return list(itertools.product(*parts))
-
-
-def stored_trials(
-    config: ExperimentConfig, results: ExperimentResults
-) -> tuple[list[Point], list[Trial]]:
-    """Return the stored points of an optimisation and their trials."""
-    points = [Point(label=p["label"], settings=p["settings"]) for p in results.point_descriptions]
-    return points, Search(config).trials(points, results.records)
-
-
-def next_plan(
-    config: ExperimentConfig,
-    points: Sequence[Point],
-    trials: Sequence[Trial],
-    n_replicates: Mapping[str, int],
-) -> tuple[Plan, list[Point]]:
-    """Return the plan and points with the next runs added, if there are any.
-
-    First come the trials that are asked for, batch by batch; then fresh replicates of the best and the
-    start, which no choice has used. Both follow from results alone, in whatever order they came in.
-    """
-    search, least = Search(config), config.experiment.replicates
-    n = min(BATCH, config.optimise.trials - len(trials))
-    more = search.next_points(trials, n) if n > 0 else []
-    again = [] if more else fresh_labels(best_trial(trials, search.aim), trials[0])
-    enough = dict.fromkeys(again, least + n_fresh(config))
-    points = [*points, *more]
-    counts = [max(enough.get(p.label, least), n_replicates.get(p.label, 0)) for p in points]
-    return plan_runs(config, points, counts), points
 
 
 def expect_same_search(before: ExperimentConfig, now: ExperimentConfig) -> None:

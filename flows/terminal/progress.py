@@ -36,10 +36,11 @@ from quorumlab.sim_core.analysis.results import in_words, shown_metrics
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.messages import once_in_full
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.execution.utilisation import LITTLE
-from quorumlab.tasks.experiment_run import ExperimentRun, Outcome, ProgressListener
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.session import ProgressListener, Session
+from quorumlab.tasks.write_results import report_page
 
 MAX_VERDICTS = 8
 MAX_BARS = 24
@@ -93,7 +94,7 @@ class Terminal(ProgressListener):
             size = {"point": len(plan.labels), "run": self._n_runs, "step": self._total}
             self.console.print(
                 f"[bold]{escape(plan.name)}[/]: "
-                + ", ".join(f"{n:,} {unit}{'s' * (n != 1)}" for unit, n in size.items())
+                + ", ".join(_counted(n, unit) for unit, n in size.items())
                 + (f" ({self._done:,} already done)" if self._done else "")
             )
             if self._done == self._total:
@@ -120,12 +121,12 @@ class Terminal(ProgressListener):
                 self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {ended}[/]")
 
     def ended(self, run_key: str, error: str | None) -> None:
-        """Count a run, and show why it failed."""
+        """Count a run, and show why it failed unless another one has failed alike."""
         with self._lock:
             self._n_ended += 1
-            if error:
-                reason = once_in_full(error, self._known_errors)
-                self.console.print(f"[red]run {run_key[:12]} failed:[/] {escape(reason)}")
+            if error and (first_line := error.partition("\n")[0]) not in self._known_errors:
+                self._known_errors.add(first_line)
+                self.console.print(f"[red]run {run_key[:12]} failed:[/] {escape(error)}")
 
     def tried(self, aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float) -> None:
         """Show how many trials have ended, and the best of them."""
@@ -135,7 +136,7 @@ class Terminal(ProgressListener):
         """Show a warning."""
         self.console.print(f"[yellow]warning:[/] {escape(text)}")
 
-    def finished(self, outcome: Outcome, run: ExperimentRun) -> None:
+    def finished(self, outcome: Outcome, session: Session) -> None:
         """Show results, verdicts, and what to do next."""
         self.display.stop()
         if outcome.optimisation is not None:
@@ -143,17 +144,21 @@ class Terminal(ProgressListener):
         else:
             for table in results_tables(outcome, self.console):
                 self.console.print(table)
-        for line in _notes(outcome, run):
+        for text in outcome.findings.warnings:
+            self.warn(text)
+        for line in _notes(outcome, session):
             self.console.print(line, highlight=False)
-        places = _places(run)
+        places = _places(outcome, session)
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
-        is_drawn = outcome.optimisation is not None or isinstance(run.config.design, SampledDesign)
-        if not is_drawn and len(outcome.findings.labels) > 1:
+        is_drawn = outcome.optimisation is not None or isinstance(
+            session.config.design, SampledDesign
+        )
+        if not is_drawn and len(outcome.findings.labels) > 1 and outcome.counts["finished"]:
             if (report := outcome.comparison) is not None:
                 pairs = ", in pairs with the same random numbers" if report.saved else ""
                 self.console.print(f"\n[bold]Compared with {escape(report.baseline)}[/]{pairs}:")
                 show_verdicts(report, self.console, MAX_VERDICTS)
-            command = escape(_command(run, "compare", outcome.name))
+            command = escape(_command(session, "compare", outcome.name))
             self.console.print(f"next: [bold]{command}[/]", highlight=False, soft_wrap=True)
 
 
@@ -199,7 +204,7 @@ def _table(title: str, headings: Sequence[str], rows: Sequence[Sequence[str]]) -
     return table
 
 
-def _notes(outcome: Outcome, run: ExperimentRun) -> list[str]:
+def _notes(outcome: Outcome, session: Session) -> list[str]:
     """Return summary lines about run states, validation and worker utilisation."""
     counts, records = outcome.counts, outcome.findings.records
     validity = "ledger not validated"
@@ -209,61 +214,85 @@ def _notes(outcome: Outcome, run: ExperimentRun) -> list[str]:
     finished = f"{counts['finished']} of {counts['planned']} runs finished"
     seconds = f"{outcome.wall_seconds:.0f} s without start-up"
     lines = [f"{finished} ({counts['reused']} reused){states}; {validity}; {seconds}"]
+    lines.append(escape(_what_happened(outcome, session)))
     if shared := sum(record.steps_shared for record in records):
         simulated = sum(record.steps_executed for record in records)
         lines.append(
             f"{simulated:,} steps simulated, {shared:,} shared with runs of the same history"
         )
-    if (until := run.config.experiment.until) is not None:
+    if (until := session.config.experiment.until) is not None:
         stops = stops_of(records, outcome.findings.labels, until)
         wide = [label for label, stop in stops.items() if not stop.reached]
         found = f"{len(stops) - len(wide)} of {len(stops)} points reached the precision in experiment.until"
         lines.append(f"{found}; not {escape(', '.join(wide[:5]))}" if wide else found)
-    if run.config.design.kind in ("saltelli", "morris"):
-        lines.append(f"which factors matter: {escape(_command(run, 'sensitivity', outcome.name))}")
-    if (utilisation := run.occupancy.utilisation()) and utilisation.advice != LITTLE:
+    if session.config.design.kind in ("saltelli", "morris"):
+        lines.append(
+            f"which factors matter: {escape(_command(session, 'sensitivity', outcome.name))}"
+        )
+    if (utilisation := outcome.effort.utilisation) and utilisation.advice != LITTLE:
         lines.append(f"[dim]{utilisation}[/]")
-    if run.adjustments:
-        reasons = ", ".join(dict.fromkeys(a["reason"].split()[0] for a in run.adjustments))
+    if outcome.effort.adjustments:
+        reasons = ", ".join(
+            dict.fromkeys(a["reason"].split()[0] for a in outcome.effort.adjustments)
+        )
         lines.append(f"ran fewer runs at once for lack of {reasons}; see summary.json")
     return lines
 
 
-def _places(run: ExperimentRun) -> str:
+def _what_happened(outcome: Outcome, session: Session) -> str:
+    """Return what workers, checkpoints, validation and MLflow have done."""
+    parts = [outcome.effort.executor or "nothing simulated"]
+    parts.append(f"{_counted(outcome.n_checkpoints, 'checkpoint')} kept")
+    if outcome.validation is not None:
+        parts.append(f"{_counted(outcome.validation['expectations'], 'expectation')} checked")
+    if outcome.publication is not None:  # the experiment has a run of its own
+        parts.append(_counted(len(outcome.publication.runs) + 1, "MLflow run"))
+    elif session.config.tracking.kind != "off":
+        parts.append("not in MLflow")
+    return "; ".join(parts)
+
+
+def _counted(n: int, noun: str) -> str:
+    return f"{n:,} {noun}{'' if n == 1 else 's'}"
+
+
+def _places(outcome: Outcome, session: Session) -> str:
     """Return the paths of the results, and links to the services or the command to start them."""
-    workspace = run.workspace.folder
-    lines = [f"results      {_short(run.folder)}"]
-    if run.page is not None:
-        lines.append(f"report       {_short(run.page)}")
-    if (plot := run.folder / "plots" / "intervals.png").exists():
+    workspace = session.workspace.folder
+    lines = [f"results      {_short(session.folder)}"]
+    if (page := report_page(session, outcome)) is not None:
+        lines.append(f"report       {_short(page)}")
+    if (plot := session.folder / "plots" / "intervals.png").exists():
         lines.append(f"plot         {_short(plot)}")
     pages: dict[str, str | None] = {}
-    if run.config.tracking.kind != "off":
-        is_local = run.config.tracking.kind == "mlflow_local"
+    if session.config.tracking.kind != "off":
+        is_local = session.config.tracking.kind == "mlflow_local"
         server = address_of(workspace, MLFLOW)
-        pages["MLflow"] = server if is_local else run.config.tracking.uri or "MLFLOW_TRACKING_URI"
+        pages["MLflow"] = (
+            server if is_local else session.config.tracking.uri or "MLFLOW_TRACKING_URI"
+        )
         if pages["MLflow"]:
             with suppress(ServiceUnavailable):
-                links = mlflow_links(run.folder.name, workspace)
+                links = mlflow_links(session.folder.name, workspace)
                 pages["MLflow"] = links.get(ALL_POINTS, pages["MLflow"])
-    if run.config.orchestrator.kind == "prefect":
+    if session.config.orchestrator.kind == "prefect":
         from prefect.settings import get_current_settings
 
         url = get_current_settings().api.url
         pages["Prefect"] = None if is_temporary() or not url else url.removesuffix("/api")
     lines += [f"{name:<12} {address}" for name, address in pages.items() if address]
     if None in pages.values():
-        lines.append(f"web UIs      {_command(run, 'up')}")
+        lines.append(f"web UIs      {_command(session, 'up')}")
     return "\n".join(lines)
 
 
-def _command(run: ExperimentRun, *arguments: str) -> str:
+def _command(session: Session, *arguments: str) -> str:
     """Return a command on this workspace that works in the user's shell."""
     program = Path(sys.executable).parent / "quorumlab"
     on_path = shutil.which("quorumlab")
     is_on_path = on_path is not None and Path(on_path).resolve() == program.resolve()
-    if run.workspace.folder != workspace_folder():
-        arguments += ("--workspace", _short(run.workspace.folder))
+    if session.workspace.folder != workspace_folder():
+        arguments += ("--workspace", _short(session.workspace.folder))
     return shlex.join(["quorumlab" if is_on_path else _short(program), *arguments])
 
 

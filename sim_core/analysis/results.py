@@ -199,6 +199,11 @@ def metric_names(records: Sequence[RunRecord | TableRun]) -> list[str]:
     return list(dict.fromkeys(name for record in records for name in record.metrics))
 
 
+def run_warnings(records: Sequence[RunRecord]) -> list[str]:
+    """Return the warnings that were stored with runs, each once."""
+    return list(dict.fromkeys(text for r in records for text in r.details.get("warnings", ())))
+
+
 def finished_metrics(
     records: Sequence[RunRecord], labels: Sequence[str]
 ) -> dict[str, list[Metrics]]:
@@ -287,6 +292,11 @@ class ExperimentResults:
     def steps(self) -> pd.DataFrame:
         """Per-step metrics of all runs, loaded on first access; see `steps_frame`."""
         return steps_frame(self._ledger, self.records)
+
+    @property
+    def warnings(self) -> list[str]:
+        """What the model's runs say against trusting the results."""
+        return run_warnings(self.records)
 
     @property
     def labels(self) -> list[str]:

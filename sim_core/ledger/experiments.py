@@ -11,6 +11,7 @@ from sqlalchemy.dialects import postgresql, sqlite
 
 from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs
 from quorumlab.sim_core.ledger.tables import (
+    CHECKPOINTS,
     EXPERIMENT_RUNS,
     EXPERIMENTS,
     RUNS,
@@ -201,6 +202,13 @@ class ExperimentTables(Database):
                     for run, count in connection.execute(grouped.where(table.c.run.in_(part))):
                         counts[run] += count
         return counts
+
+    def count_checkpoints(self, name: str) -> int:
+        """Return how many checkpoints the runs of an experiment have."""
+        mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == name)
+        with self.reading() as connection:
+            found = connection.execute(select(func.count()).where(CHECKPOINTS.c.run.in_(mine)))
+            return found.scalar_one()
 
     def set_published(self, name: str, mlflow_runs: Mapping[int, str | None]) -> None:
         """Mark runs of an experiment, by their numbers, as complete in MLflow, and in which run."""

@@ -53,6 +53,7 @@ class Plan:
     values: tuple[dict[str, Scalar], ...]
     """For each point, its values of the settings that vary between points."""
     runs: tuple[PlannedRun, ...]
+    points: tuple[Point, ...] = ()
 
     @property
     def size(self) -> int:
@@ -92,6 +93,7 @@ def plan_runs(
         labels=labels,
         values=differing_settings([part.model_dump(mode="json") for part in configs]),
         runs=_planned_runs(config, configs, labels, counts or [section.replicates] * len(configs)),
+        points=tuple(points),
     )
 
 

@@ -116,11 +116,10 @@ def resource_samples(
     *,
     keep: Callable[[Sample], None],
     more: Callable[[], Mapping[str, float]] = dict,
-) -> Iterator[Callable[[], None]]:
+) -> Iterator[None]:
     """Take samples in a thread during the block, and once more at its end.
 
-    `keep` receives each sample, and `more` supplies extra values. Yields a function that takes
-    a sample immediately.
+    `keep` receives each sample, and `more` supplies extra values.
     """
     usage, began = ResourceUsage(), 0
     stop, lock = threading.Event(), threading.Lock()
@@ -147,7 +146,7 @@ def resource_samples(
     thread = threading.Thread(target=run, name="resource-sampler", daemon=True)
     thread.start()
     try:
-        yield take
+        yield
     finally:
         stop.set()
         thread.join(MAX_WAIT_SECONDS)

@@ -59,7 +59,7 @@ class Telemetry:
         self.experiment, self.operations = experiment, operations
         self.steps = self.node_steps = 0
         self.runs: Counter[str] = Counter(planned=0, finished=0, failed=0)
-        self.queue_counts: Callable[[], QueueCounts] = QueueCounts
+        self._queue_counts: Callable[[], QueueCounts] = QueueCounts
         self.samples: deque[Sample] = deque(maxlen=CHECK_SAMPLES)
         self.issues: list[dict[str, Any]] = []
         """Reported issues with their times."""
@@ -67,9 +67,7 @@ class Telemetry:
         self._alerts, self._changes = Alerts(experiment, show), Changes()
         self._folder = folder
         self._traces = Traces(enabled=monitoring.enabled)
-        self.sample_now: Callable[[], None] = lambda: None
-        """Takes an extra sample."""
-        self.more: Callable[[], Mapping[str, float]] = dict
+        self._more: Callable[[], Mapping[str, float]] = dict
         """Returns extra values for each sample."""
         self._checked = self._progressed = clock()
         self._checked_steps = 0
@@ -105,10 +103,25 @@ class Telemetry:
         interval = self._monitoring.every_seconds
 
         def more() -> dict[str, float]:
-            return {STEPS: float(self.steps), RUNS: float(self.runs["finished"]), **self.more()}
+            return {STEPS: float(self.steps), RUNS: float(self.runs["finished"]), **self._more()}
 
-        with resource_samples(interval, more=more, keep=self._keep) as self.sample_now:
+        with resource_samples(interval, more=more, keep=self._keep):
             yield
+
+    @contextmanager
+    def watching(
+        self, figures: Callable[[], Mapping[str, float]], queue: Callable[[], QueueCounts]
+    ) -> Iterator[None]:
+        """Add an executor's figures to the samples during the block, and export a queue's counts."""
+        self._more, self._queue_counts = figures, queue
+        try:
+            yield
+        finally:
+            self._more = dict
+
+    def planned(self, n_runs: int) -> None:
+        """Record how many runs the experiment has."""
+        self.runs["planned"] = n_runs
 
     def _keep(self, sample: Sample) -> None:
         """Write a sample into the history, and check for issues when it is time."""
@@ -208,7 +221,7 @@ class Telemetry:
             for quantile, seconds in quantiles.items():
                 if seconds is not None:
                     yield "quorumlab_operation_seconds", {**label, "quantile": quantile}, seconds
-        counts = self.queue_counts()
+        counts = self._queue_counts()
         for outcome in ("processed", "waited", "failed"):
             yield "quorumlab_queue_items_total", {"outcome": outcome}, getattr(counts, outcome)
         for kind, n in Counter(issue["kind"] for issue in self.issues).items():

@@ -35,7 +35,7 @@ import pytest
 from quorumlab.flows.commands import reconcile
 from quorumlab.sim_core.ledger import experiments, retention, store, writer
 from quorumlab.sim_core.runs import checkpoints
-from quorumlab.tasks import mlflow_runs, publish, simulate
+from quorumlab.tasks import mlflow_runs, publish, simulate_batch
 from quorumlab.tasks.machine import usable_processors
 from tests.simulated.schedules import simulator
 
@@ -45,19 +45,24 @@ TARGETS: dict[ModuleType, tuple[str, ...]] = {
     checkpoints: ("CheckpointFolder",),
     retention: ("find_garbage", "remove_garbage"),
     writer: ("LedgerWriter._write", "LedgerWriter._commit", "LedgerWriter.__exit__"),
-    simulate: ("simulate_batch", "_Work", "load_checkpoint"),
+    simulate_batch: ("simulate_batch", "_Work", "load_checkpoint"),
     mlflow_runs: ("publish_experiment", "_created", "_delete"),
     publish: ("publish",),
     reconcile: ("find_repairs", "_unpublished", "repair"),
 }
 """Functions that claim, commit, resume, publish and reconcile, by the start of their names."""
 TESTS = {
-    store: ("core/test_ledger", "tasks/test_simulate", "core/test_retention", "core/test_writer"),
+    store: (
+        "core/test_ledger",
+        "tasks/test_simulate_batch",
+        "core/test_retention",
+        "core/test_writer",
+    ),
     experiments: ("core/test_ledger",),
     checkpoints: ("core/test_checkpoint",),
     retention: ("core/test_retention",),
     writer: ("core/test_writer",),
-    simulate: ("tasks/test_simulate",),
+    simulate_batch: ("tasks/test_simulate_batch",),
     mlflow_runs: ("../integration/tasks/test_tracking",),
     publish: ("flows/test_experiment", "../integration/tasks/test_tracking"),
     reconcile: ("flows/test_reconcile",),

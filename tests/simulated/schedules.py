@@ -24,7 +24,7 @@ from unittest.mock import patch
 import tenacity.nap
 from rich.console import Console
 
-from quorumlab.flows import execute, experiment, registration
+from quorumlab.flows import experiment
 from quorumlab.flows.commands import reconcile
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import model_registry
@@ -35,7 +35,7 @@ from quorumlab.sim_core.model_registry import RESOURCE_METRICS
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.tasks import experiment_run, mlflow_runs, publish, simulate
+from quorumlab.tasks import mlflow_runs, publish, register, session, simulate, simulate_batch
 from quorumlab.tasks.machine import usable_processors
 from tests.integration.plugins.example_package.quorumlab_example.random_walk import RandomWalk
 from tests.simulated.machine import Clock, Disk, DiskPath, DiskSystem, Machine, Process, Threads
@@ -100,13 +100,13 @@ class Simulator:
         where = {
             tenacity.nap: {"time": clock},
             checkpoints: {"os": DiskSystem},
-            execute: {
+            simulate: {
                 "queue": self.threads,
                 "time": clock,
                 "open_executor": lambda *_: nullcontext(Workers(self.machine)),
             },
             experiment: {"write_results": lambda *_: Files()},
-            experiment_run: storage | {"describe_environment": dict, "present": locks.present},
+            session: storage | {"present": locks.present},
             experiments: {"time": clock},
             access: storage | {"is_at_work": locks.is_at_work},
             mlflow_runs: {"mlflow_client": lambda *_: self.mlflow.client()},
@@ -117,10 +117,10 @@ class Simulator:
                 "refuse_unregistered": lambda *_: None,
                 "_prefect_records": lambda _: [],
             },
-            registration: {"time": clock},
+            register: {"time": clock, "describe_environment": dict},
             store: {"time": clock},
             transactions: {"threading": self.threads, "watch_queries": lambda *_: None},
-            simulate: {"time": clock},
+            simulate_batch: {"time": clock},
             writer: {"threading": self.threads, "time": clock, "Future": self.threads.Future},
         }
         with ExitStack() as patches, closing(self.database):

@@ -12,7 +12,6 @@ from typing import Any
 from sqlalchemy import Connection, event
 from sqlalchemy.exc import OperationalError
 
-from quorumlab.flows.execute import Orchestrator
 from quorumlab.sim_core.errors import Interrupted, MlflowAway, WorkerDied
 from quorumlab.sim_core.ledger import tables
 from quorumlab.sim_core.ledger.engine import open_engine
@@ -21,7 +20,8 @@ from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.executor import CLOSED, Executor
 from quorumlab.tasks.execution.utilisation import WorkerId
-from quorumlab.tasks.simulate import BatchContext, simulate_batch
+from quorumlab.tasks.orchestrator import Orchestrator
+from quorumlab.tasks.simulate_batch import BatchContext, simulate_batch
 from tests.simulated.machine import Machine, Process
 
 MAX_DEATHS = 2

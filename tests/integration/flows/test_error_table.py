@@ -54,7 +54,7 @@ from quorumlab.tasks.execution.open_executor import open_executor
 from quorumlab.tasks.execution.ray_executor import RayExecutor, invent_token
 from quorumlab.tasks.execution.ray_worker import expect_the_same
 from quorumlab.tasks.execution.utilisation import here
-from quorumlab.tasks.simulate import load_checkpoint
+from quorumlab.tasks.simulate_batch import load_checkpoint
 from tests import ledger_troubles
 from tests.inline import OutcomeListener, listening
 from tests.ledger_tools import rechain

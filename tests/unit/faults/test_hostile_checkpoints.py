@@ -18,7 +18,7 @@ from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.models.network.model import NETWORK
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
-from quorumlab.tasks.simulate import load_checkpoint
+from quorumlab.tasks.simulate_batch import load_checkpoint
 from tests.unit.faults.refusals import refused
 
 HEADERS = {

@@ -18,7 +18,6 @@ from rich.console import Console
 from quorumlab.flows.commands.clean import REPORT
 from quorumlab.flows.commands.delete import delete_named
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.execute import Orchestrator
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.errors import OwnershipLost, UserError
 from quorumlab.sim_core.ledger.access import opened
@@ -27,6 +26,7 @@ from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.tasks.orchestrator import Orchestrator
 from tests.inline import call, run_inline
 
 STEPS = 30
@@ -260,13 +260,13 @@ class Deleting(Orchestrator):
         super().__init__()
         self.name, self.folder = name, folder
 
-    def stage(self, name: str, work: Callable[[], Any]) -> Any:
-        if name == self.name:
+    def run(self, stage: Callable[..., Any], *arguments: Any, **options: Any) -> Any:
+        if stage.__name__ == self.name:
             delete_named(self.folder, "small", QUIET)
-        return super().stage(name, work)
+        return super().run(stage, *arguments, **options)
 
 
-@pytest.mark.parametrize("stage", ["validate", "write-results", "publish"])
+@pytest.mark.parametrize("stage", ["validate", "read_results", "write_results", "publish"])
 def test_driver_of_a_deleted_experiment_writes_nothing_more(tmp_path: Path, stage: str) -> None:
     argv = ("profile=edge", *SMALL, "tracking=mlflow_local", f"workspace={tmp_path}")
     with pytest.raises(OwnershipLost, match="small"):

@@ -22,7 +22,7 @@ from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.runs.plan import Point, plan_runs
-from quorumlab.tasks.experiment_run import Outcome
+from quorumlab.tasks.outcome import Outcome
 from tests.inline import OutcomeListener, listening, run_inline
 
 SMALL = "simulation={nodes: 8, flows_per_node: 10, steps: 20}"

@@ -9,12 +9,11 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows import execute
-from quorumlab.flows.registration import add_runs
 from quorumlab.sim_core.analysis.stopping import counts_so_far
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.errors import ExperimentConflict
-from quorumlab.tasks.experiment_run import ExperimentRun
+from quorumlab.tasks import simulate
+from quorumlab.tasks.rounds import next_round
 from tests.inline import heads, run_inline
 
 NAMED = (
@@ -73,13 +72,13 @@ def test_interrupted_experiment_ends_with_the_same_runs(
 ) -> None:
     rounds = []
 
-    def interrupted(run: ExperimentRun) -> bool:
-        rounds.append(add_runs(run))
+    def interrupted(*arguments: Any) -> Any:
+        rounds.append(next_round(*arguments))
         if len(rounds) == 2:
             raise KeyboardInterrupt
         return rounds[-1]
 
-    monkeypatch.setattr(execute, "add_runs", interrupted)
+    monkeypatch.setattr(simulate, "next_round", interrupted)
     with pytest.raises(KeyboardInterrupt):
         run_inline(tmp_path, *NAMED, *UNTIL)
     monkeypatch.undo()

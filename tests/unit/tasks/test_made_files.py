@@ -16,9 +16,8 @@ def file(tmp_path: Path) -> Path:
     path = tmp_path / "plots" / "curve.png"
     path.parent.mkdir()
     path.write_text("curve")
-    made = GeneratedFiles(tmp_path, "origin")
+    made = GeneratedFiles(tmp_path, "origin", (path,))
     assert not made.are_current()
-    made.new = [path]
     made.note()
     assert GeneratedFiles(tmp_path, "origin").are_current()
     return path

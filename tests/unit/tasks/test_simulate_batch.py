@@ -4,24 +4,25 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock, call
 
 import pytest
 
-from quorumlab.flows.registration import open_run
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError, simulate_jobs
-from quorumlab.tasks import simulate
+from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.tasks import simulate_batch as simulate
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.executor import Executor
-from quorumlab.tasks.experiment_run import ExperimentRun, ProgressListener
+from quorumlab.tasks.execution.utilisation import Occupancy
 from quorumlab.tasks.monitoring.profilers import with_profiler
+from quorumlab.tasks.register import register
+from quorumlab.tasks.session import ProgressListener, Session, open_session
 from tests.integration.plugins.example_package.quorumlab_example.random_walk import MODEL
 
 ATTEMPTS = 3
@@ -32,11 +33,11 @@ class Driver(Executor):
 
     dies_with_driver = False
 
-    def __init__(self, run: ExperimentRun) -> None:
-        self.run, self.specs = run, [planned.spec for planned in run.plan.runs]
+    def __init__(self, run: Session, plan: Plan) -> None:
+        self.run, self.specs = run, [planned.spec for planned in plan.runs]
         self.keys = [spec.run_key for spec in self.specs]
         self.worker: Callable[[Sequence[Job]], Iterator[Item]] = simulate_jobs
-        self.listener = run.listener = Mock(ProgressListener)
+        self.listener = run.listener
         self.attempts: list[list[int]] = []
         """Replicates that each worker got."""
         self.finished: list[str] = []
@@ -49,12 +50,14 @@ class Driver(Executor):
 
     def simulate(self, segments: int = 1) -> list[Execution]:
         with LedgerWriter(self.run.ledger, segments=segments, flush_seconds=3_600) as writer:
-            self.context = simulate.BatchContext(self.run, writer, self, self.finished.append)
+            self.context = simulate.BatchContext(
+                self.run, writer, self, Occupancy(), self.finished.append
+            )
             done = simulate.simulate_batch(Batch(0, self.specs), self.context, logging.getLogger())
         return [done[key] for key in self.keys]
 
     def rows(self, *columns: str) -> list[tuple[Any, ...]]:
-        rows = self.run.ledger.runs_of(self.run.plan.name)
+        rows = self.run.ledger.runs_of(self.run.name)
         return [tuple(row[name] for name in columns) for row in rows]
 
 
@@ -69,8 +72,10 @@ def driver(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Driver]:
         "checkpoint": {"every": 2},
         "limits": {"attempts": ATTEMPTS},
     }
-    with closing(open_run(model_registry.experiment_config(config), [])) as run:
-        made = Driver(run)
+    settings = model_registry.experiment_config(config)
+    plan = plan_runs(settings, [])
+    with open_session(plan.name, settings, listener=Mock(ProgressListener)) as run:
+        made = Driver(run, register(run, plan))
         monkeypatch.setattr(simulate, "time", Mock(sleep=made.pauses.append))
         yield made
 

@@ -14,9 +14,8 @@ from sqlalchemy import text
 
 import quorumlab.tasks.validate
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.registration import open_run
 from quorumlab.sim_core.errors import LedgerFailed
-from quorumlab.tasks.experiment_run import ExperimentRun
+from quorumlab.tasks.session import Session, open_session
 from quorumlab.tasks.validate import EarlyValidation, validate
 from tests.inline import run_inline
 
@@ -33,20 +32,20 @@ ADD_A_MESSAGE = text(
 
 
 @pytest.fixture
-def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[ExperimentRun]:
+def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
     """Return an experiment whose runs are simulated and not validated; two are validated at once."""
     monkeypatch.setattr(quorumlab.tasks.validate, "RUNS_AT_ONCE", 2)
     run_inline(tmp_path, *SMALL)
-    made = open_run(*compose_experiment(["profile=edge", *SMALL, f"workspace={tmp_path}"]))
-    with made.closing():
+    config, _ = compose_experiment(["profile=edge", *SMALL, f"workspace={tmp_path}"])
+    with open_session("early", config) as made:
         yield made
 
 
-def keys_of(run: ExperimentRun) -> list[str]:
-    return [each.spec.run_key for each in run.plan.runs]
+def keys_of(run: Session) -> list[str]:
+    return [row.run_key for row in run.ledger.runs_of("early")]
 
 
-def await_valid(run: ExperimentRun, keys: set[str]) -> None:
+def await_valid(run: Session, keys: set[str]) -> None:
     """Wait until just these runs are valid."""
     end = time.monotonic() + PATIENCE_SECONDS
     while {r["run_key"] for r in run.ledger.runs_of("early") if r["validated"]} != keys:
@@ -54,7 +53,7 @@ def await_valid(run: ExperimentRun, keys: set[str]) -> None:
         time.sleep(0.01)  # between two looks
 
 
-def test_broken_run_is_quarantined_whether_it_broke_before_or_after(run: ExperimentRun) -> None:
+def test_broken_run_is_quarantined_whether_it_broke_before_or_after(run: Session) -> None:
     first, second, third, fourth, _ = keys_of(run)
     run.ledger.write(lambda connection: connection.execute(ADD_A_MESSAGE, {"key": first}))
     with closing(EarlyValidation(run)) as early:
@@ -62,7 +61,6 @@ def test_broken_run_is_quarantined_whether_it_broke_before_or_after(run: Experim
             early.ended(key)
         await_valid(run, {second, third, fourth})
     run.ledger.write(lambda connection: connection.execute(ADD_A_MESSAGE, {"key": third}))
-    run.validated.clear()  # as in the next command
     report = validate(run)
     assert report is not None
     assert {failure.run_id for failure in report.failed} == {first, third}
@@ -71,7 +69,7 @@ def test_broken_run_is_quarantined_whether_it_broke_before_or_after(run: Experim
 
 
 def test_failure_beside_the_simulation_costs_nothing(
-    run: ExperimentRun, monkeypatch: pytest.MonkeyPatch
+    run: Session, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     real, failed = quorumlab.tasks.validate.finished_runs, threading.Event()
 

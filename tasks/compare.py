@@ -1,0 +1,51 @@
+"""The stage `compare`: which points are better."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
+from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
+from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
+from quorumlab.sim_core.analysis.results import (
+    ExperimentResults,
+    shown_metrics,
+)
+from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.rounds import PointSearch
+from quorumlab.tasks.session import Session
+
+MAX_COMPARISONS = 2_000
+"""Most comparisons made at the end of an experiment. This many take a few seconds."""
+
+
+def compare_points(
+    session: Session, outcome: Outcome, search: PointSearch | None = None
+) -> Outcome:
+    """Return the outcome with its comparison, or with the result of its search."""
+    findings = outcome.findings
+    if search is None:
+        return replace(outcome, comparison=_with_baseline(session, findings))
+    _, trials = search.trials_of(findings)
+    return replace(outcome, optimisation=optimisation_of(session.config, trials, findings.records))
+
+
+def _with_baseline(session: Session, findings: ExperimentResults) -> Report | None:
+    """Compare the points with the baseline.
+
+    None for a single point, for points that a design has chosen, without
+    `output.tables`, and for so many comparisons that they are left to `quorumlab compare`.
+    """
+    config, settings = session.config, session.config.comparison
+    n = (len(findings.labels) - 1) * len(settings.metrics or shown_metrics(findings.points))
+    is_drawn = isinstance(config.design, SampledDesign)
+    if is_drawn or not config.output.tables or not 0 < n <= MAX_COMPARISONS:
+        return None
+    question = Question(
+        baseline=settings.baseline,
+        metrics=settings.metrics,
+        smallest=SmallestEffect(settings.smallest_effect),
+    )
+    with session.stage("compare", "comparing points"):
+        return compare(findings.records, findings.labels, question)

@@ -1,0 +1,66 @@
+"""The values that the stages of an experiment pass on."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from quorumlab.sim_core.analysis.comparison.report import Report
+from quorumlab.sim_core.analysis.optimisation.report import Optimisation
+from quorumlab.sim_core.analysis.results import Execution, ExperimentResults
+from quorumlab.sim_core.ledger.writer import QueueCounts
+from quorumlab.tasks.execution.utilisation import BatchExecution, Utilisation, summarised
+
+
+@dataclass(frozen=True)
+class Effort:
+    """What one command has simulated, and how. It is empty if all runs were reused."""
+
+    executions: Mapping[str, Execution] = field(default_factory=dict)
+    """By run key."""
+    executor: str = ""
+    """Where the runs were executed, in words."""
+    batches: tuple[BatchExecution, ...] = ()
+    adjustments: tuple[dict[str, Any], ...] = ()
+    """Changes of pace while the machine was short of something."""
+    queue: QueueCounts = field(default_factory=QueueCounts)
+    validated: Mapping[int, str] = field(default_factory=dict)
+    """Fingerprints of the runs that were found valid meanwhile, by their numbers."""
+
+    @property
+    def utilisation(self) -> Utilisation | None:
+        """How busy the workers were; None if there were none."""
+        return summarised(self.batches) if self.batches else None
+
+
+@dataclass(frozen=True)
+class Publication:
+    """What MLflow has of an experiment."""
+
+    runs: Mapping[str, str]
+    """The MLflow run of each point, by label."""
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """State and results of an experiment. Later stages return a copy with their part added."""
+
+    name: str
+    key: str
+    state: str
+    """`finished`, or `failed` if a run has no valid result."""
+    counts: dict[str, int]
+    findings: ExperimentResults
+    validation: dict[str, Any] | None
+    environment: dict[str, Any]
+    wall_seconds: float
+    effort: Effort = field(default_factory=Effort)
+    n_checkpoints: int = 0
+    """Checkpoints that the workspace keeps of its runs."""
+    comparison: Report | None = None
+    """Comparison with the baseline; None for a single point or without `output.tables`."""
+    optimisation: Optimisation | None = None
+    """Result of the search, if the experiment is an optimisation."""
+    publication: Publication | None = None
+    """None unless the results are in MLflow."""

@@ -1,0 +1,67 @@
+"""The stage `register`: enter an experiment and its runs in the ledger."""
+
+from __future__ import annotations
+
+import time
+from collections import Counter
+
+from quorumlab.sim_core.ledger.growth import check_growth, has_results
+from quorumlab.sim_core.ledger.retention import delete_experiment
+from quorumlab.sim_core.ledger.row_checks import stored_points
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.run_row import State
+from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.tasks.machine import describe_environment
+from quorumlab.tasks.session import Session
+
+
+def register(session: Session, plan: Plan) -> Plan:
+    """Register an experiment. Return its plan with the runs that earlier commands have added.
+
+    Raises:
+        ExperimentConflict: the name exists and is another experiment.
+    """
+    ledger, config = session.ledger, session.config
+    existing = ledger.experiment(plan.name)
+    if existing is not None and existing.key != plan.key and not has_results(ledger, existing):
+        delete_experiment(ledger, plan.name)
+        existing = None
+    if existing is not None:
+        if config.optimise.factors and len(existing.points) > len(plan.points):
+            plan = plan_runs(config, stored_points(existing)[1])  # chosen since they were read
+        check_growth(existing, plan, config)
+        if config.experiment.until is not None or config.optimise.factors:
+            plan = plan_runs(config, plan.points, _replicates_so_far(session, plan))
+    write_plan(session, plan, existing)
+    return plan
+
+
+def _replicates_so_far(session: Session, plan: Plan) -> list[int]:
+    """Return how many replicates each point has in the ledger, at least those asked for."""
+    rows = session.ledger.runs_of(plan.name)
+    registered = Counter(row.point for row in rows)
+    n_replicates = {row.run_key: registered[row.point] for row in rows}
+    first = [run.spec.run_key for run in plan.runs if run.spec.replicate == 0]
+    return [max(session.config.experiment.replicates, n_replicates.get(key, 0)) for key in first]
+
+
+def write_plan(session: Session, plan: Plan, existing: Experiment | None) -> None:
+    """Write an experiment and its runs to the ledger."""
+    now, config = time.time(), session.config
+    has_grown = existing is not None and existing.key != plan.key
+    experiment = Experiment(
+        name=plan.name,
+        key=plan.key,
+        revision=(existing.revision + has_grown) if existing else 1,
+        state=State.RUNNING,
+        config=config.model_dump(mode="json"),
+        points=[
+            {"label": point.label, "settings": point.settings, "values": values}
+            for point, values in zip(plan.points, plan.values, strict=True)
+        ],
+        environment=describe_environment() | {"model_version": load_model(config.model).version()},
+        created_at=existing.created_at if existing else now,
+        updated_at=now,
+    )
+    session.ledger.register(experiment, [(planned.point, planned.spec) for planned in plan.runs])

@@ -1,0 +1,176 @@
+"""What the stages of an experiment work with: ledger, clock, log and progress display."""
+
+from __future__ import annotations
+
+import logging
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import OwnershipLost
+from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.experiment_locks import present
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.operations import Operations
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.workspace import Workspace, open_workspace, remember_ledger
+from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
+from quorumlab.tasks.monitoring.telemetry import Telemetry
+from quorumlab.tasks.outcome import Outcome
+
+LOG = logging.getLogger("quorumlab.experiment")
+
+
+class ProgressListener:
+    """Receives the progress of an experiment; this one ignores it."""
+
+    def stage(self, text: str) -> None:
+        """A stage begins."""
+
+    def planned(self, plan: Plan, committed: dict[str, int]) -> None:
+        """The runs are known, and how many steps of each are in the ledger."""
+
+    def committed(self, run_key: str, steps: int) -> None:
+        """Steps of a run were committed."""
+
+    def ended(self, run_key: str, error: str | None) -> None:
+        """A run has ended."""
+
+    def tried(self, aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float) -> None:
+        """Trials of an optimisation have ended; the others take about so many seconds."""
+
+    def warn(self, text: str) -> None:
+        """Something went wrong, and the experiment continues."""
+
+    def finished(self, outcome: Outcome, session: Session) -> None:
+        """The experiment has ended."""
+
+
+LISTENER: ContextVar[ProgressListener] = ContextVar("listener", default=ProgressListener())  # noqa: B039
+"""Listener of the experiments in this context, since the parameters of a flow are stored."""
+
+
+@dataclass(frozen=True)
+class Session:
+    """An experiment's settings and open services. Stages pass on their results as values."""
+
+    name: str
+    config: ExperimentConfig
+    workspace: Workspace
+    ledger: Ledger
+    checkpoints: CheckpointFolder
+    listener: ProgressListener
+    telemetry: Telemetry
+    log: Log
+    log_target: LogTarget
+    elapsed: Callable[[], float]
+    """Returns the seconds since the session was opened."""
+
+    @property
+    def folder(self) -> Path:
+        """Folder of the experiment's files."""
+        return self.workspace.experiment(self.name)
+
+    def experiment(self) -> Experiment:
+        """Return the experiment's row.
+
+        Raises:
+            OwnershipLost: the experiment was deleted meanwhile.
+        """
+        found = self.ledger.experiment(self.name)
+        if found is None:
+            raise self._deleted()
+        return found
+
+    def _deleted(self) -> OwnershipLost:
+        return OwnershipLost(f"experiment {self.name} was deleted, so this command stops")
+
+    @contextmanager
+    def stage(self, name: str, text: str) -> Iterator[None]:
+        """Announce a stage, and measure how long it takes.
+
+        Raises:
+            OwnershipLost: the experiment was deleted meanwhile.
+        """
+        if not self.ledger.has_experiment(self.name):
+            raise self._deleted()
+        self.listener.stage(text)
+        LOG.info("%s", text)
+        began = self.elapsed()
+        try:
+            with self.telemetry.stage(name):
+                yield
+        finally:
+            LOG.info("%s took %.3f s", name, self.elapsed() - began)
+
+    def warn(self, text: str) -> None:
+        """Show a warning, and log it."""
+        _warn(self.listener, self.log, text)
+
+
+def _warn(listener: ProgressListener, log: Log, text: str) -> None:
+    listener.warn(text)
+    log.warning("%s", text)
+
+
+@contextmanager
+def open_session(
+    name: str,
+    config: ExperimentConfig,
+    *,
+    listener: ProgressListener | None = None,
+    log: Log = LOG,
+    clock: Callable[[], float] = time.monotonic,
+) -> Iterator[Session]:
+    """Open workspace, ledger and log, and show other processes that this one is at work.
+
+    Raises:
+        WorkspaceError: the workspace or its ledger cannot be opened.
+    """
+    began, listener = clock(), listener or LISTENER.get()
+    workspace = open_workspace(config.workspace)
+    remember_ledger(workspace, config.ledger)
+    checkpoints = CheckpointFolder(workspace.checkpoints)
+    ledger = Ledger(
+        open_engine(workspace.database, config.ledger),
+        checkpoints,
+        operations=Operations() if config.monitoring.enabled else None,
+    )
+    target = LogTarget(settings=config.logging, folder=workspace.folder / "logs", experiment=name)
+    with ExitStack() as stack:
+        stack.callback(ledger.dispose)
+        stack.enter_context(present(ledger.engine, name))
+        stack.enter_context(open_log(target))
+        telemetry = Telemetry(
+            name,
+            config.monitoring,
+            config.alerts,
+            ledger.operations,
+            show=partial(_warn, listener, log),
+            folder=workspace.experiment(name),
+        )
+        try:
+            yield Session(
+                name=name,
+                config=config,
+                workspace=workspace,
+                ledger=ledger,
+                checkpoints=checkpoints,
+                listener=listener,
+                telemetry=telemetry,
+                log=log,
+                log_target=target,
+                elapsed=lambda: clock() - began,
+            )
+        except BaseException as error:
+            LOG.error("experiment stops: %s", str(error) or type(error).__name__)  # noqa: TRY400
+            LOG.debug("traceback", exc_info=error)
+            raise
