@@ -26,9 +26,9 @@ $(READY_DEV): requirements.lock requirements-dev.lock requirements-bootstrap.loc
 	@deployments/setup.sh requirements.lock requirements-dev.lock
 	@touch $(READY) $@
 
-run: setup  ## run the quick-start experiment
+run: setup  ## run the quick-start experiment on Ray, or in worker processes if Ray cannot start
 	@echo "Fifty nodes vote on signatures of attacks. Ten of them collude. Are five voters enough?"
-	@$(BIN)/quorumlab run +study=quickstart
+	@$(BIN)/quorumlab run +study=quickstart executor.min_nodes=1
 
 test: setup-dev  ## run the unit tests and a smoke test (minutes)
 	@$(PYTEST) tests/unit deployments/package/quorumlab tests/integration/test_smoke.py

@@ -7,7 +7,7 @@ defaults:
   - ledger: sqlite # where results are stored
   - validation: strict # how invalid runs are handled
   - tracking: mlflow_local # where results are published
-  - executor: ray_local # where runs are executed
+  - executor: auto # where runs are executed
   - orchestrator: prefect # whether the experiment runs as a Prefect flow
   - optional profile: null # preset for a type of machine
   - optional profile/ledger@ledger: ${profile}_${ledger} # the preset's database settings

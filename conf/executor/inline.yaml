@@ -1,7 +1,7 @@
 # Runs sequentially in the main process.
 kind: inline
 address: auto # ray_cluster only
-min_nodes: 1000 # Ray only
+min_nodes: null # Ray only
 num_cpus: null
 nice: 0 # 0 to 19; higher means lower priority
 object_store_mb: 128

@@ -1,7 +1,7 @@
 # Runs in local worker processes. Starts faster and uses less memory than Ray.
 kind: processes
 address: auto # ray_cluster only
-min_nodes: 1000 # Ray only
+min_nodes: null # Ray only
 num_cpus: null # worker processes; null: one per CPU
 nice: 0 # 0 to 19; higher means lower priority
 object_store_mb: 128

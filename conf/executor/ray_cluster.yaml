@@ -1,7 +1,7 @@
 # Runs on an existing Ray cluster that this machine has joined. Set its token in RAY_AUTH_TOKEN.
 kind: ray_cluster
 address: auto # HOST:PORT of the head node; auto: RAY_ADDRESS, or the cluster joined with `ray start`
-min_nodes: 1 # smaller networks run in local worker processes, without Ray
+min_nodes: null # if set, smaller networks run in local worker processes, without Ray
 num_cpus: null # maximum CPUs; null: all of the cluster's, including those added later
 nice: 0
 object_store_mb: 128 # ignored: set by the cluster

@@ -1,7 +1,7 @@
 # Runs on a local Ray instance, started for the experiment.
 kind: ray_local
 address: auto # ray_cluster only
-min_nodes: 1000 # smaller networks run in local worker processes, without Ray
+min_nodes: null # if set, smaller networks run in local worker processes, without Ray
 num_cpus: null # null: all CPUs
 nice: 0
 object_store_mb: 128

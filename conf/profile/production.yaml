@@ -2,7 +2,7 @@
 # A shared server: one worker per CPU, a memory limit per run, daily clean-up,
 # and throttling under load. Nothing here changes a result.
 defaults:
-  - override /executor: ray_local
+  - override /executor: auto
 
 executor:
   object_store_mb: 8192

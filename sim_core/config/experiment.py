@@ -188,19 +188,20 @@ class TrackingConfig(Frozen):
 class ExecutorConfig(Frozen):
     """Where runs are executed; never changes a result."""
 
-    kind: Literal["inline", "processes", "ray_local", "ray_cluster"] = "ray_local"
+    kind: Literal["auto", "inline", "processes", "ray_local", "ray_cluster"] = "auto"
     address: str = Field("auto", pattern=r"^(auto|[A-Za-z0-9.\[\]:-]{1,253}:[0-9]{1,5})$")
     """HOST:PORT of the Ray head node. `auto` uses `RAY_ADDRESS` or the cluster joined with `ray start`."""
-    min_nodes: int = Field(1_000, ge=1, le=10_000_000)
-    """Minimum network size for Ray. If all networks are smaller, local worker processes are used."""
+    min_nodes: int | None = Field(None, ge=1, le=10_000_000)
+    """Minimum network size for Ray. If all networks are smaller, local worker processes are used.
+    Defaults to 1,000 with `executor=auto` outside deployments, otherwise to 1."""
     num_cpus: int | None = Field(None, ge=1, le=4_096)
     """Number of worker processes. Defaults to one per CPU."""
     nice: int = Field(0, ge=0, le=19)
     """Niceness of the workers (`processes`) or the main process (`inline`). Higher means lower priority."""
     object_store_mb: int = Field(128, ge=75)
-    """Size of Ray's object store (`ray_local` only)."""
+    """Size of Ray's object store (local Ray only)."""
     dashboard: bool = False
-    """Start Ray's dashboard on localhost (`ray_local` only)."""
+    """Start Ray's dashboard on localhost (local Ray only)."""
     max_in_flight: int | None = Field(None, ge=1)
     """Maximum number of batches submitted at once. Defaults to `num_cpus` + 1."""
     partitions: int = Field(1, ge=1, le=4_096)

@@ -26,7 +26,16 @@ class Executor:
     """Whether a run that crashes its process also crashes the driver."""
     max_in_flight = 1
     """Number of batches it accepts at once. This changes with the size of a cluster."""
+    reason = ""
+    """Why this kind of executor was chosen, if the user has not named it."""
     _is_closed = False
+
+    def describe(self) -> str:
+        """Say what executes the runs, such as "2 Ray workers". This works after closing, too."""
+        return f"{self._workers()} ({self.reason})" if self.reason else self._workers()
+
+    def _workers(self) -> str:
+        return "the main process"
 
     def figures(self) -> dict[str, float]:
         """Return the executor's own resource metrics. This must be fast."""

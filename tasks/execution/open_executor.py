@@ -2,46 +2,101 @@
 
 from __future__ import annotations
 
+import logging
 import os
-from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
 
 from quorumlab.sim_core.config import ExecutorConfig
+from quorumlab.sim_core.errors import ExecutorStartError
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.machine import usable_processors
 from quorumlab.tasks.monitoring.logs import LogTarget
 
-
-def worth_starting(config: ExecutorConfig, size: int) -> ExecutorConfig:
-    """Replace Ray with worker processes if the largest simulation (`size` agents) is small."""
-    if not config.kind.startswith("ray_") or config.partitions > 1 or size >= config.min_nodes:
-        return config
-    return config.model_copy(update={"kind": "processes"})
+LOG = logging.getLogger("quorumlab.experiment")
+AUTO_MIN_NODES = 1_000
+"""Smaller simulations are often finished before Ray has started."""
 
 
 @contextmanager
-def open_executor(config: ExecutorConfig, log: LogTarget | None = None) -> Iterator[Executor]:
-    """Yield the configured executor, and stop it afterwards.
+def open_executor(
+    config: ExecutorConfig,
+    log: LogTarget | None = None,
+    *,
+    size: int | None = None,
+    warn: Callable[[str], None] = LOG.warning,
+) -> Iterator[Executor]:
+    """Yield the executor for simulations of up to `size` agents, and stop it afterwards.
 
-    Its workers log to `log`.
+    Without a size, they count as large enough for Ray. Its workers log to `log`. If `executor=auto`
+    chooses Ray and Ray does not start, `warn` is told and worker processes take over.
 
     Raises:
         UserError: the token of the cluster is missing.
         ServiceUnavailable: Ray or a worker process does not start; there is no cluster at that address.
     """
+    chosen = worth_starting(config, _min_nodes(config) if size is None else size)
+    with ExitStack() as stack:
+        try:
+            executor = stack.enter_context(_start(chosen, log))
+        except ExecutorStartError as error:
+            if (config.kind, chosen.kind) != ("auto", "ray_local"):
+                raise
+            from quorumlab.tasks.execution.ray_executor import first_line
+
+            warn(
+                f"Ray failed to start: {first_line(error.__cause__ or error)}. "
+                "Using worker processes, which give the same results"
+            )
+            executor = stack.enter_context(_start_processes(config, log))
+            executor.reason = "Ray failed to start"
+        else:
+            if chosen.kind != config.kind and _min_nodes(config) > 1:
+                executor.reason = (
+                    f"executor={config.kind} uses Ray from {_min_nodes(config):,} nodes"
+                )
+        yield executor
+
+
+def worth_starting(config: ExecutorConfig, size: int) -> ExecutorConfig:
+    """Choose between Ray and worker processes by the size of the largest simulation."""
+    if config.kind in ("inline", "processes"):
+        return config
+    if max(size, 1) < _min_nodes(config):
+        return config.model_copy(update={"kind": "processes"})
+    return config.model_copy(update={"kind": "ray_local"}) if config.kind == "auto" else config
+
+
+def preferring_ray(config: ExecutorConfig) -> ExecutorConfig:
+    """Let `executor=auto` choose Ray for any size, unless `min_nodes` is set."""
+    if config.kind == "auto" and config.min_nodes is None:
+        return config.model_copy(update={"min_nodes": 1})
+    return config
+
+
+def _min_nodes(config: ExecutorConfig) -> int:
+    if config.partitions > 1:  # only Ray splits a simulation
+        return 1
+    return config.min_nodes or (AUTO_MIN_NODES if config.kind == "auto" else 1)
+
+
+def _start(config: ExecutorConfig, log: LogTarget | None) -> AbstractContextManager[Executor]:
     if config.kind == "inline":
         if config.nice > os.getpriority(os.PRIO_PROCESS, 0):
             os.setpriority(os.PRIO_PROCESS, 0, config.nice)
-        yield Executor()
-    elif config.kind == "processes":
-        from quorumlab.tasks.execution.process_executor import ProcessExecutor
+        return nullcontext(Executor())
+    if config.kind == "processes":
+        return _start_processes(config, log)
+    from quorumlab.tasks.execution.ray_executor import ray_executor
 
-        n_workers = config.num_cpus or usable_processors()
-        in_flight = config.max_in_flight or n_workers + 1
-        with closing(ProcessExecutor(n_workers, in_flight, config.nice, log)) as executor:
-            yield executor
-    else:
-        from quorumlab.tasks.execution.ray_executor import ray_executor
+    return ray_executor(config, log)
 
-        with ray_executor(config, log) as on_ray:
-            yield on_ray
+
+def _start_processes(
+    config: ExecutorConfig, log: LogTarget | None
+) -> AbstractContextManager[Executor]:
+    from quorumlab.tasks.execution.process_executor import ProcessExecutor
+
+    n_workers = config.num_cpus or usable_processors()
+    in_flight = config.max_in_flight or n_workers + 1
+    return closing(ProcessExecutor(n_workers, in_flight, config.nice, log))

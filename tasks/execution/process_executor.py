@@ -120,6 +120,7 @@ class ProcessExecutor(Executor):
             ServiceUnavailable: the system starts no process.
         """
         self.max_in_flight = max_in_flight
+        self._n_workers = n_workers
         self._start = partial(Worker, nice, log)
         self._lock = threading.Lock()
         self._busy: set[Worker] = set()
@@ -131,6 +132,9 @@ class ProcessExecutor(Executor):
         except ServiceUnavailable:
             self.close()
             raise
+
+    def _workers(self) -> str:
+        return "1 worker process" if self._n_workers == 1 else f"{self._n_workers} worker processes"
 
     def execute(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None

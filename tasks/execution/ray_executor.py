@@ -99,6 +99,7 @@ class RayExecutor(Executor):
         self._config, self._log = config, log
         self._is_local = is_local
         self._streams = set[Any]()
+        self._seen = set[WorkerId]()
         remote: Any = ray.remote  # its stubs know neither streaming nor back-pressure
         self._remote = remote(
             num_cpus=config.partitions,
@@ -115,6 +116,12 @@ class RayExecutor(Executor):
         there = int(self._ray.cluster_resources().get("CPU", 0))
         usable = min(there, self._config.num_cpus or there)
         return max(1, usable // self._config.partitions) + 1
+
+    def _workers(self) -> str:
+        """Count the workers that have been given a batch."""
+        workers = "1 Ray worker" if len(self._seen) == 1 else f"{len(self._seen)} Ray workers"
+        n_nodes = len({worker.node for worker in self._seen})
+        return f"{workers} on {n_nodes} nodes" if n_nodes > 1 else workers
 
     def figures(self) -> dict[str, float]:
         """Return the Ray resources in use.
@@ -149,6 +156,7 @@ class RayExecutor(Executor):
             for reference in stream:
                 got = self._ray.get(reference)
                 if isinstance(got, WorkerId):
+                    self._seen.add(got)
                     placed(got)
                 else:
                     yield from got
@@ -251,9 +259,9 @@ def _connect(address: str) -> None:
 
 
 def _init(failure: type[ServiceUnavailable], place: str = "", **settings: Any) -> None:
-    import ray
-
     try:
+        import ray
+
         with quiet_ray():
             ray.init(log_to_driver=False, logging_level=logging.ERROR, **settings)
     except Exception as error:  # Ray also raises plain `Exception`

@@ -7,7 +7,7 @@ import json
 import pytest
 
 from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.tasks.execution.open_executor import worth_starting
+from quorumlab.tasks.execution.open_executor import preferring_ray, worth_starting
 from quorumlab.tasks.execution.utilisation import (
     BatchExecution,
     Occupancy,
@@ -67,3 +67,11 @@ def test_ray_is_started_from_a_number_of_nodes_on() -> None:
     assert worth_starting(config, 100) == config
     partitioned = config.model_copy(update={"partitions": 2})
     assert worth_starting(partitioned, 99) == partitioned, "only Ray partitions a network"
+
+
+def test_only_auto_has_a_minimum_size_by_default() -> None:
+    assert worth_starting(ExecutorConfig(kind="ray_local"), 1).kind == "ray_local"
+    assert worth_starting(ExecutorConfig(), 999).kind == "processes"
+    assert worth_starting(ExecutorConfig(), 1_000).kind == "ray_local"
+    assert worth_starting(preferring_ray(ExecutorConfig()), 1).kind == "ray_local"
+    assert worth_starting(preferring_ray(ExecutorConfig(min_nodes=2)), 1).kind == "processes"
