@@ -19,16 +19,18 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
-from pydantic import Field
 
-from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.model_settings import ModelSettings as ModelSettings
+from quorumlab.sim_core.model_settings import StepsSection as StepsSection
 
 if TYPE_CHECKING:
+    from contextlib import AbstractContextManager
+
     import pandas as pd
+    from sqlalchemy import Connection
 
     from quorumlab.sim_core.config import ExperimentConfig
-    from quorumlab.sim_core.ledger.expectations import Rules
-    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.rules import Rules
 
 Arrays = dict[str, NDArray[Any]]
 Entries = NDArray[np.void]
@@ -38,21 +40,6 @@ Metrics = dict[str, float | None]
 REHEARSED_STEPS = 6
 TOGETHER_SIZE = 5_000
 """Maximum total agents in a batch of replicates. Larger batches use more memory and are no faster."""
-
-
-class StepsSection(Frozen):
-    """The length of a run."""
-
-    steps: int = Field(100, ge=1, le=10_000_000)
-    """Number of steps per run (the horizon). Raise it later to extend finished runs."""
-
-
-class ModelSettings(Frozen):
-    """Model settings. Together with seed and replicate, they determine a run's result."""
-
-    model: str
-    """Name of the model."""
-    simulation: StepsSection = StepsSection()
 
 
 class Direction(StrEnum):
@@ -164,6 +151,14 @@ class Simulation(Protocol):
         Call `after_step` with the number of completed steps as often as possible. It raises an
         exception if the run times out or is interrupted.
         """
+        ...
+
+
+class LedgerReader(Protocol):
+    """The ledger, as far as a model may use it."""
+
+    def reading(self) -> AbstractContextManager[Connection]:
+        """Return a connection with a consistent view, for use in a `with` statement."""
         ...
 
 
@@ -304,7 +299,7 @@ class Model(ABC):
         """Return model-specific validation rules for the ledger."""
         return None
 
-    def step_metrics(self, ledger: Ledger, runs: Sequence[int]) -> pd.DataFrame | None:
+    def step_metrics(self, ledger: LedgerReader, runs: Sequence[int]) -> pd.DataFrame | None:
         """Return the metrics of each step: `run`, `step`, and a column for each metric.
 
         Models without custom entry kinds return None, and the engine reads their metrics itself.

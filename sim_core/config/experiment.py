@@ -18,8 +18,8 @@ from quorumlab.sim_core.config.design import (
 from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, SqliteLedger
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation
+from quorumlab.sim_core.model_settings import ModelSettings
 from quorumlab.sim_core.schema import Frozen, Name, Positive
-from quorumlab.sim_core.simulation import ModelSettings
 
 ProfileKind = Literal["off", "time", "memory", "growth"]
 

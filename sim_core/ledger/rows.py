@@ -19,7 +19,7 @@ from quorumlab.sim_core.simulation import STEP_METRIC, Entries, EntryKind
 if TYPE_CHECKING:
     import pandas as pd
 
-    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.simulation import LedgerReader
 
 Row = Sequence[Any]
 NAN = float("nan")
@@ -129,7 +129,7 @@ def _packer(kind: EntryKind, sizes: tuple[int, ...]) -> Callable[[Row], bytes]:
 ROWS_AT_ONCE = 10_000
 
 
-def stream_entries(ledger: Ledger, run: int, kind: str) -> Iterator[list[tuple[Any, ...]]]:
+def stream_entries(ledger: LedgerReader, run: int, kind: str) -> Iterator[list[tuple[Any, ...]]]:
     """Yield the entries of a kind, or the blocks, of a run in the order of their keys, in batches.
 
     Uses keyset pagination, so no transaction stays open and newly committed rows are included.
@@ -149,7 +149,7 @@ def stream_entries(ledger: Ledger, run: int, kind: str) -> Iterator[list[tuple[A
         next_page = statement.where(tuple_(*keys) > tuple_(*last))
 
 
-def read_table(ledger: Ledger, table: Table, runs: Sequence[int]) -> pd.DataFrame:
+def read_table(ledger: LedgerReader, table: Table, runs: Sequence[int]) -> pd.DataFrame:
     """Return the rows of runs in the order of their keys."""
     import pandas as pd
 
@@ -161,7 +161,7 @@ def read_table(ledger: Ledger, table: Table, runs: Sequence[int]) -> pd.DataFram
     return pd.DataFrame(rows, columns=table.columns.keys())
 
 
-def read_step_metrics(ledger: Ledger, runs: Sequence[int]) -> pd.DataFrame:
+def read_step_metrics(ledger: LedgerReader, runs: Sequence[int]) -> pd.DataFrame:
     """Return the `step_metric` entries of runs, with one column per metric."""
     rows = read_table(ledger, entry_table(STEP_METRIC), runs)
     wide = rows.pivot(index=["run", "step"], columns="name", values="value")

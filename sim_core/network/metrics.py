@@ -24,8 +24,8 @@ from quorumlab.sim_core.network.traffic.base import Target
 from quorumlab.sim_core.simulation import Entries, Metrics
 
 if TYPE_CHECKING:
+    from quorumlab.sim_core.network.network import Network
     from quorumlab.sim_core.network.node_partition import StepDetections
-    from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 
 IMMUNE_NODES = 0.95
 """Share of honest nodes that must be immune for a target to count as immunised."""
@@ -158,7 +158,7 @@ def _length(target: Target, horizon: int) -> int:
 
 
 def record_metrics(
-    net: SimulatedNetwork,
+    net: Network,
     detections: StepDetections,
     arrived: Deliveries,
     decided: Proposals,
@@ -193,7 +193,7 @@ def record_metrics(
     )
 
 
-def _record_first_times(net: SimulatedNetwork, caught: Mask, closed: Proposals) -> None:
+def _record_first_times(net: Network, caught: Mask, closed: Proposals) -> None:
     """Record the first flag, confirmation and immunity of each target.
 
     `caught` marks the families flagged in this step, and `closed` has the proposals decided in it.
@@ -214,7 +214,7 @@ def _record_first_times(net: SimulatedNetwork, caught: Mask, closed: Proposals) 
 
 
 def _count(
-    net: SimulatedNetwork, detections: StepDetections, decided: Proposals, closed: Ints
+    net: Network, detections: StepDetections, decided: Proposals, closed: Ints
 ) -> dict[str, Ints]:
     """Count flows, proposals, votes and decisions. `closed` are the rows decided in this step."""
     state, n, edges = net.state, net.n_replicates, net.edges
@@ -249,7 +249,7 @@ def _count(
     }
 
 
-def _messages(net: SimulatedNetwork, arrived: Deliveries, up: Mask) -> dict[str, Ints]:
+def _messages(net: Network, arrived: Deliveries, up: Mask) -> dict[str, Ints]:
     """Count this step's messages: dissemination, plus proposals and votes sent to the ledger."""
     kind, counts, entries = net.config.dissemination.kind, arrived.counts, net.entries
     direct = written = np.zeros(net.n_replicates, dtype=np.int64)
@@ -274,7 +274,7 @@ def _messages(net: SimulatedNetwork, arrived: Deliveries, up: Mask) -> dict[str,
     }
 
 
-def _coverage(net: SimulatedNetwork, up: Mask) -> Doubles:
+def _coverage(net: Network, up: Mask) -> Doubles:
     """Return the share of (node, known signature) pairs that are in effect."""
     state, n = net.state, net.n_replicates
     n_known = np.bincount(state.signatures.number >> RUN_BITS, minlength=n).astype(np.float64)

@@ -27,7 +27,7 @@ from quorumlab.sim_core.network.state import NUMBER, RUN_BITS, Received, Signatu
 from quorumlab.sim_core.network.worms import infected_now, spread_worms
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
+    from quorumlab.sim_core.network.network import Network
 
 PENDING, CONFIRMED, EXPIRED = map(int, (Outcome.PENDING, Outcome.CONFIRMED, Outcome.EXPIRED))
 NO_BALLOT, ACCEPT, REJECT = map(int, (Ballot.NONE, Ballot.ACCEPT, Ballot.REJECT))
@@ -58,7 +58,7 @@ def step_inputs(config: NetworkConfig, state: State, received_radius: float) -> 
     )
 
 
-def vote(net: SimulatedNetwork) -> None:
+def vote(net: Network) -> None:
     """Phase 6: each eligible voter votes once on each pending proposal it has received."""
     state, proposals = net.state, net.state.proposals
     pending = np.flatnonzero(proposals.outcome == PENDING)
@@ -75,7 +75,7 @@ def vote(net: SimulatedNetwork) -> None:
     )
 
 
-def _ballots(net: SimulatedNetwork, row: Ints, node: Ints) -> NDArray[np.uint8]:
+def _ballots(net: Network, row: Ints, node: Ints) -> NDArray[np.uint8]:
     """Return the ballot of `node[k]` on the proposal in `row[k]`."""
     proposals, settings = net.state.proposals, net.config.voting
     if settings.mode == "competence":  # independently correct with a fixed probability
@@ -99,7 +99,7 @@ def _ballots(net: SimulatedNetwork, row: Ints, node: Ints) -> NDArray[np.uint8]:
     return opinion
 
 
-def vote_uniforms(net: SimulatedNetwork, purpose: Purpose, row: Ints, node: Ints) -> Doubles:
+def vote_uniforms(net: Network, purpose: Purpose, row: Ints, node: Ints) -> Doubles:
     """Return a uniform random number per (proposal, node) pair, independent of the step."""
     out, number = np.empty(len(row), dtype=np.uint32), net.state.proposals.number[row]
     keys = np.array([streams.key(purpose) for streams in net.streams])[number >> RUN_BITS]
@@ -107,7 +107,7 @@ def vote_uniforms(net: SimulatedNetwork, purpose: Purpose, row: Ints, node: Ints
     return out.astype(np.float64) * UNIT
 
 
-def decide_proposals(net: SimulatedNetwork) -> None:
+def decide_proposals(net: Network) -> None:
     """Phase 7: apply the consensus rule and record this step's decisions."""
     config, state, proposals = net.config, net.state, net.state.proposals
     rows = np.flatnonzero(proposals.outcome == PENDING)
@@ -154,7 +154,7 @@ def tally_ballots(ballots: NDArray[np.uint8], voters: NDArray[np.int32], weight:
     )
 
 
-def respond(net: SimulatedNetwork, arrived: Deliveries, joined: Mask) -> None:
+def respond(net: Network, arrived: Deliveries, joined: Mask) -> None:
     """Phase 8: update blacklists and reputations, and drop unused proposals and signatures."""
     state, proposals = net.state, net.state.proposals
     fresh = np.flatnonzero(proposals.decided == state.step)
@@ -181,7 +181,7 @@ def respond(net: SimulatedNetwork, arrived: Deliveries, joined: Mask) -> None:
             state.signatures = state.signatures.take(in_use)
 
 
-def _add_signatures(net: SimulatedNetwork, rows: Ints) -> None:
+def _add_signatures(net: Network, rows: Ints) -> None:
     """Add confirmed proposals to the known signatures, in order of number."""
     confirmed, radius = net.state.proposals.take(rows), net.config.signature.match_radius
     references = net.references[confirmed.number >> RUN_BITS]
@@ -191,7 +191,7 @@ def _add_signatures(net: SimulatedNetwork, rows: Ints) -> None:
     net.state.signatures = net.state.signatures.append(more).in_order()
 
 
-def move(net: SimulatedNetwork, joined: Mask) -> Ints:
+def move(net: Network, joined: Mask) -> Ints:
     """Phase 9: apply movement, worm spread, churn and joins. Return the new infection counts."""
     config, state = net.config, net.state
     before = np.count_nonzero(state.infected >= 0, axis=(1, 2))

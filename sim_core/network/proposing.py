@@ -14,11 +14,11 @@ from quorumlab.sim_core.network.signatures import is_within
 from quorumlab.sim_core.network.state import NUMBER, RUN_BITS, Proposals, State
 
 if TYPE_CHECKING:
+    from quorumlab.sim_core.network.network import Network
     from quorumlab.sim_core.network.node_partition import Drafts
-    from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 
 
-def propose(net: SimulatedNetwork, drafts: Drafts, joined: Mask) -> None:
+def propose(net: Network, drafts: Drafts, joined: Mask) -> None:
     """Phase 4: publish drafts in the order of activation; record proposals and supports."""
     state, settings = net.state, net.config.signature
     number, is_new = np.empty(len(drafts), dtype=np.int64), np.ones(len(drafts), dtype=np.bool_)
@@ -40,7 +40,7 @@ def propose(net: SimulatedNetwork, drafts: Drafts, joined: Mask) -> None:
     net.record("support", supported[order], node=node[order] % net.n_nodes)
 
 
-def activation_order(net: SimulatedNetwork, nodes: Ints) -> Ints:
+def activation_order(net: Network, nodes: Ints) -> Ints:
     """Return the processing order of the drafts of `nodes` (ascending), as row indices."""
     size, state = net.config.simulation, net.state
     if size.activation == "random":
@@ -69,7 +69,7 @@ def _existing_signatures(state: State, group_size: int) -> list[Array]:
     return [c[order] for c in (number, group, centroid, scale, np.concatenate(is_open))]
 
 
-def _publish(net: SimulatedNetwork, drafts: Drafts, number: Ints, joined: Mask) -> None:
+def _publish(net: Network, drafts: Drafts, number: Ints, joined: Mask) -> None:
     """Add proposals to the state, select their voters and start their dissemination."""
     new = Proposals.empty(len(drafts), **net.lengths)
     for name in ("centroid", "scale", "is_true", "family"):
@@ -81,7 +81,7 @@ def _publish(net: SimulatedNetwork, drafts: Drafts, number: Ints, joined: Mask) 
     net.state.proposals = net.state.proposals.append(new).in_order()
 
 
-def _seats(net: SimulatedNetwork, number: Ints, proposer: Ints, joined: Mask) -> NDArray[np.int32]:
+def _seats(net: Network, number: Ints, proposer: Ints, joined: Mask) -> NDArray[np.int32]:
     """Return the voters of each proposal, sampled from its replicate's random stream."""
     committees = []
     for r in np.unique(number >> RUN_BITS).tolist():

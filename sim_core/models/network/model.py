@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.ledger.expectations import Rules
-    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.simulation import LedgerReader
 
 
 class NetworkExperiment(NetworkConfig, ExperimentConfig):
@@ -119,7 +119,7 @@ class Network(Model):
 
         return EXPECTATIONS
 
-    def step_metrics(self, ledger: Ledger, runs: Sequence[int]) -> pd.DataFrame:
+    def step_metrics(self, ledger: LedgerReader, runs: Sequence[int]) -> pd.DataFrame:
         """Return the rows of table `metrics`, and the ratios that follow from them."""
         from quorumlab.sim_core.models.network.tables import step_metrics
 

@@ -8,10 +8,10 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from quorumlab.sim_core.ledger.rows import read_table
-from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import entry_table
 from quorumlab.sim_core.network.entries import ENTRIES, METRIC_VALUES
 from quorumlab.sim_core.network.metrics import derived_ratios
+from quorumlab.sim_core.simulation import LedgerReader
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 ENTRY_TABLES = {kind.name: entry_table(kind) for kind in ENTRIES}
 
 
-def step_metrics(ledger: Ledger, runs: Sequence[int]) -> pd.DataFrame:
+def step_metrics(ledger: LedgerReader, runs: Sequence[int]) -> pd.DataFrame:
     """Return the `metrics` rows of the given runs, with derived ratios."""
     steps = read_table(ledger, ENTRY_TABLES["metrics"], runs)
     ratios = derived_ratios(steps)
