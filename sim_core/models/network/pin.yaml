@@ -44,17 +44,19 @@ files:
 
   kernels.py: 535c32c41cde72b84def751f4d773eef
 
-  metrics.py: 90ebb903559343560f763dba8db67d1a
+  metrics.py: 4976be300b36f5f1906aa3f0ae52dae8
+
+  network.py: 98ee438a21795c25512b88432b75e74f
 
   node_partition.py: e99e2bdc2608099a2007b66b2b1fc683
 
   partitioning.py: 711ca62f1a7ade1523f79d95446272c0
 
-  phases.py: 9e6eddb4e02811d4582661362bfbab65
+  phases.py: edb5930703a1fc96e7c243534c302063
 
   philox.py: 01ee894affe9827bf916e43a6713560a
 
-  proposing.py: 64899559ceee870a42614967e2322be3
+  proposing.py: 2f1d5ff1fdf46fac98627f8207128ee5
 
   random_streams.py: 79a4cf31b8249764b6de645912427bd1
 
@@ -70,7 +72,7 @@ files:
 
   signatures.py: e54986c20eefb6a31d186202ea347fcd
 
-  simulated_network.py: e140128a4741fbc6ecb174d3d3ca7109
+  simulated_network.py: 8868d65fef4fc73f7a15963eabe6641b
 
   state.py: 57144711d90b0664b708c32ce037d28e
 
