@@ -1,16 +1,14 @@
-"""Connection to MLflow: its address, its database in a workspace, and its errors as one warning."""
+"""Connection to MLflow: its address, its experiments, and its errors as one warning."""
 
 from __future__ import annotations
 
 import fcntl
 import logging
 import os
-import shutil
 import sqlite3
-import sys
 import warnings
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -19,13 +17,11 @@ from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, MlflowAway, ServiceUnavailable
 from quorumlab.sim_core.messages import shortened, without_logins
+from quorumlab.tasks.mlflow_database import DATABASE, FILES, provide_database
 
 if TYPE_CHECKING:  # importing mlflow takes seconds
     from mlflow import MlflowClient
 
-DATABASE = "mlflow.db"
-TEMPLATE = Path(sys.prefix) / DATABASE
-"""Empty database that `make` lets MLflow create, since its migrations take 3 s."""
 SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
     "MLFLOW_HTTP_REQUEST_MAX_RETRIES": "3",  # the next command publishes anyway
@@ -75,8 +71,8 @@ def mlflow_client(
         with (workspace / "mlflow.lock").open("w") as lock, warnings.catch_warnings():
             warnings.simplefilter("ignore", SADeprecationWarning)
             fcntl.flock(lock, fcntl.LOCK_EX)
-            if tracking.kind == "mlflow_local":
-                _provide_database(workspace.absolute() / DATABASE)
+            if address == tracking_address(TrackingConfig(), workspace):
+                provide_database(workspace)
             yield MlflowClient(tracking_uri=address)
     except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:
         reason = str(error).strip().partition("\n")[0][:300]
@@ -106,30 +102,17 @@ def optional_files(
         )
 
 
-def _provide_database(path: Path) -> None:
-    """Create MLflow's database atomically, because a kill during its migrations would damage it."""
-    from mlflow import MlflowClient
-
-    if not path.exists():
-        new = path.with_name("mlflow.new.db")
-        new.unlink(missing_ok=True)
-        if TEMPLATE.exists():
-            shutil.copyfile(TEMPLATE, new)
-        else:
-            MlflowClient(tracking_uri=f"sqlite:///{new}")
-        new.rename(path)
-    with closing(sqlite3.connect(path)) as database:  # MLflow retries for minutes if it is damaged
-        database.execute("PRAGMA journal_mode=WAL")  # pages can be read during publication
-
-
 def find_experiment(client: MlflowClient, title: str, workspace: Path) -> str:
-    """Return the id of the MLflow experiment with this title; create or restore it if necessary."""
+    """Return the id of the MLflow experiment with this title; create it if necessary."""
     found = client.get_experiment_by_name(title)
-    if found is None:
-        has_server = client.tracking_uri.startswith("http")  # which decides where files go
-        files = None if has_server else (workspace.absolute() / "mlartifacts" / title).as_uri()
-        tags = {"mlflow.experimentKind": "custom_model_development"}  # pages that list runs
-        return str(client.create_experiment(title, artifact_location=files, tags=tags))
-    if found.lifecycle_stage != "active":
+    if found is not None and found.lifecycle_stage == "active":
+        return str(found.experiment_id)
+    has_server = client.tracking_uri.startswith("http")  # which decides where files go
+    files = None if has_server else (workspace.absolute() / FILES / title).as_uri()
+    if found is not None:  # it holds on to its name, and restoring it revives every deleted run
         client.restore_experiment(found.experiment_id)
-    return str(found.experiment_id)
+        client.rename_experiment(found.experiment_id, f"{title} (deleted, {found.experiment_id})")
+        client.delete_experiment(found.experiment_id)
+        files = found.artifact_location
+    tags = {"mlflow.experimentKind": "custom_model_development"}  # pages that list runs
+    return str(client.create_experiment(title, artifact_location=files, tags=tags))

@@ -11,7 +11,7 @@ import pandas as pd
 from sqlalchemy import Table, case, event, func, select
 
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
-from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.engine import open_for_reading
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES, entry_table
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
@@ -30,13 +30,13 @@ STEPS_DONE = case((RUNS.c.steps < USES.horizon, RUNS.c.steps), else_=USES.horizo
 
 @contextmanager
 def open_ledger(folder: Path) -> Iterator[Ledger]:
-    """Open the ledger of a workspace as it is, without creating or upgrading tables.
+    """Open the ledger of a workspace for reading. It changes only if an earlier release wrote it.
 
     Raises:
         WorkspaceError: there is none, or it cannot be read.
     """
     workspace = existing_workspace(folder)
-    engine = open_engine(workspace.database, read_ledger_settings(workspace), as_it_is=True)
+    engine = open_for_reading(workspace.database, read_ledger_settings(workspace))
     if engine.dialect.name == "sqlite":  # PostgreSQL's transactions are read-only
         event.listen(engine, "connect", lambda opened, _: opened.execute("PRAGMA query_only=1"))
     ledger = Ledger(engine, CheckpointFolder(workspace.checkpoints), attempts=1)

@@ -41,9 +41,12 @@ from quorumlab.flows.services.processes import (
     stop,
     write_services,
 )
+from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
 from quorumlab.sim_core.messages import without_logins
 from quorumlab.sim_core.workspace import Workspace, open_workspace
+from quorumlab.tasks.mlflow_client import mlflow_client
+from quorumlab.tasks.mlflow_database import DATABASE
 
 POOL = "quorumlab"
 WORKER_PORT = 4280
@@ -108,8 +111,12 @@ def _start_all(
             running[name] = _start(folder, name, programs[name], addresses[name])
             write_services(workspace, running.values())
 
-    for name in (PREFECT, MLFLOW, DASHBOARD):
-        start(name)
+    start(PREFECT)
+    start(DASHBOARD)
+    if MLFLOW not in running and (folder / DATABASE).exists():
+        with console.status("opening MLflow's database"), mlflow_client(TrackingConfig(), folder):
+            pass  # opening upgrades it, and tells it where the workspace is now
+    start(MLFLOW)
     _await_answer(running[PREFECT], console)
     if WORKER not in running:
         with console.status("registering deployments"):
@@ -177,7 +184,7 @@ def _programs(folder: Path, addresses: Mapping[str, str], password: str) -> dict
     pool = f"prefect worker start --pool {POOL} --type process --with-healthcheck".split()
     mlflow = [
         *("mlflow", "server", "--host", HOST, "--port", port[MLFLOW], "--workers", "1"),
-        *("--backend-store-uri", f"sqlite:///{folder / 'mlflow.db'}"),
+        *("--backend-store-uri", f"sqlite:///{folder / DATABASE}"),
         *("--artifacts-destination", str(folder / "mlartifacts")),
     ]
     return {

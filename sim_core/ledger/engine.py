@@ -79,6 +79,16 @@ def open_engine(
     return engine
 
 
+def open_for_reading(path: Path, settings: LedgerConfig) -> Engine:
+    """Like `open_engine`, but only a ledger of an earlier release is changed."""
+    engine = open_engine(path, settings, as_it_is=True)
+    if _schema(engine, str(engine.url)) not in (None, HEAD):
+        engine.dispose()
+        engine = open_engine(path, settings)
+    engine.dispose()  # so that the caller can configure every connection
+    return engine
+
+
 def _open_file(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Engine:
     reader = _sqlite_engine(path, settings, read_from=path)
     found = _schema(reader, str(path)) if path.exists() else None

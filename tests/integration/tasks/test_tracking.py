@@ -97,7 +97,7 @@ def database(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def folder(tmp_path: Path, database: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return a workspace with an empty database of MLflow."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("quorumlab.tasks.mlflow_client.TEMPLATE", database)
+    monkeypatch.setattr("quorumlab.tasks.mlflow_database.TEMPLATE", database)
     return tmp_path
 
 
