@@ -65,20 +65,22 @@ def library_versions(dist: Distribution | None) -> dict[str, str]:
     return versions
 
 
-def meaning(source: str) -> str:
+def meaning(source: str, *, keep_errors: bool = False) -> str:
     """Return the syntax tree of a module without docstrings, comments and error messages.
 
-    Python 3.11, 3.12 and 3.13 return the same text.
+    Python 3.11, 3.12 and 3.13 return the same text. `keep_errors` is for code whose exceptions may
+    carry results.
 
     >>> meaning('x = 1  # one') == meaning('"A"; x=1')
     True
     >>> meaning('raise ValueError("no")') == meaning('raise ValueError(f"{x}: no")')
     True
     """
-    return _dump(_StripText().visit(_parse(source)))
+    strip = _StripDocstrings() if keep_errors else _StripText()
+    return _dump(strip.visit(_parse(source)))
 
 
-class _StripText(ast.NodeTransformer):
+class _StripDocstrings(ast.NodeTransformer):
     def visit_Expr(self, node: ast.Expr) -> ast.AST | None:
         is_text = isinstance(node.value, ast.Constant) and isinstance(node.value.value, str)
         return None if is_text else self.generic_visit(node)
@@ -86,6 +88,8 @@ class _StripText(ast.NodeTransformer):
     def visit_Pass(self, node: ast.Pass) -> None:
         """Drop `pass`, so that it hashes like a body with only a docstring."""
 
+
+class _StripText(_StripDocstrings):
     def visit_Raise(self, node: ast.Raise) -> ast.AST:
         raised = node.exc.func if isinstance(node.exc, ast.Call) else node.exc
         return ast.Raise(exc=raised)

@@ -28,6 +28,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, shortened, shown
 from quorumlab.sim_core.model_registry import MODELS, experiment_config, load_model, model_names
 from quorumlab.sim_core.plugins import ENTRY_POINTS, load, offers
+from quorumlab.sim_core.versions.moment import one_moment
 
 Values = dict[str, Any]
 PLAIN = re.compile(r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+)=[\w.-]+")
@@ -63,7 +64,10 @@ def initialized(
     callers = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
     GlobalHydra.instance().clear()
     try:
-        with hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"):
+        with (
+            hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"),
+            one_moment(checked[1].get("workspace")),
+        ):
             yield checked
     except ValidationError as error:
         raise ConfigurationError(describe_validation(error)) from error

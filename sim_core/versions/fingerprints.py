@@ -1,0 +1,106 @@
+"""Hashes of a model's inputs: files, folders and patterns."""
+
+from __future__ import annotations
+
+import glob
+import hashlib
+import importlib.util
+import os
+import time
+from collections.abc import Iterator
+from functools import lru_cache
+from itertools import islice
+from pathlib import Path
+
+from quorumlab.sim_core.hashing import content_hash, meaning
+from quorumlab.sim_core.user_folders import private_folder
+from quorumlab.sim_core.workspace import Workspace, write_whole
+
+MISSING = "missing"
+TOO_MANY = "too many files"
+MAX_FILES = 2_000
+"""Most files in a project, or in a folder that a model names."""
+MAX_COPIED_BYTES = 10 * 2**20
+"""Size of the largest file that is copied."""
+SETTLED_NS = 2 * 10**9
+"""Some file systems keep times this coarsely, so a younger file can change without a new time."""
+CACHES = frozenset({"__pycache__", ".ipynb_checkpoints"})
+
+
+def meaning_of(name: str, content: bytes) -> str:
+    """Return the hash of a file's content; for Python, without comments and docstrings.
+
+    >>> meaning_of("a.py", b"x = 1  # one") == meaning_of("a.py", b"'Text.'; x = 1")
+    True
+    """
+    if name.endswith(".py") and b"docopt" not in content:  # it takes defaults from docstrings
+        return _meaning_of_code(content)
+    return hashlib.sha256(content).hexdigest()
+
+
+@lru_cache(maxsize=MAX_FILES)
+def _meaning_of_code(content: bytes) -> str:
+    try:
+        return content_hash(meaning(importlib.util.decode_source(content), keep_errors=True))
+    except (SyntaxError, ValueError, RecursionError):  # a draft, or code for a newer Python
+        return hashlib.sha256(content).hexdigest()
+
+
+def fingerprint(path: Path) -> str:
+    """Return the hash of a file, or of the files in a folder or matching a pattern."""
+    if os.path.isfile(path):
+        return _of_file(path)
+    files = list(islice(files_at(path), MAX_FILES + 1))
+    if len(files) > MAX_FILES:
+        return TOO_MANY
+    hashes = {os.path.relpath(file, path): _of_file(file) for file in files}
+    return content_hash(hashes) if hashes else MISSING
+
+
+def files_at(path: Path) -> Iterator[Path]:
+    """Yield the files at a path, in which `*` and `**` match any name and any folders."""
+    pattern = glob.escape(str(path)).replace("[*]", "*")
+    for match in glob.iglob(pattern, recursive=True):
+        if os.path.isfile(match):
+            yield Path(match)
+        for folder, inner, names in os.walk(match):
+            inner[:] = [name for name in inner if not is_foreign(Path(folder, name))]
+            yield from filter(os.path.isfile, (Path(folder, name) for name in names))
+
+
+def is_foreign(folder: Path) -> bool:
+    """Return whether a folder belongs to a tool: an environment, a cache, git, a workspace."""
+    if folder.name.startswith(".") or folder.name in {*CACHES, "node_modules", "mlruns"}:
+        return True
+    workspace = Workspace(folder)
+    markers = (folder / name for name in ("pyvenv.cfg", "conda-meta", ".hydra"))
+    return any(map(os.path.exists, (*markers, workspace.database, workspace.ledger_settings)))
+
+
+def _of_file(path: Path) -> str:
+    try:
+        found = path.stat()
+        if time.time_ns() - found.st_ctime_ns < SETTLED_NS:
+            return _read(path)
+        stamp = found.st_ino, found.st_mtime_ns, found.st_ctime_ns
+        return _remembered(path, found.st_size, stamp)
+    except (FileNotFoundError, PermissionError):  # the model cannot read it either
+        return MISSING
+
+
+@lru_cache(maxsize=10 * MAX_FILES)
+def _remembered(path: Path, size: int, stamp: tuple[int, ...]) -> str:
+    """Hash a file once. The hash of a large one is also left for other processes."""
+    if size <= MAX_COPIED_BYTES:
+        return _read(path)
+    note = private_folder() / "hashes" / content_hash([str(path), size, stamp])
+    if not note.exists():
+        write_whole(note, _read(path))
+    return note.read_text("ascii")
+
+
+def _read(path: Path) -> str:
+    if path.suffix == ".py":
+        return meaning_of(path.name, path.read_bytes())
+    with path.open("rb") as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()

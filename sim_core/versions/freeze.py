@@ -1,0 +1,206 @@
+"""Decide which files of a project a version covers, and read them."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import re
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import islice
+from pathlib import Path
+
+from pathspec import GitIgnoreSpec
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.versions.fingerprints import (
+    CACHES,
+    MAX_COPIED_BYTES,
+    MAX_FILES,
+    files_at,
+    fingerprint,
+    is_foreign,
+    meaning_of,
+)
+from quorumlab.sim_core.versions.git import commit_of, ignored_among
+from quorumlab.sim_core.versions.mentions import Mentions, absolute
+from quorumlab.sim_core.versions.version import File, Version
+from quorumlab.sim_core.versions.written import History, is_redirected_output, own_files
+
+MAX_PROJECT_BYTES = 2**30
+MAX_COPIED_IN_ALL = 100 * 2**20
+NO_INPUTS = GitIgnoreSpec.from_lines(
+    [
+        *("*.md", "*.rst", "*.tex", "*.bib", "*.pdf", "*.doc", "*.docx", "*.odt", "*.pptx"),
+        *("*.html", "*.ipynb", "readme", "readme.txt", "license", "license.txt", "*.cff"),
+        *("*.png", "*.jpg", "*.jpeg", "*.gif", "*.svg", "*.webp", "*.eps", "*.mp4"),
+        *(".*", "*~", "~$*", r"\#*#", "*.log", "nohup.out", "slurm-*.out", "*.sbatch"),
+        *("/conf/study/", "/prefect.yaml"),
+    ]
+)
+"""Files that count only if the model names or opens them. Matched in lower case."""
+STUDY_FILES = {
+    ".py": re.compile(rb"^(import|from) quorumlab\b", re.MULTILINE),
+    ".yaml": re.compile(rb"^model: external\b|^ *- /?(model/)?external\b", re.MULTILINE),
+}
+"""What shows that a file starts experiments or registers a model."""
+
+
+@dataclass(frozen=True)
+class Project:
+    """What to freeze. See `Version` for the folders."""
+
+    root: Path
+    start: Path
+    workspace: Path
+    inputs: Sequence[str] = ()
+    ignore: Sequence[str] = ()
+
+
+@dataclass
+class _Listing:
+    files: set[Path] = field(default_factory=set)
+    folders: set[Path] = field(default_factory=set)
+
+
+def freeze(
+    project: Project, mentions: Mentions, histories: Mapping[str, History]
+) -> tuple[Version, dict[str, bytes]]:
+    """Return a project's version, still without libraries, and its contents to keep by SHA-256.
+
+    Raises:
+        ConfigurationError: a pattern of `inputs` matches nothing.
+    """
+    root, ignore = project.root, GitIgnoreSpec.from_lines(project.ignore)
+    whole = _list(project, ignore)
+    listing, declared = whole or _Listing(), _declared(project)
+    required = {path for path in declared | mentions.sources if path.is_relative_to(root)}
+    named_inside, named = _named(project, mentions, listing.files)
+    outputs = {
+        root / name: history.replaced
+        for name, history in histories.items()
+        if root / name not in required and history.is_output(root / name)
+    }
+    own = own_files(project.workspace)
+    usual = {path for path in listing.files - own if _is_usual_input(path, root)}
+    optional = (usual | named_inside) - outputs.keys()
+    covered = required | {p for p in optional if not ignore.match_file(p.relative_to(root))}
+    files, contents = _read(root, covered, declared)
+    parents = {root / parent for name in files for parent in Path(name).parents}
+    folders = {root} | listing.folders | parents
+    present = {path for folder in folders for path in folder.iterdir() if path.name not in CACHES}
+    commit, is_dirty = commit_of(root)
+    version = Version(
+        root=root,
+        start=project.start,
+        workspace=project.workspace,
+        files=files,
+        folders=_names(folders - {root}, root),
+        others=_names(present - covered - folders - outputs.keys(), root),
+        outputs={str(path.relative_to(root)): was for path, was in outputs.items()},
+        named=tuple(sorted(named)),
+        ignore=tuple(project.ignore),
+        is_partial=whole is None,
+        commit=commit,
+        is_dirty=is_dirty,
+    )
+    return version, contents
+
+
+def _names(paths: Collection[Path], root: Path) -> tuple[str, ...]:
+    return tuple(sorted(str(path.relative_to(root)) for path in paths))
+
+
+def _list(project: Project, ignore: GitIgnoreSpec) -> _Listing | None:
+    """Return the files and folders of a project, or None as soon as they are too many or too large."""
+    listing, pending, n_bytes = _Listing(), [project.root], 0
+    while pending:
+        folder = pending.pop()
+        for path in folder.iterdir():
+            name = path.relative_to(project.root)
+            if not os.access(path, os.R_OK):
+                continue
+            if path.is_file() and not ignore.match_file(name):
+                listing.files.add(path)
+                n_bytes += path.stat().st_size
+            elif path.is_dir() and not ignore.match_file(f"{name}/") and not is_foreign(path):
+                target = path.resolve()
+                if target != project.workspace and not folder.resolve().is_relative_to(target):
+                    listing.folders.add(path)
+                    pending.append(path)
+            if len(listing.files) + len(listing.folders) > MAX_FILES or n_bytes > MAX_PROJECT_BYTES:
+                return None
+    return listing
+
+
+def _declared(project: Project) -> set[Path]:
+    """Return the files that `inputs` names."""
+    declared: set[Path] = set()
+    for pattern in project.inputs:
+        files = set(files_at(absolute(os.path.expanduser(pattern), project.start)))
+        if not files:
+            raise ConfigurationError(
+                f"inputs: {pattern!r} matches no file from {project.start}. Name a file, a folder "
+                "or a pattern with * and **"
+            )
+        declared |= {file for file in files if not file.is_relative_to(project.workspace)}
+    return declared
+
+
+def _named(project: Project, mentions: Mentions, listed: set[Path]) -> tuple[set[Path], set[str]]:
+    """Return the named files to cover, and the names that each run must check for itself."""
+    inside: set[Path] = set()
+    sources = (path for path in mentions.sources if not path.is_relative_to(project.root))
+    others = {os.path.relpath(path, project.start) for path in sources}
+    for name in {*mentions.paths, *map(os.path.expanduser, project.inputs)}:
+        path = absolute(name, project.start)
+        files = set(islice(files_at(path), MAX_FILES + 1))
+        is_inside = path.is_relative_to(project.root) and not os.path.isabs(name)
+        if project.workspace.is_relative_to(path):
+            continue
+        if is_inside and (files <= listed or files == {path}):
+            inside |= files
+        else:
+            others.add(name)
+    return inside, others
+
+
+def _is_usual_input(path: Path, root: Path) -> bool:
+    """Return whether a file counts although the code does not name it."""
+    if NO_INPUTS.match_file(str(path.relative_to(root)).lower()) or is_redirected_output(path):
+        return False
+    sign = STUDY_FILES.get(path.suffix)
+    return sign is None or not sign.search(path.read_bytes())
+
+
+def _read(
+    root: Path, covered: set[Path], declared: set[Path]
+) -> tuple[dict[str, File], dict[str, bytes]]:
+    """Hash the covered files, and read those that may be copied, the smallest first."""
+    targets = {path: path.resolve() for path in covered if os.access(path, os.R_OK)}
+    inside = _names({t for t in targets.values() if t.is_relative_to(root)}, root)
+    public = {
+        root / name for name in {*inside} - ignored_among(root, inside) if "/." not in f"/{name}"
+    }
+    files, contents, n_bytes = {}, {}, 0
+    for path in sorted(targets, key=lambda path: (path.stat().st_size, path)):
+        found, target = path.stat(), targets[path]
+        is_allowed = target in public or (path in declared and target.is_relative_to(root))
+        is_copied = is_allowed and found.st_size <= min(
+            MAX_COPIED_BYTES, MAX_COPIED_IN_ALL - n_bytes
+        )
+        if is_copied:
+            content = path.read_bytes()
+            sha256, meaning = hashlib.sha256(content).hexdigest(), meaning_of(path.name, content)
+            contents[sha256] = content
+            n_bytes += len(content)
+        else:
+            sha256 = meaning = fingerprint(path)
+        files[str(path.relative_to(root))] = File(
+            sha256=sha256,
+            meaning=meaning,
+            is_copied=is_copied,
+            is_executable=os.access(path, os.X_OK),
+            modified_ns=found.st_mtime_ns,
+        )
+    return dict(sorted(files.items())), contents

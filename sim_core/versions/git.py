@@ -1,0 +1,51 @@
+"""What git knows about a project. Everything works without git."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import subprocess
+from collections.abc import Collection
+from pathlib import Path
+
+from pathspec import GitIgnoreSpec
+
+
+def commit_of(folder: Path) -> tuple[str | None, bool]:
+    """Return the commit of a folder, if any, and whether its tracked files have changed since."""
+    commit = _git(folder, "rev-parse", "--verify", "--quiet", "HEAD")
+    if not commit or not _is_in_repository(folder):
+        return None, False
+    return commit.strip(), bool(_git(folder, "status", "--porcelain", "--untracked-files=no", "."))
+
+
+def ignored_among(folder: Path, names: Collection[str]) -> set[str]:
+    """Return the files that git ignores, or would ignore if the folder were a repository."""
+    if _is_in_repository(folder):
+        listed = _git(folder, "check-ignore", "-z", "--stdin", given="\0".join(names))
+        if listed is not None:
+            return set(listed.split("\0")) - {""}
+    ignored: set[str] = set()
+    for parent in {parent for name in names for parent in Path(name).parents}:
+        rules = folder / parent / ".gitignore"
+        if rules.is_file():
+            spec = GitIgnoreSpec.from_lines(rules.read_text("utf-8", "replace").splitlines())
+            inside = (name for name in names if Path(name).is_relative_to(parent))
+            ignored |= {name for name in inside if spec.match_file(Path(name).relative_to(parent))}
+    return ignored
+
+
+def _is_in_repository(folder: Path) -> bool:
+    """Return whether a folder is in a repository that does not ignore it as a whole."""
+    return (folder / ".git").exists() or _git(folder, "check-ignore", ".") == ""
+
+
+def _git(folder: Path, *arguments: str, given: str = "") -> str | None:
+    """Return git's output, or None if there is no git or no repository."""
+    if (git := shutil.which("git")) is None:
+        return None
+    command = [git, "--no-optional-locks", "-c", "core.fsmonitor=false", *arguments]
+    done = subprocess.run(  # noqa: S603 - fixed arguments
+        command, cwd=folder, input=os.fsencode(given), capture_output=True, check=False
+    )
+    return os.fsdecode(done.stdout) if done.returncode in (0, 1) else None

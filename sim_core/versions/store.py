@@ -1,0 +1,130 @@
+"""The versions in a workspace: a JSON record for each, and file contents named by their hash."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.errors import WorkspaceError
+from quorumlab.sim_core.versions.version import Version, differences
+from quorumlab.sim_core.workspace import write_whole
+
+SHIPPED = "QUORUMLAB_VERSIONS"
+"""Variable that names the folder of `VersionStore.export` on a machine without the workspace."""
+ADVICE = "Use quorumlab run to simulate with today's files"
+
+_unsaved: dict[str, bytes] = {}
+"""Records and contents that this process has frozen. A dry run or a refused command saves none."""
+
+
+def hold(version: Version, contents: Mapping[str, bytes]) -> None:
+    """Make a version available in this process, whatever the workspace."""
+    _unsaved[f"{version.id}.json"] = json.dumps(version.model_dump(mode="json"), indent=1).encode()
+    _unsaved.update({f"files/{sha256}": content for sha256, content in contents.items()})
+
+
+class VersionStore:
+    """Reads and writes the versions of a workspace."""
+
+    def __init__(self, workspace: Path) -> None:
+        self.workspace = workspace.expanduser().resolve()
+        self.folder = Path(os.environ.get(SHIPPED) or self.workspace / "versions")
+
+    def version(self, frozen: str) -> Version:
+        """Return the version with this id.
+
+        Raises:
+            WorkspaceError: it is missing or damaged.
+        """
+        name = f"{frozen}.json"
+        try:
+            return Version.model_validate(json.loads(self._read(name)))
+        except ValueError as error:
+            raise WorkspaceError(f"{self.folder / name} is damaged. {ADVICE}") from error
+
+    def content(self, sha256: str) -> bytes:
+        """Return the content of a copied file.
+
+        Raises:
+            WorkspaceError: it is missing or damaged.
+        """
+        content = self._read(f"files/{sha256}")
+        if hashlib.sha256(content).hexdigest() != sha256:
+            raise WorkspaceError(f"{self.folder / 'files' / sha256} is damaged. {ADVICE}")
+        return content
+
+    def save(self, frozen: str) -> None:
+        """Write a version that this process has frozen, and mend what is damaged of it."""
+        if f"{frozen}.json" in _unsaved:
+            self.export([frozen], self.folder)
+
+    def export(self, frozen_ids: Iterable[str], folder: Path) -> None:
+        """Write versions with their copied files into a folder.
+
+        Raises:
+            WorkspaceError: one is missing or damaged.
+        """
+        for frozen in set(frozen_ids):
+            files = self.version(frozen).files.values()
+            for name in (*(f"files/{f.sha256}" for f in files if f.is_copied), f"{frozen}.json"):
+                path, content = folder / name, self._read(name)
+                if not path.exists() or path.read_bytes() != content:
+                    write_whole(path, content)
+
+    def unused(self, frozen_ids: Iterable[str]) -> list[Path]:
+        """Return the records and contents that none of these versions needs.
+
+        Raises:
+            WorkspaceError: one of them is missing or damaged.
+        """
+        needed: set[str] = set()
+        for frozen in set(frozen_ids):
+            needed |= {frozen, *(file.sha256 for file in self.version(frozen).files.values())}
+        stored = (*self.folder.glob("*.json"), *self.folder.glob("files/*"))
+        return [path for path in stored if path.stem not in needed]
+
+    def root_of(self, version: Version) -> Path:
+        """Return where a version's project is now: it may have moved, with the workspace in it."""
+        if version.workspace.is_relative_to(version.root):
+            inside = version.workspace.relative_to(version.root).parts
+            moved = Path(*self.workspace.parts[: len(self.workspace.parts) - len(inside)])
+            if any((moved / name).exists() for name in version.files):
+                return moved
+        return version.root
+
+    def start_of(self, version: Version) -> Path:
+        """Return where a version's working folder is now."""
+        return self.root_of(version) if version.start == version.root else version.start
+
+    def _read(self, name: str) -> bytes:
+        if name in _unsaved:
+            return _unsaved[name]
+        try:
+            return (self.folder / name).read_bytes()
+        except OSError as error:
+            raise WorkspaceError(
+                f"the model's stored version is incomplete: {self.folder / name}: {error.strerror}. "
+                f"{ADVICE}"
+            ) from error
+
+
+def version_of(workspace: Path, config: Mapping[str, Any]) -> Version | None:
+    """Return the version of a stored configuration, or None if the workspace has no readable one."""
+    frozen = str(config.get("frozen"))
+    if not re.fullmatch(r"[0-9a-f]{64}", frozen):
+        return None
+    try:
+        return VersionStore(workspace).version(frozen)
+    except WorkspaceError:  # results stay readable without it
+        return None
+
+
+def changed_files(workspace: Path, old: Mapping[str, Any], new: Mapping[str, Any]) -> list[str]:
+    """Return how the versions of two stored configurations differ, as far as that is known."""
+    before, after = version_of(workspace, old), version_of(workspace, new)
+    return [] if before is None or after is None else differences(before, after)

@@ -1,0 +1,105 @@
+"""A record of the files that a model or quorumlab wrote into a project, which are not its inputs."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections import defaultdict
+from collections.abc import Iterable
+from contextlib import suppress
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.versions.fingerprints import MISSING, files_at, fingerprint
+
+ANY_CONTENT = "any"
+QUORUMLAB = ""
+"""The writer of exports and reports. Its paths are relative to the workspace."""
+
+
+@dataclass
+class History:
+    """What runs did with one file."""
+
+    contents: set[str] = field(default_factory=set)
+    """Hashes of what they left there."""
+    replaced: str | None = None
+    """The meaning of the user's file that they overwrote, if there was one."""
+    is_read: bool = False
+
+    def is_output(self, path: Path) -> bool:
+        """Return whether no run has read the file, and nobody else has changed it."""
+        if self.is_read or not self.contents:
+            return False
+        return ANY_CONTENT in self.contents or fingerprint(path) in {*self.contents, MISSING}
+
+
+class WrittenFiles:
+    """The record of one writer. Several processes can add to it at once."""
+
+    def __init__(self, workspace: Path, writer: str) -> None:
+        self._workspace = workspace
+        self._file = workspace / "versions" / "written" / f"{content_hash(writer)[:24]}.jsonl"
+        self._added: set[str] = set()
+
+    def add_output(self, name: str, content: str, replaced: str | None = None) -> None:
+        """Record that a file was written, with the hash of its content."""
+        self._add([name, content, replaced])
+
+    def add_input(self, name: str) -> None:
+        """Record that a run read a file that it had not written."""
+        self._add([name, None, None])
+
+    def histories(self) -> dict[str, History]:
+        """Return what is known about each file."""
+        found: dict[str, History] = defaultdict(History)
+        for line in self._file.read_bytes().splitlines() if self._file.exists() else ():
+            with suppress(ValueError, TypeError):  # cut off by a kill: that file counts as an input
+                name, content, replaced = json.loads(line)
+                if content is None:
+                    found[name].is_read = True
+                else:
+                    found[name].contents.add(content)
+                    found[name].replaced = replaced
+        return dict(found)
+
+    def _add(self, entry: list[str | None]) -> None:
+        line = json.dumps(entry)
+        if line in self._added or not self._workspace.is_dir():  # a dry run, or another machine
+            return
+        self._added.add(line)
+        try:
+            self._file.parent.mkdir(parents=True, exist_ok=True)
+            with self._file.open("a", encoding="ascii") as file:
+                file.write(f"\n{line}")
+        except OSError as error:
+            raise FileWriteError(place=self._file, reason=error.strerror) from error
+
+
+def note_own_files(workspace: Path, paths: Iterable[Path], *, is_growing: bool = False) -> None:
+    """Record files and folders that quorumlab wrote for the user, so that they make no new version."""
+    workspace = workspace.expanduser().resolve()
+    if not os.access(workspace / "versions", os.W_OK):  # no user's model, or a workspace to read
+        return
+    record = WrittenFiles(workspace, QUORUMLAB)
+    for file in (file for path in paths for file in files_at(path.resolve())):
+        content = ANY_CONTENT if is_growing else fingerprint(file)
+        record.add_output(os.path.relpath(file, workspace), content)
+
+
+def own_files(workspace: Path) -> set[Path]:
+    """Return the files that are still as quorumlab wrote them."""
+    histories = WrittenFiles(workspace, QUORUMLAB).histories()
+    paths = {(workspace / name).resolve(): history for name, history in histories.items()}
+    return {path for path, history in paths.items() if history.is_output(path)}
+
+
+def is_redirected_output(path: Path) -> bool:
+    """Return whether this process prints to a file, as with `quorumlab run > out.txt`."""
+    try:
+        found = path.stat()
+        return any(os.path.samestat(found, os.fstat(stream)) for stream in (1, 2))
+    except OSError:  # a broken link, or a closed stream
+        return False
