@@ -33,6 +33,10 @@ def test_nothing_is_lost_or_doubled_whatever_happens(simulated: Simulator) -> No
     assert n_faults > len(SEEDS)
 
 
+def test_reconcile_publishes_while_another_command_extends_the_experiment(simulated) -> None:
+    assert simulated.try_schedule(7701136) == simulated.expected
+
+
 @pytest.mark.parametrize("fault", ["kill", "power"])
 def test_a_crash_before_each_effect_loses_nothing(simulated: Simulator, fault: str) -> None:
     simulated.try_schedule(None)
