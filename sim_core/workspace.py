@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import fcntl
+import json
 import os
 import tempfile
 from dataclasses import dataclass
@@ -10,6 +11,7 @@ from pathlib import Path
 
 from pydantic import ValidationError
 
+from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 from quorumlab.sim_core.messages import describe_validation
@@ -110,9 +112,10 @@ def read_ledger_settings(workspace: Workspace) -> LedgerConfig:
     if not path.exists():
         return SqliteLedger()
     try:
-        return PostgresLedger.model_validate_json(path.read_bytes())
-    except (OSError, ValidationError) as error:
-        reason = error.strerror if isinstance(error, OSError) else describe_validation(error)
+        stored = upgrade_settings({"ledger": json.loads(path.read_bytes())})
+        return PostgresLedger.model_validate(stored["ledger"])
+    except (OSError, ValueError) as error:
+        reason = describe_validation(error) if isinstance(error, ValidationError) else error
         raise WorkspaceError(
             f"{path} cannot be read: {reason}. Delete it, then run an experiment with "
             "ledger=postgresql ledger.url=... to write it again"

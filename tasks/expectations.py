@@ -13,6 +13,7 @@ from sqlalchemy import URL
 
 from quorumlab.sim_core.config.experiment import OwnExpectation
 from quorumlab.sim_core.errors import ConfigurationError, ValidationFailed
+from quorumlab.sim_core.ledger.engine import reading_url
 from quorumlab.sim_core.ledger.expectations import Rules, Run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import (
@@ -38,7 +39,7 @@ def validate_with_great_expectations(
     """
     if not runs:
         return validate_runs(ledger, runs)
-    with _source(ledger.engine.url) as source:
+    with _source(reading_url(ledger.engine)) as source:
         return validate_runs(ledger, runs, partial(_ask, source, ledger.engine.url), on_progress)
 
 

@@ -20,9 +20,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.simulation import ModelSettings
 
-PACKAGES = (
-    "quorumlab prefect ray mesa sqlmodel hydra-core mlflow psutil pandas great-expectations numpy"
-)
+PACKAGES = "quorumlab prefect ray mesa sqlmodel hydra-core mlflow psutil pandas great-expectations numpy numba"
 MAX_ESTIMATES = 8
 """Memory is estimated for this many of the largest configurations."""
 MIB = 1 << 20

@@ -238,5 +238,8 @@ def load_checkpoint(
             LOG.debug("resumes at step %d from checkpoint %s", step, stored.name)
             return step, content
         except CheckpointMismatch as error:
-            log.warning("%s; the one before it is used", error)
+            if stored is claim.checkpoints[-1]:
+                log.warning("%s; the run is simulated again from step 0, and its rows stay", error)
+            else:
+                log.warning("%s; the one before it is used", error)
     return 0, None

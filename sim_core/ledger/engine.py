@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, Engine, NullPool, create_engine, event
+from sqlalchemy import URL, Connection, Engine, NullPool, create_engine, event
 from sqlalchemy.engine import ExceptionContext, make_url
 from sqlalchemy.exc import DatabaseError
 
@@ -24,7 +24,12 @@ from quorumlab.sim_core.config.ledger import checked_url
 from quorumlab.sim_core.errors import ConfigurationError, LedgerUnreachable, LedgerUnreadable
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of, upgrade
 from quorumlab.sim_core.ledger.row_checks import read_json
-from quorumlab.sim_core.ledger.sqlite_files import connect_read_only, copy_database, is_read_only
+from quorumlab.sim_core.ledger.sqlite_files import (
+    connect_read_only,
+    copy_database,
+    is_read_only,
+    read_only_options,
+)
 from quorumlab.sim_core.ledger.tables import HEAD
 from quorumlab.sim_core.messages import shortened
 from quorumlab.sim_core.operations import Operations
@@ -87,6 +92,15 @@ def open_for_reading(path: Path, settings: LedgerConfig) -> Engine:
         engine = open_engine(path, settings)
     engine.dispose()  # so that the caller can configure every connection
     return engine
+
+
+def reading_url(engine: Engine) -> URL:
+    """Return the address at which another library reads what an engine reads."""
+    path = engine.get_execution_options().get("read_from")
+    if path is None:
+        return engine.url
+    options = read_only_options(path) | {"uri": "true"}
+    return URL.create("sqlite", database=path.absolute().as_uri(), query=options)
 
 
 def _open_file(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Engine:
@@ -172,6 +186,7 @@ def _sqlite_engine(
         f"sqlite:///{path}",
         json_serializer=_as_json,
         json_deserializer=read_json,
+        execution_options={"read_from": read_from},
         **connections,
     )
     pragmas = {

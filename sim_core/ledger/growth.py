@@ -2,20 +2,54 @@
 
 from __future__ import annotations
 
+from importlib.metadata import version
+
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.row_checks import stored_points
+from quorumlab.sim_core.ledger.row_checks import label_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs, result_relevant
 
+CODE_IN_SETTINGS = {"reader": "the way its data files are read", "plugins": "a plug-in"}
+"""Parts of a run's identity that are not the user's settings."""
+DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
+
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:
     """Return False if the experiment failed before its first step, so its name can be reused."""
     return existing.state != State.FAILED or any(run.steps for run in ledger.runs_of(existing.name))
+
+
+def why_start_over(
+    ledger: Ledger, existing: Experiment, plan: Plan, config: ExperimentConfig
+) -> str | None:
+    """Return why today's code cannot add to an experiment, or None if it can."""
+    if existing.key == plan.key or existing.config["model"] != config.model:
+        return None
+    runs = ledger.runs_of(existing.name)
+    if {run.model_version for run in runs} - {load_model(config.model).version()}:
+        return f"the code that simulates {existing.name} has changed{_upgrades(existing)}"
+    stored = {label_of(existing, run): run.config for run in runs}
+    for label, now in zip(plan.labels, map(result_relevant, plan.configs), strict=True):
+        before = stored.get(label, now)
+        keys = {key for key in before | now if before.get(key) != now.get(key)}
+        if keys and keys <= CODE_IN_SETTINGS.keys():
+            return f"{CODE_IN_SETTINGS[min(keys)]} has changed since {existing.name} began"
+    return None
+
+
+def _upgrades(experiment: Experiment) -> str:
+    before = experiment.environment.get("packages", {})
+    changes = [
+        f"{name} {before[name]} -> {version(name)}"
+        for name in DECISIVE_PACKAGES
+        if name in before and before[name] != version(name)
+    ]
+    return f" ({', '.join(changes)})" if changes else ""
 
 
 def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> None:
@@ -57,6 +91,5 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
     if conflicts:
         raise ExperimentConflict(
             f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
-            "add points, replicates and steps. Change or omit experiment.name, or delete the "
-            f"old experiment: quorumlab clean {plan.name}"
+            "add points, replicates and steps. Change or omit experiment.name"
         )

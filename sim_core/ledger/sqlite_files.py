@@ -7,6 +7,7 @@ import shutil
 import sqlite3
 from contextlib import closing
 from pathlib import Path
+from urllib.parse import urlencode
 
 from quorumlab.sim_core.fault_points import fault_point
 
@@ -16,11 +17,16 @@ def is_read_only(path: Path) -> bool:
     return path.is_file() and not (os.access(path, os.W_OK) and os.access(path.parent, os.W_OK))
 
 
-def connect_read_only(path: Path) -> sqlite3.Connection:
-    """Return a connection that cannot write. Use it for one transaction only."""
+def read_only_options(path: Path) -> dict[str, str]:
+    """Return the options of SQLite's address with which a file can be read now."""
     # Even a reader creates the write-ahead log, unless it is told that nobody writes.
     is_at_rest = is_read_only(path) and not path.with_name(f"{path.name}-wal").exists()
-    address = f"{path.absolute().as_uri()}?mode=ro&immutable={int(is_at_rest)}"
+    return {"mode": "ro", "immutable": str(int(is_at_rest))}
+
+
+def connect_read_only(path: Path) -> sqlite3.Connection:
+    """Return a connection that cannot write. Use it for one transaction only."""
+    address = f"{path.absolute().as_uri()}?{urlencode(read_only_options(path))}"
     return sqlite3.connect(address, uri=True, check_same_thread=False)
 
 
