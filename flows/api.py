@@ -23,11 +23,14 @@ from quorumlab.flows.config.overrides import choose_model, quoted
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
+from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
+from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.row_checks import stored_points
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.models.network.sources import Source, top_sources
 from quorumlab.sim_core.runs.plan import plan_runs
 
@@ -70,7 +73,8 @@ class Results:
 
         Args:
             baseline: Label of a point; by default the configuration's, or the first.
-            metrics: Metrics to compare; by default the configuration's, or the main ones.
+            metrics: Metrics or expressions such as `"max(ill)"`; by default the configuration's,
+                or the main ones.
             alpha: Family-wise error rate; by default 0.05.
             smallest_effect: Smallest relevant difference, as a share of the baseline's mean.
 
@@ -87,7 +91,12 @@ class Results:
             alpha=alpha or ALPHA,
             smallest=SmallestEffect(effect),
         )
-        return pd.DataFrame(compare(self._results.records, self._results.labels, question).rows())
+        records = self._results.records
+        if directed(metrics).keys() - metric_names(records):
+            with opened(self.folder.parents[1]) as (_, ledger):
+                records = with_expressions(ledger, records, metrics)
+                expect_named(ledger, records, metrics)
+        return pd.DataFrame(compare(records, self._results.labels, question).rows())
 
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None
@@ -151,18 +160,21 @@ def run(
     return load(plan_runs(config, found).name, workspace=folder)
 
 
-def load(name: str, *, workspace: Path | str | None = None) -> Results:
+def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:
     """Return the results of an experiment so far.
 
+    `metrics` are expressions to add to `runs` and `points`, such as `"max(ill)"` or `"length"`.
+
     Raises:
-        UserError: there is no such experiment, or no workspace.
+        UserError: there is no such experiment or metric, or no workspace.
     """
     import pandas as pd
 
     with opened(_folder(workspace)) as (place, ledger):
         experiment = find_experiment(ledger, name)
-        config, _ = stored_points(experiment)
-        found = collect_results(ledger, name)
+        config = readable_config(experiment)
+        found = collect_results(ledger, name, metrics=metrics)
+        expect_named(ledger, found.records, metrics)
         points = [
             {"label": label, "metric": metric, **asdict(interval)}
             for label, intervals in zip(found.labels, found.points, strict=True)

@@ -12,6 +12,7 @@ from contextlib import contextmanager
 from quorumlab.flows.config.search import Search, is_optimisation
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
+from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.run_row import ENDED, State
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.tasks.compare import compare_points
@@ -60,7 +61,8 @@ def run_experiment(
 def _report(session: Session, stages: Orchestrator, effort: Effort | None = None) -> Outcome:
     validation = stages.run(validate, session, effort)
     results = stages.run(read_results, session, validation, effort)
-    compared = stages.run(compare_points, session, results, _search(session.config))
+    search = _search(session.config, results.findings.meanings)
+    compared = stages.run(compare_points, session, results, search)
     files = stages.run(write_results, session, compared, validation)
     stages.show_results(compared)
     outcome = stages.run(publish, session, compared, files, again=effort is None)
@@ -86,8 +88,8 @@ def report_experiment(
         return _report(session, stages)
 
 
-def _search(config: ExperimentConfig) -> Search | None:
-    return Search(config) if is_optimisation(config) else None
+def _search(config: ExperimentConfig, meanings: Meanings | None = None) -> Search | None:
+    return Search(config, meanings) if is_optimisation(config) else None
 
 
 @contextmanager

@@ -6,12 +6,18 @@ from collections.abc import Collection, Iterable
 from importlib.metadata import EntryPoint, entry_points
 from typing import TYPE_CHECKING, Any
 
+from typing import NoReturn
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.simulation import EntryKind, StepsSection
+from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.metrics.names import COST, RESOURCES
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.simulation import Direction, Metric, Model
 
-if TYPE_CHECKING:
-    from quorumlab.sim_core.config import ExperimentConfig
 
 ENTRY_POINTS = "quorumlab.models"
 """Entry point group for third-party models."""
@@ -22,19 +28,8 @@ MODELS = {
     for name, place in {"network": NETWORK, "external": EXTERNAL}.items()
 }
 """Built-in models, imported on first use."""
-RESOURCE_METRICS = {
-    "steps_per_minute": Metric(Direction.HIGHER),
-    "peak_rss_mb": Metric(Direction.LOWER),
-    "cpu_seconds": Metric(Direction.LOWER),
-    "wall_seconds": Metric(Direction.LOWER),
-}
-"""Resource usage, recorded for every run."""
-COST = {"cost": Metric(Direction.LOWER, is_main=True)}
-"""The weighted sum of metrics defined by `comparison.cost`."""
 loaded: dict[str, Model] = {}
 """Models that are in use, by name."""
-MAX_SHOWN = 10
-"""Maximum number of metrics in summary tables when a model declares no main metrics."""
 
 
 def model_names() -> list[str]:
@@ -71,40 +66,65 @@ def experiment_config(values: dict[str, Any]) -> ExperimentConfig:
     Raises:
         ConfigurationError: a setting is invalid.
     """
-    from quorumlab.sim_core.config.experiment import validated
-
     return validated(load_model(str(values.get("model", "network"))).experiment, values)
 
 
-def meaning_of(metric: str) -> Metric:
-    """Return a metric's description. Unknown metrics have no preferred direction.
+def stored_model(name: str) -> Model:
+    """Return the model of stored runs, or a stand-in that can read them if it does not load."""
+    try:
+        return load_model(name)
+    except (ConfigurationError, ImportError):
+        return ABSENT
 
-    >>> meaning_of("f1").better, meaning_of("mine").better
-    (<Direction.HIGHER: 'higher'>, <Direction.NEITHER: 'neither'>)
+
+class Absent(Model):
+    """Stands in for a plug-in that is not installed. It has the defaults of every model."""
+
+    name = "absent"
+
+    @property
+    def experiment(self) -> type[ExperimentConfig]:
+        """The common settings; the model's own are kept unchecked."""
+        return AnyExperiment
+
+    def version(self) -> str:
+        """Return a version that no run has."""
+        return "not installed"
+
+    def start(self, settings: Any, *_: Any, **__: Any) -> NoReturn:
+        """Refuse to simulate."""
+        raise ConfigurationError(f"model={settings.model!r} is not installed. Install its package")
+
+
+class AnySteps(StepsSection, extra="allow", frozen=True):
+    """The section `simulation` of any model."""
+
+
+class AnyExperiment(ExperimentConfig, extra="allow", frozen=True):
+    """An experiment of any model."""
+
+    simulation: AnySteps = AnySteps()
+
+
+ABSENT = Absent()
+
+
+def entry_kinds() -> tuple[EntryKind, ...]:
+    """Return the kinds of entries for which a ledger has tables: those of the built-in models."""
+    return tuple(dict.fromkeys(kind for name in MODELS for kind in load_model(name).entries))
+
+
+def expect_storable(model: Model) -> None:
+    """Check that the ledger has a table for each kind of a model's entries.
+
+    Raises:
+        ConfigurationError: the model defines a kind of its own.
     """
-    return all_metrics().get(metric, Metric())
-
-
-def directed(metrics: Iterable[str]) -> dict[str, Direction | None]:
-    """Parse NAME, NAME:higher and NAME:lower into a mapping from name to direction.
-
-    >>> directed(["sheep", "wolves:lower"])
-    {'sheep': None, 'wolves': <Direction.LOWER: 'lower'>}
-    """
-    found: dict[str, Direction | None] = {}
-    for metric in metrics:
-        name, _, better = metric.rpartition(":")
-        has_direction = bool(name) and better in (Direction.HIGHER, Direction.LOWER)
-        found[name if has_direction else metric] = Direction(better) if has_direction else None
-    return found
-
-
-def all_metrics() -> dict[str, Metric]:
-    """Return the metrics of built-in and loaded models, resource metrics and the cost."""
-    found: dict[str, Metric] = {}
-    for name in (*MODELS, *loaded):
-        found |= load_model(name).metrics
-    return found | RESOURCE_METRICS | COST
+    if unknown := [kind.name for kind in model.entries if kind not in entry_kinds()]:
+        raise ConfigurationError(
+            f"model={model.name}: the ledger has no table for its entries {listed(unknown)}. Remove "
+            "`entries` from the model, and return the values of each step in Progress.metrics"
+        )
 
 
 def expect_metrics(model: str, key: str, names: Iterable[str]) -> None:
@@ -113,11 +133,10 @@ def expect_metrics(model: str, key: str, names: Iterable[str]) -> None:
     Raises:
         ConfigurationError: the model has no such metric.
     """
-    if load_model(model).metrics:
-        expect_known("metric", directed(names), sorted(all_metrics()), key)
-
-
-def main_metrics(names: Collection[str]) -> list[str]:
-    """Return the metrics among `names` to show in summary tables."""
-    found = [name for name, metric in all_metrics().items() if metric.is_main and name in names]
-    return found or [name for name in names if name not in RESOURCE_METRICS][:MAX_SHOWN]
+    found = load_model(model)
+    known = [*found.metrics, *RESOURCES, COST, LENGTH]
+    for name in directed(names) if found.metrics else ():
+        if name in known or (expression := parse_expression(name, found.series)) is None:
+            expect_known("metric", [name], sorted(known), key)
+        elif found.series:
+            expect_known("series", [expression.series], found.series, key)

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol
 import numpy as np
 from numpy.typing import NDArray
 
+from quorumlab.sim_core.metrics.meanings import Direction as Direction, Metric as Metric
 from quorumlab.sim_core.model_settings import ModelSettings as ModelSettings
 from quorumlab.sim_core.model_settings import StepsSection as StepsSection
 
@@ -40,33 +41,6 @@ Metrics = dict[str, float | None]
 REHEARSED_STEPS = 6
 TOGETHER_SIZE = 5_000
 """Maximum total agents in a batch of replicates. Larger batches use more memory and are no faster."""
-
-
-class Direction(StrEnum):
-    """Whether higher or lower values of a metric are better."""
-
-    HIGHER = "higher"
-    LOWER = "lower"
-    NEITHER = "neither"
-    """Differences are reported as higher or lower, never as better or worse."""
-
-
-class Metric(NamedTuple):
-    """How to interpret and display a metric."""
-
-    better: Direction = Direction.NEITHER
-    phrase: str = ""
-    """Sentence template for a mean. Defaults to "METRIC is VALUE"."""
-    is_share: bool = False
-    """Whether it is a share or a score from 0 to 1."""
-    is_main: bool = False
-    """Whether summary tables show the metric by default."""
-    title: str = ""
-    """Chart title. Defaults to the metric's key."""
-    axis: str = ""
-    """Axis label, with the unit."""
-    is_count: bool = False
-    """Whether the metric is a count per step. Charts show its cumulative sum."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -202,8 +176,10 @@ class Model(ABC):
     name: ClassVar[str]
     metrics: ClassVar[Mapping[str, Metric]] = {}
     """Metric descriptions. Runs may also report undeclared metrics."""
+    series: ClassVar[tuple[str, ...]] = ()
+    """Names of the per-step metrics. If given, expressions are checked before any run starts."""
     entries: ClassVar[tuple[EntryKind, ...]] = (STEP_METRIC,)
-    """Kinds of ledger entries, in the order in which they are hashed."""
+    """Kinds of ledger entries, in the order in which they are hashed. Plug-ins cannot add kinds."""
 
     @property
     @abstractmethod
@@ -245,6 +221,17 @@ class Model(ABC):
         )
         del values["simulation"]["steps"]
         return values
+
+    def describe_metrics(self, config: Any) -> Mapping[str, Metric]:
+        """Return the descriptions of metrics that are stored with an experiment."""
+        return self.metrics
+
+    def code_versions(self, identity: Mapping[str, Any]) -> dict[str, str]:
+        """Return the version of each piece of code in a run's stored `identity`, by its name.
+
+        These are the pieces that `version` does not cover. `compare` refuses two versions of one.
+        """
+        return {}
 
     def check(self, settings: Any) -> None:
         """Check the settings for errors that the schema cannot detect, before any run starts.

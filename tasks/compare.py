@@ -9,7 +9,6 @@ from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
 from quorumlab.sim_core.analysis.results import (
     ExperimentResults,
-    shown_metrics,
 )
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.tasks.outcome import Outcome
@@ -38,7 +37,7 @@ def _with_baseline(session: Session, findings: ExperimentResults) -> Report | No
     `output.tables`, and for so many comparisons that they are left to `quorumlab compare`.
     """
     config, settings = session.config, session.config.comparison
-    n = (len(findings.labels) - 1) * len(settings.metrics or shown_metrics(findings.points))
+    n = (len(findings.labels) - 1) * len(settings.metrics or findings.main_metrics)
     is_drawn = isinstance(config.design, SampledDesign)
     if is_drawn or not config.output.tables or not 0 < n <= MAX_COMPARISONS:
         return None

@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 import math
-import re
 import shutil
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -18,6 +17,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
 
+from quorumlab.sim_core.analysis.records import meanings_of, metric_names
 from quorumlab.sim_core.analysis.results import (
     ExperimentResults,
     Interval,
@@ -26,9 +26,10 @@ from quorumlab.sim_core.analysis.results import (
 )
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
+from quorumlab.sim_core.escaping import csv_text, for_markdown, mlflow_keys
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.model_registry import main_metrics, meaning_of
+from quorumlab.sim_core.metrics.names import COLUMNS
 from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.tasks.mlflow_client import DATABASE, find_experiment, mlflow_client, optional_files
@@ -46,8 +47,8 @@ MAX_ROWS = 100
 MAX_POINTS = 1_000
 """Points with a run of their own, which takes up to 0.1 s. All are in the experiment's tables."""
 MAX_SENTENCES = 20
-NOT_IN_NAMES = re.compile(r"[^\w\-.: /]")
-"""Letters that MLflow allows in no metric's name."""
+BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
+"""Endings of the keys of an interval's bounds."""
 CONTENT, EXPERIMENT = "quorumlab.content", "quorumlab.experiment"
 VIEW = "mlflow.sharedViewState."
 """Prefix of the tags of an MLflow experiment that keep its saved views."""
@@ -101,7 +102,8 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
     problems: list[str] = []
     with mlflow_client(config.tracking, config.workspace) as client:
         target = find_experiment(client, config.experiment.title, config.workspace)
-        _save_view(client, target, name, points)
+        keys = metric_keys(findings)
+        _save_view(client, target, name, points, [keys[m] for m in findings.main_metrics])
         found = _runs_of(client, target, name)
         ids = {r.data.tags[CONTENT]: r.info.run_id for r in found if r.info.status != "RUNNING"}
         if new := [point for point in points if point.digest not in ids]:
@@ -110,8 +112,9 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
             steps = findings.steps[findings.steps["run_id"].isin(finished)]
             replicates, curves = (dict(iter(table.groupby("label"))) for table in (runs, steps))
             for point in new:
-                table = replicates[point.name].to_csv(index=False)
-                values = mean_curves(curves.get(point.name, steps[:0]), point.start_ms)
+                table = csv_text(replicates[point.name].to_dict("records"))
+                own = [record for record in findings.records if record.label == point.name]
+                values = mean_curves(curves.get(point.name, steps[:0]), own, point.start_ms)
                 with (
                     _created(client, target, name, point, values) as created,
                     optional_files(client, config.tracking, created, problems),
@@ -171,10 +174,7 @@ def _created(
     run = str(client.create_run(target, tags=tags, run_name=content.name).info.run_id)
     fault_point("publish.created")
     summary = [(key, value, content.start_ms, 0) for key, value in content.metrics.items()]
-    metrics = [
-        Metric(NOT_IN_NAMES.sub("_", key), value, at, step)
-        for key, value, at, step in (*summary, *values)
-    ]
+    metrics = [Metric(*value) for value in (*summary, *values)]
     client.log_batch(run, metrics, [Param(*param) for param in content.params.items()])
     fault_point("publish.logged")
     yield run
@@ -201,6 +201,9 @@ def describe_points(findings: ExperimentResults) -> tuple[list[Content], dict[st
         settings = flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
         known = {key: value for key, value in settings.items() if value is not None}
         params[index] = {k: v if isinstance(v, str) else json.dumps(v) for k, v in known.items()}
+    keys = mlflow_keys(key for each in params.values() for key in each)
+    params = {index: {keys[k]: v for k, v in each.items()} for index, each in params.items()}
+    metrics = metric_keys(findings)
     common = set.intersection(*(set(each.items()) for each in params.values()))
     points = [
         Content(
@@ -208,7 +211,7 @@ def describe_points(findings: ExperimentResults) -> tuple[list[Content], dict[st
             kind="point",
             is_finished=all(record.state == "finished" for record in mine),
             params=dict(params[index].items() - common),
-            metrics=flat_intervals(findings.points[index]),
+            metrics=flat_intervals(findings.points[index], metrics),
             made_of=[f"{r.run_id} {r.state} {r.horizon} {r.ledger_head}" for r in mine],
             start_ms=round(1e3 * min(record.claimed_at for record in mine)),
         )
@@ -217,15 +220,16 @@ def describe_points(findings: ExperimentResults) -> tuple[list[Content], dict[st
     return points, dict(common)
 
 
-def _save_view(client: MlflowClient, target: str, name: str, points: Sequence[Content]) -> None:
+def _save_view(
+    client: MlflowClient, target: str, name: str, points: Sequence[Content], shown: Sequence[str]
+) -> None:
     """Save a view of MLflow's list of runs, which shows no metrics by default, and link to it.
 
     Its columns are the main metrics and the parameters that differ and that all points have.
     The link is in the description of the MLflow experiment, unless a user has written another.
     """
     params = set.intersection(*(set(point.params) for point in points))
-    shown = main_metrics(points[0].metrics)
-    columns = [f"metrics.`{NOT_IN_NAMES.sub('_', metric)}`" for metric in shown]
+    columns = [f"metrics.`{metric}`" for metric in shown]
     columns += [f"params.`{param}`" for param in sorted(params)]
     state = {
         "selectedColumns": columns,
@@ -241,28 +245,34 @@ def _save_view(client: MlflowClient, target: str, name: str, points: Sequence[Co
         client.set_experiment_tag(target, NOTE, note)
 
 
-def flat_intervals(intervals: Mapping[str, Interval]) -> dict[str, float]:
+def metric_keys(findings: ExperimentResults) -> dict[str, str]:
+    """Return MLflow's key of each metric, the main ones first."""
+    return mlflow_keys([*findings.main_metrics, *metric_names(findings.records)], list(BOUNDS))
+
+
+def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
     """Return means and interval bounds that are defined, in the order in which MLflow compares them.
 
-    >>> flat_intervals({"mcc": Interval(0, *[None] * 4), "f1": Interval(2, 0.5, 0.4, 0.6, 0.01)})
+    >>> flat_intervals({"f1": Interval(2, 0.5, 0.4, 0.6, 0.01)}, {"f1": "f1"})
     {'f1': 0.5, 'f1_ci_low': 0.4, 'f1_ci_high': 0.6}
     """
-    parts = {"": "mean", "_ci_low": "ci_low", "_ci_high": "ci_high"}
-    main = main_metrics(intervals)
     return {
-        f"{name}{ending}": value
-        for ending, part in parts.items()
-        for name in dict.fromkeys([*main, *intervals])
+        f"{key}{ending}": value
+        for ending, part in {"": "mean", **BOUNDS}.items()
+        for name, key in keys.items()
         if (value := getattr(intervals[name], part)) is not None
     }
 
 
-def mean_curves(steps: pd.DataFrame, start_ms: int) -> list[Value]:
+def mean_curves(steps: pd.DataFrame, records: Sequence[RunRecord], start_ms: int) -> list[Value]:
     """Return the means of each step over the replicates of a point, whose rows are given."""
-    values = steps.drop(columns=["run_id", "label", "replicate"])
-    shown = main_metrics([str(name) for name in values if name != "step"])
-    means = values.groupby("step")[shown].mean().astype(float)
-    means = means.assign(**{m: means[m].cumsum() for m in shown if meaning_of(m).is_count})
+    import pandas as pd
+
+    from quorumlab.sim_core.analysis.curves import curves_of
+
+    keys = mlflow_keys(str(name) for name in steps if name not in COLUMNS)
+    curves = {keys[m]: curves_of(steps, m, records).values for m in meanings_of(records).main(keys)}
+    means = pd.DataFrame({key: c.groupby("step")["value"].mean() for key, c in curves.items()})
     return _values("steps", means, start_ms + means.index)
 
 
@@ -292,7 +302,7 @@ def describe_experiment(outcome: Outcome) -> str:
     text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
     if comparison is None:
         return text
-    found = [f"- {each.sentence}" for each in comparison.findings[:MAX_SENTENCES]]
+    found = [f"- {for_markdown(each.sentence)}" for each in comparison.findings[:MAX_SENTENCES]]
     lines = found or ["- No difference is shown. More replicates may show one."]
     head = f"**Compared with {comparison.baseline}** (p-values adjusted after Holm):"
     return "\n".join([text, "", head, "", *lines, "- All comparisons: `comparison.json`"])

@@ -15,6 +15,7 @@ from prefect.artifacts import (
     update_progress_artifact,
 )
 
+from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.sim_core.analysis.comparison.formatting import probability
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.results import ExperimentResults, in_words, shown_metrics
@@ -70,16 +71,16 @@ class ProgressArtifact:
 def show_results(name: str, findings: ExperimentResults, comparison: Report | None = None) -> None:
     """Create tables of means and of verdicts, and a list of runs without a result."""
     create_table_artifact(
-        result_rows(findings), key="results", description=f"{name}: means with 95 % intervals"
+        _as_markdown(result_rows(findings)), key="results", description=f"{name}: means with 95 % intervals"
     )
     if comparison is not None:
         create_table_artifact(
-            verdict_rows(comparison),
+            _as_markdown(verdict_rows(comparison)),
             key="verdicts",
             description=f"{name}: points compared with {comparison.baseline}",
         )
     lines = [
-        f"- `{r.run_id[:12]}` ({r.label}, replicate {r.replicate}): **{r.state}**, {r.error or ''}"
+        f"- `{r.run_id[:12]}` ({r.label}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
         for r in findings.records
         if r.state != "finished"
     ]
@@ -88,18 +89,24 @@ def show_results(name: str, findings: ExperimentResults, comparison: Report | No
         create_markdown_artifact(text, key="problems", description="Runs that did not finish")
 
 
+def _as_markdown(rows: list[dict[str, str]]) -> list[dict[str, str]]:
+    """Escape the cells of a table, which Prefect renders as Markdown."""
+    return [{heading: for_markdown(cell) for heading, cell in row.items()} for row in rows]
+
+
 def result_rows(findings: ExperimentResults) -> list[dict[str, Any]]:
     """Return a row per metric and a column per point, or the transpose for many points.
 
     Prefect's page has room for about five columns of figures.
     """
-    metrics = shown_metrics(findings.points)
+    metrics = findings.main_metrics
     points = {}
     for label, intervals in zip(findings.labels, findings.points, strict=True):
         n = max((found.n for found in intervals.values()), default=0)
         points[f"{label} (n={n})"] = {m: in_words(intervals.get(m)) for m in metrics}
     if len(points) > MAX_COLUMNS:
-        return [{"point": point} | cells for point, cells in points.items()]
+        first = "point (n)" if "point" in metrics else "point"
+        return [{first: point} | cells for point, cells in points.items()]
     return [{"metric": m} | {point: cells[m] for point, cells in points.items()} for m in metrics]
 
 
@@ -114,7 +121,7 @@ def verdict_rows(comparison: Report) -> list[dict[str, str]]:
             "difference": c.amount,
             "p (Holm)": probability(c.p_adjusted),
             "in words": c.sentence,
-            "variance saved": c.saved.replace("-", "−"),  # Prefect renders cells as Markdown
+            "variance saved": c.saved,
         }
         for c in [*comparison.findings, *others][:MAX_VERDICTS]
     ]

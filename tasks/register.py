@@ -9,6 +9,7 @@ from quorumlab.sim_core.ledger.growth import check_growth, has_results
 from quorumlab.sim_core.ledger.retention import delete_experiment
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.metrics.meanings import as_json
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
@@ -61,6 +62,7 @@ def write_plan(session: Session, plan: Plan, existing: Experiment | None) -> Non
             for point, values in zip(plan.points, plan.values, strict=True)
         ],
         environment=describe_environment() | {"model_version": load_model(config.model).version()},
+        metrics=as_json(load_model(config.model).describe_metrics(config)),
         created_at=existing.created_at if existing else now,
         updated_at=now,
     )

@@ -6,13 +6,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
-from quorumlab.sim_core.analysis.optimisation.trials import Trial, aim_of, parse_constraint
+from quorumlab.sim_core.analysis.optimisation.trials import Trial, aim_of
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
+from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.analysis.stopping import counts_so_far
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.messages import expect_known
-from quorumlab.sim_core.model_registry import directed, load_model
+from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.tasks.register import write_plan
 from quorumlab.tasks.session import Session
@@ -36,19 +34,25 @@ def next_round(
     """Register the runs that results ask for, and return the grown plan; None if there are none.
 
     Raises:
+        ConfigurationError: the settings name a metric that no run has; the runs are kept.
         OwnershipLost: the experiment was deleted meanwhile.
     """
     ledger, config = session.ledger, session.config
-    expect_named_metrics(ledger, config, plan.name)
+    named = named_metrics(config.model_dump(mode="json"))
+    if not any(named.values()):
+        return None
+    experiment, results = session.experiment(), collect_results(ledger, plan.name)
+    for key, metrics in named.items():  # only results show which metrics a user's model has
+        expect_named(ledger, results.records, metrics, key)
     n_replicates = Counter(planned.point for planned in plan.runs)
     if (until := config.experiment.until) is not None:
-        experiment, rows = session.experiment(), ledger.runs_of(plan.name)
-        wanted = counts_so_far(rows, len(plan.configs), until, config.experiment.replicates)
+        wanted = counts_so_far(
+            results.records, len(plan.configs), until, config.experiment.replicates
+        )
         counts = [max(n, n_replicates[point]) for point, n in enumerate(wanted)]
         more = plan_runs(config, plan.points, counts)
     elif search is not None:
-        experiment = session.experiment()
-        points, trials = search.trials_of(collect_results(ledger, plan.name))
+        points, trials = search.trials_of(results)
         labelled = {plan.labels[point]: n for point, n in n_replicates.items()}
         more = search.next_plan(points, trials, labelled)
         left = max(0, config.optimise.trials - len(trials)) * config.experiment.replicates
@@ -60,24 +64,3 @@ def next_round(
         return None
     write_plan(session, more, experiment)
     return more
-
-
-def expect_named_metrics(ledger: Ledger, config: ExperimentConfig, name: str) -> None:
-    """Check metric names in the settings against the first results, if the model declares no metrics.
-
-    Raises:
-        ConfigurationError: naming the one that is missing; what is committed stays.
-    """
-    if load_model(config.model).metrics:
-        return
-    known = {metric for run in ledger.runs_of(name) for metric in run.metrics}
-    search, until = config.optimise, config.experiment.until
-    named = {
-        "comparison.metrics": config.comparison.metrics,
-        "comparison.cost": config.comparison.cost,
-        "experiment.until.metrics": until.metrics if until else (),
-        "optimise.metric": [search.metric] if search.metric else (),
-        "optimise.constraints": [parse_constraint(text).metric for text in search.constraints],
-    }
-    for key, metrics in named.items() if known else ():
-        expect_known("metric", directed(metrics), sorted(known | {"cost"}), key)

@@ -9,11 +9,10 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from omegaconf import OmegaConf
-
 from quorumlab.sim_core.analysis.optimisation.report import document
 from quorumlab.sim_core.analysis.results import RunRecord, runs_frame
 from quorumlab.sim_core.analysis.stopping import stops_of
+from quorumlab.sim_core.escaping import for_json, yaml_text
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
@@ -27,7 +26,7 @@ from quorumlab.tasks.session import Session
 if TYPE_CHECKING:  # charts are slow to import
     from quorumlab.tasks.charts.theme import Picture
 
-HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "mlflow_run_id"}
+HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "mlflow_run_id", "meanings"}
 OPTIMISATION, RECORD = "optimisation.json", "made.json"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
@@ -58,7 +57,7 @@ def write_results(
             for r in outcome.findings.records
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
-        made = GeneratedFiles(session.folder, content_hash(origin))
+        made = GeneratedFiles(session.folder, content_hash(for_json(origin)))
         if not made.are_current():
             return replace(made, new=tuple(make_files(session, outcome)))
     return made
@@ -158,7 +157,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     }
     settings = {point["label"]: point["settings"] for point in findings.point_descriptions}
     resolved = {**config.model_dump(mode="json"), "points": settings}
-    write_whole(session.folder / "config.yaml", OmegaConf.to_yaml(OmegaConf.create(resolved)))
+    write_whole(session.folder / "config.yaml", yaml_text(resolved))
     write_json(session.folder / "summary.json", summary)
     if comparison is not None:
         compared = {"experiments": [outcome.name], **comparison.to_json()}
@@ -167,7 +166,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
 
 def write_json(path: Path, content: object) -> None:
     """Write a JSON file atomically."""
-    write_whole(path, json.dumps(content, indent=2, allow_nan=False) + "\n")
+    write_whole(path, json.dumps(for_json(content), indent=2, allow_nan=False) + "\n")
 
 
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:

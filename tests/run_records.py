@@ -8,6 +8,10 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.analysis.results import RunRecord
+from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.models.network.metric_meanings import METRICS
+
+NETWORK = Meanings(METRICS)
 
 
 def record(label: str, replicate: int, metrics: dict[str, Any], **changes: Any) -> RunRecord:
@@ -31,6 +35,7 @@ def record(label: str, replicate: int, metrics: dict[str, Any], **changes: Any) 
         "wall_seconds": 1.0,
         "claimed_at": 0.0,
         "config": {},
+        "meanings": NETWORK,
     }
     return RunRecord(**(fields | changes))
 

@@ -18,7 +18,6 @@ from quorumlab.dashboard.queries import (
     run_table,
     step_metric_names,
 )
-from quorumlab.sim_core.model_registry import main_metrics
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 
 RATE, RATE_SAMPLES = "steps_per_minute", 10
@@ -52,8 +51,7 @@ def show() -> None:
         return
     ui.live(_progress, name)
     if metrics := ui.query(step_metric_names, name):
-        shown = dict.fromkeys((*main_metrics(metrics), *metrics))
-        metric = st.selectbox("Metric", shown, key="metric")
+        metric = st.selectbox("Metric", metrics, key="metric")
         ui.live(_curves, name, metric)
     st.subheader("Resources")
     ui.live(_resources, name)

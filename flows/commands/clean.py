@@ -34,9 +34,9 @@ from quorumlab.sim_core.ledger.retention import (
     shorten_log,
     size_of,
 )
-from quorumlab.sim_core.ledger.row_checks import stored_points
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.workspace import Workspace, write_whole
 
@@ -211,7 +211,7 @@ def _old_derived_files(
     for experiment in reversed(ledger.experiments()):
         if excess <= 0 or time.time() - experiment.updated_at < retention.keep_days * 24 * HOUR:
             break
-        version = load_model(stored_points(experiment)[0].model).version()
+        version = stored_model(readable_config(experiment).model).version()
         is_current = experiment.environment.get("model_version") == version
         is_over = experiment.state == "finished" and not is_at_work(ledger.engine, experiment.name)
         if is_current and is_over:

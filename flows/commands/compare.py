@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -15,10 +16,12 @@ from rich.text import Text
 from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
+from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, steps_frame
 from quorumlab.sim_core.analysis.tables import guess_columns, runs_of_table, table_warnings
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.model_registry import directed
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.simulation import Metric
 from quorumlab.tasks.read_table import read_table
 
@@ -49,8 +52,9 @@ def compare_experiments(
             there is nothing to compare.
     """
     # Imported here, because `compare_table` works without `quorumlab[all]`.
+    from quorumlab.sim_core.analysis.series import expect_named
     from quorumlab.sim_core.ledger.access import find_experiment
-    from quorumlab.sim_core.ledger.row_checks import stored_points
+    from quorumlab.sim_core.ledger.row_checks import readable_config
     from quorumlab.tasks.report.page import Origin
 
     names = list(dict.fromkeys(names))
@@ -58,9 +62,14 @@ def compare_experiments(
     origins: list[Origin] = []
     labels: list[str] = []
     records: list[RunRecord] = []
-    for name in names:
-        experiment, results = find_experiment(ledger, name), collect_results(ledger, name)
-        seed = stored_points(experiment)[0].experiment.seed
+    experiments = {name: find_experiment(ledger, name) for name in names}
+    configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
+    settings = configs[names[0]].comparison
+    runs: dict[str, list[RunRecord]] = {}
+    for name, experiment in experiments.items():
+        asked = [*metrics, *meanings_of(records).named]
+        results, seed = collect_results(ledger, name, metrics=asked), configs[name].experiment.seed
+        runs[name] = results.records
         versions = tuple(sorted({run.model_version for run in ledger.runs_of(name)}))
         origins.append(
             Origin(
@@ -78,8 +87,10 @@ def compare_experiments(
         prefix = f"{name}/" if len(names) > 1 else ""
         labels += [prefix + label for label in results.labels]
         records += [replace(record, label=prefix + record.label) for record in results.records]
-    notes = expect_one_version(origins, across_versions=across_versions)
-    settings = stored_points(find_experiment(ledger, names[0]))[0].comparison
+    notes = expect_one_version(origins, runs, across_versions=across_versions)
+    if any(config.comparison.cost != settings.cost for config in configs.values()):
+        notes.append("the experiments differ in comparison.cost, so their costs are different sums")
+    expect_named(ledger, records, metrics)
     if settings.baseline and len(names) > 1:
         settings = settings.model_copy(update={"baseline": f"{names[0]}/{settings.baseline}"})
     question = Question(
@@ -151,19 +162,31 @@ def compare_table(
     return report, {"source": source, "notes": notes + warnings}
 
 
-def expect_one_version(origins: Sequence[Origin], *, across_versions: bool) -> list[str]:
-    """Return a note if the model versions differ.
+def expect_one_version(
+    origins: Sequence[Origin], runs: Mapping[str, Sequence[RunRecord]], *, across_versions: bool
+) -> list[str]:
+    """Return a note if the versions of the model, or of a piece of code in it, differ.
+
+    `runs` are those of each experiment. Different programs are different designs, not versions.
 
     Raises:
         UserError: they differ and `across_versions` is not set.
     """
-    versions: dict[str, list[str]] = {}
+    pieces: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     for origin in origins:
         for version in origin.model_versions:
-            versions.setdefault(version, []).append(origin.experiment)
-    if len(versions) <= 1:
+            pieces[""][version].add(origin.experiment)
+        for config in {run.point_index: run.config for run in runs[origin.experiment]}.values():
+            for piece, version in stored_model(config["model"]).code_versions(config).items():
+                pieces[f" of {piece}"][version].add(origin.experiment)
+    shown = "; ".join(
+        f"{', '.join(sorted(names))} with {version[:12]}{piece}"
+        for piece, versions in pieces.items()
+        if len(versions) > 1 and (not piece or len(set[str]().union(*versions.values())) > 1)
+        for version, names in versions.items()
+    )
+    if not shown:
         return []
-    shown = "; ".join(f"{', '.join(names)} with {key[:12]}" for key, names in versions.items())
     if not across_versions:
         raise UserError(
             f"these results come from different versions of the model: {shown}. They may differ "
@@ -188,7 +211,7 @@ def _notes(records: Sequence[RunRecord], report: Report) -> list[str]:
     return notes
 
 
-SIZE = re.compile(r"(?:(?P<metric>[^=]+)=)?(?P<size>\d*\.?\d+(?:e-?\d+)?)(?P<percent>\s?%)?")
+SIZE = re.compile(r"(?:(?P<metric>.+)=)?(?P<size>\d*\.?\d+(?:e-?\d+)?)(?P<percent>\s?%)?")
 
 
 def parse_smallest(texts: Sequence[str], relative: float = 0.05) -> SmallestEffect:

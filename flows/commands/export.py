@@ -16,11 +16,11 @@ from rich.progress import track
 from quorumlab.sim_core.analysis.results import collect_results, runs_frame
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.row_checks import stored_points
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.rows import stream_entries
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import BLOCKS
-from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
+from quorumlab.sim_core.ledger.tables import BLOCKS, entry_table
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         raise UserError(f"{target} exists and is not empty. Choose another folder")
     with opened(folder) as (place, ledger):
         experiment = find_experiment(ledger, name)
-        config, _ = stored_points(experiment)
+        config = readable_config(experiment)
         results = collect_results(ledger, name)
         (target / "ledger").mkdir(parents=True)
         described = experiment.model_dump(mode="json")
@@ -50,7 +50,8 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         for file in COPIED:
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)
-        runs, tables = ledger.runs_of(name), {"block": BLOCKS, **ENTRY_TABLES}
+        runs, kinds = ledger.runs_of(name), stored_model(config.model).entries
+        tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
         for kind in track(tables, "ledger", console=console, transient=True):
             _write_table(ledger, runs, tables[kind], target / "ledger" / f"{kind}.parquet")
     files = sorted(path for path in target.rglob("*") if path.is_file())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict
 from itertools import chain
@@ -17,6 +18,8 @@ from rich.table import Table
 from quorumlab.flows.config.design_points import value_at
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.designs import Design, make_design
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.sensitivity import (
     ElementaryEffects,
     Estimate,
@@ -26,13 +29,15 @@ from quorumlab.sim_core.analysis.sensitivity import (
     sobol_indices,
     split_variance,
 )
+from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.escaping import for_terminal
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.row_checks import stored_points
-from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.model_registry import main_metrics
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.run_row import State
 
 Factors = Sequence[SobolIndices] | Sequence[ElementaryEffects]
 HEADINGS = {
@@ -60,9 +65,12 @@ def report_sensitivity(
     with opened(folder) as (_, ledger):
         experiment = find_experiment(ledger, name)
         settings, design = stored_design(experiment)
-        results = complete_replicates(ledger, name, len(design.rows))
+        metrics = list(directed(metrics))
+        findings = collect_results(ledger, name, metrics=metrics)
+        results = complete_replicates(findings.records, name, len(design.rows))
+        expect_named(ledger, findings.records, metrics)
     n_replicates = results.index.get_level_values("replicate").nunique()
-    chosen = metrics or main_metrics(results.columns.tolist())
+    chosen = metrics or findings.meanings.main(results.columns.tolist())
     left_out = {m: reason for m in chosen if (reason := exclusion_reason(results, m)) is not None}
     if metrics and left_out:
         raise UserError("; ".join(f"{metric}: {reason}" for metric, reason in left_out.items()))
@@ -87,6 +95,7 @@ def report_sensitivity(
                 for metric, (variance, factors) in found.items()
             },
             "left_out": left_out,
+            "warnings": findings.warnings,
         }
         console.print_json(json.dumps(document))
         return
@@ -94,7 +103,9 @@ def report_sensitivity(
         console.print(sensitivity_table(metric, factors))
         console.print(in_words(variance), highlight=False)
     for metric, reason in left_out.items():
-        console.print(f"[dim]{metric}: {reason}[/]", highlight=False)
+        console.print(for_terminal(f"{metric}: {reason}", "dim"))
+    for warning in findings.warnings:
+        console.print("[yellow]warning:[/]", for_terminal(warning))
     console.print(
         f"[dim]{settings.kind}: {settings.samples} samples, {len(design.rows)} points, "
         f"{n_replicates} replicates of each; in brackets 95 % intervals[/]",
@@ -108,7 +119,7 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
     Raises:
         UserError: it has another design or none, or another version of the libraries drew its points.
     """
-    config, points = stored_points(experiment)
+    config, points = readable_config(experiment), experiment.points
     if config.design.kind not in ("saltelli", "morris"):
         raise UserError(
             f"experiment {experiment.name} has design={config.design.kind}; sensitivity needs points "
@@ -116,7 +127,7 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
         )
     design = make_design(config.design, config.experiment.seed)
     base = config.model_dump(mode="json")
-    stored = [[value_at(base | p.settings, key) for key in design.keys] for p in points]
+    stored = [[value_at(base | p["settings"], key) for key in design.keys] for p in points]
     pairs = zip(chain(*stored), chain(*design.rows), strict=False)
     is_same = all(isinstance(mine, Mapping) or mine == drawn for mine, drawn in pairs)
     if len(stored) != len(design.rows) or not is_same:
@@ -127,31 +138,31 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
     return config.design, design
 
 
-def complete_replicates(ledger: Ledger, name: str, n_points: int) -> pd.DataFrame:
+def complete_replicates(records: Sequence[RunRecord], name: str, n_points: int) -> pd.DataFrame:
     """Return a row of metrics per point and replicate, for the replicates that all points have.
 
     Raises:
         UserError: there is no such replicate.
     """
-    rows = [
-        {"point": row.point, "replicate": row.replicate, **row.metrics}
-        for row in ledger.runs_of(name)
-        if row.is_finished
-    ]
-    found = pd.DataFrame(rows, columns=None if rows else ["point", "replicate"])
-    complete = found[found.groupby("replicate")["point"].transform("size") == n_points]
-    if complete.empty:
+    finished = [record for record in records if record.state == State.FINISHED]
+    n_finished = Counter(record.replicate for record in finished)
+    complete = [record for record in finished if n_finished[record.replicate] == n_points]
+    if not complete:
         raise UserError(
             f"no replicate of experiment {name} has a result at all of its {n_points} points; "
             f"to continue: quorumlab resume {name}"
         )
-    return complete.set_index(["point", "replicate"])
+    places = [(record.point_index, record.replicate) for record in complete]
+    index = pd.MultiIndex.from_tuples(places, names=["point", "replicate"])
+    return pd.DataFrame(
+        [record.metrics for record in complete], index, metric_names(records), float
+    )
 
 
 def exclusion_reason(results: pd.DataFrame, metric: str) -> str | None:
     """Return why a metric cannot be analysed, or None if it can."""
-    if metric not in results:
-        return f"no such metric. Available: {', '.join(sorted(results.columns))}"
+    if infinite := (results[metric].abs() == float("inf")).sum():
+        return f"it is infinite in {infinite} of {len(results)} runs"
     if undefined := results[metric].isna().sum():
         return f"it is undefined in {undefined} of {len(results)} runs"
     return "it is the same in all runs" if results[metric].nunique() == 1 else None
@@ -162,7 +173,7 @@ def sensitivity_table(metric: str, factors: Factors) -> Table:
     rows = [vars(factor) for factor in factors]
     headings = [field for field in HEADINGS if field in rows[0]]
     by = "total" if "total" in headings else "mu_star"
-    table = Table(title=metric, title_justify="left", box=SIMPLE_HEAD, pad_edge=False)
+    table = Table(title=for_terminal(metric), title_justify="left", box=SIMPLE_HEAD, pad_edge=False)
     table.add_column("factor", no_wrap=True)
     for field in headings:
         table.add_column(HEADINGS[field], justify="right")

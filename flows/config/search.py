@@ -22,6 +22,7 @@ from quorumlab.sim_core.analysis.results import ExperimentResults, RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import Range
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 
 PLACE = "optimise.factors"
@@ -42,14 +43,14 @@ def is_optimisation(config: ExperimentConfig) -> bool:
 class Search:
     """The search space and goals of an optimisation."""
 
-    def __init__(self, config: ExperimentConfig) -> None:
-        """Read goals and factors.
+    def __init__(self, config: ExperimentConfig, meanings: Meanings | None = None) -> None:
+        """Read goals and factors; see `aim_of`.
 
         Raises:
             ConfigurationError: a metric or a constraint is unknown.
         """
         self.config = config
-        self.aim = aim_of(config)
+        self.aim = aim_of(config, meanings)
         self.space = Space(config.optimise.factors)
         self._maker = PointMaker(config, config.optimise.factors, self._chosen, PLACE)
 

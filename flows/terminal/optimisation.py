@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-import textwrap
+import re
 from collections.abc import Sequence
 
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
+from rich.text import Text
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation, verdict
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial, best_trial, gain_of
 from quorumlab.sim_core.analysis.results import in_words
+from quorumlab.sim_core.escaping import for_terminal, printable
 from quorumlab.tasks.write_results import OPTIMISATION
 
 MAX_ROWS = 10
@@ -24,9 +26,9 @@ MAX_HEADING_WIDTH = 13
 def show_optimisation(found: Optimisation, console: Console) -> None:
     """Print the verdict, the best trials and the failures."""
     first, *others = verdict(found)
-    console.print(f"[bold]{escape(first)}[/]", highlight=False)
+    console.print(for_terminal(first, "bold"))
     for line in others:
-        console.print(escape(line), highlight=False)
+        console.print(for_terminal(line))
     console.print(trials_table(found))
     for trial in found.failed[:MAX_FAILED]:
         console.print(
@@ -74,18 +76,20 @@ def trials_table(found: Optimisation) -> Table:
     )
     table.add_column("trial", no_wrap=True)
     for key in short_keys(found.keys):
-        table.add_column(escape(key), justify="right", overflow="fold")
+        table.add_column(for_terminal(key), justify="right", overflow="fold")
     for metric in found.aim.metrics:
-        table.add_column(wrap_name(metric), justify="right", overflow="fold")
+        table.add_column(Text(wrap_name(printable(metric))), justify="right", overflow="fold")
         if found.fresh:
             table.add_column("fresh", justify="right")
     for trial in shown:
-        cells = [f"{v:.4g}" if isinstance(v, float) else escape(str(v)) for v in trial.row]
+        cells = [f"{v:.4g}" if isinstance(v, float) else str(v) for v in trial.row]
         for metric in found.aim.metrics:
             cells.append(in_words(trial.means.get(metric)))
             if found.fresh:
                 cells.append(in_words(found.fresh.get(trial.label, {}).get(metric)))
-        table.add_row(trial.label, *cells, style="bold" if trial == found.best else None)
+        table.add_row(
+            trial.label, *map(for_terminal, cells), style="bold" if trial == found.best else None
+        )
     return table
 
 
@@ -95,7 +99,12 @@ def wrap_name(name: str) -> str:
     >>> wrap_name("recall").splitlines(), wrap_name("benign_blocked_share").splitlines()
     (['recall'], ['benign_', 'blocked_share'])
     """
-    return "\n".join(textwrap.wrap(name.replace("_", "-"), MAX_HEADING_WIDTH)).replace("-", "_")
+    lines = [""]
+    for word in re.split(r"(?<=_)", name):
+        if lines[-1] and len(lines[-1] + word) > MAX_HEADING_WIDTH:
+            lines.append("")
+        lines[-1] += word
+    return "\n".join(lines)
 
 
 def short_keys(keys: Sequence[str]) -> list[str]:

@@ -32,10 +32,11 @@ from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.flows.terminal.comparison import fits, show_verdicts
 from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
-from quorumlab.sim_core.analysis.results import in_words, shown_metrics
+from quorumlab.sim_core.analysis.results import in_words
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.escaping import for_terminal
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.execution.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
@@ -168,7 +169,7 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
     Metrics that do not fit next to each other are in further tables.
     """
     findings = outcome.findings
-    metrics = shown_metrics(findings.points)
+    metrics, heading = findings.main_metrics, findings.meanings.heading
     if not metrics:
         return []
     points = {
@@ -178,7 +179,9 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
     title = "Mean ± 95 % confidence interval"
     if len(findings.labels) > MAX_ROWS:
         title += f" (the first {MAX_ROWS} of {len(findings.labels)} points)"
-    rows = [[metric, *(in_words(p.get(metric)) for p in points.values())] for metric in metrics]
+    rows = [
+        [heading(metric), *(in_words(p.get(metric)) for p in points.values())] for metric in metrics
+    ]
     table = _table(title, ["metric", *points], rows)
     if fits(table, console):
         return [table]
@@ -186,7 +189,7 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
     while metrics:
         for n in range(len(metrics), 0, -1):
             rows = [[x, *(in_words(p.get(m)) for m in metrics[:n])] for x, p in points.items()]
-            table = _table("" if tables else title, ["point", *metrics[:n]], rows)
+            table = _table("" if tables else title, ["point", *map(heading, metrics[:n])], rows)
             if fits(table, console):
                 break
         tables.append(table)
@@ -196,11 +199,11 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
 
 def _table(title: str, headings: Sequence[str], rows: Sequence[Sequence[str]]) -> Table:
     table = Table(title=title or None, title_justify="left", box=SIMPLE_HEAD, pad_edge=False)
-    for heading in headings:
-        is_first = heading == headings[0]
-        table.add_column(heading, justify="left" if is_first else "right", no_wrap=is_first)
+    table.add_column(headings[0], no_wrap=True)
+    for heading in headings[1:]:
+        table.add_column(for_terminal(heading), justify="right", overflow="fold")
     for row in rows:
-        table.add_row(*row)
+        table.add_row(*map(for_terminal, row))
     return table
 
 

@@ -10,10 +10,16 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from itertools import chain
+from quorumlab.sim_core.analysis.records import RunRecord as RunRecord, metric_names as metric_names, meanings_of
+from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.escaping import as_text, fits_one_column
+from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
+from quorumlab.sim_core.metrics.names import COLUMNS, COST, PREFIX, RESOURCES, under_own_names
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.analysis.tables import TableRun
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
-from quorumlab.sim_core.model_registry import load_model, main_metrics
 from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.simulation import Metrics
 
@@ -21,6 +27,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.ledger.tables import Experiment
 
 CONFIDENCE = 0.95
 ROUNDING = 1e-9
@@ -47,37 +54,6 @@ class Execution:
 
 
 @dataclass(frozen=True)
-class RunRecord:
-    """One run of an experiment, as written to summary.json."""
-
-    run_id: str
-    number: int
-    """Key of the run's rows in the database."""
-    point_index: int
-    label: str
-    point: dict[str, Any]
-    replicate: int
-    seed: int
-    state: str
-    steps: int
-    steps_executed: int
-    resumed_from_step: int
-    horizon: int
-    ledger_head: str | None
-    ledger_rows: int
-    metrics: Metrics
-    wall_seconds: float
-    claimed_at: float
-    config: dict[str, Any] = field(repr=False)
-    mlflow_run_id: str | None = None
-    published: bool = False
-    error: str | None = None
-    steps_shared: int = 0
-    details: dict[str, Any] = field(default_factory=dict)
-    """What the model said about the run, see `Progress.details`."""
-
-
-@dataclass(frozen=True)
 class Interval:
     """A mean with its t confidence interval. `n` counts only the defined values."""
 
@@ -99,11 +75,22 @@ def run_records(
     labels: Sequence[str],
     values: Sequence[Mapping[str, Any]],
     executions: Mapping[str, Execution] | None = None,
+    metrics: Sequence[str] = (),
 ) -> list[RunRecord]:
-    """Return the runs of an experiment in order of point and replicate."""
+    """Return the runs of an experiment in order of point and replicate.
+
+    They have the expressions that its settings name, and those among `metrics`.
+    """
+    from quorumlab.sim_core.analysis.series import with_expressions  # needs `quorumlab[all]`
+
     experiment, rows = ledger.experiment(name), ledger.runs_of(name)
-    settings = experiment.config.get("comparison", {}) if experiment else {}
-    weights = validated(ComparisonConfig, settings).cost
+    if experiment is None or not rows:
+        return []
+    weights = validated(ComparisonConfig, experiment.config.get("comparison", {})).cost
+    settings = named_metrics(experiment.config)
+    parts = settings.pop("comparison.cost")
+    named = tuple(directed(chain(*settings.values(), metrics)))
+    meanings = Meanings(_declared(experiment, rows[0]), named, has_cost=bool(weights))
     counts = ledger.row_counts([row.id for row in rows])
     records = []
     for row in rows:
@@ -122,7 +109,7 @@ def run_records(
                 resumed_from_step=executed.resumed_from_step,
                 ledger_head=row.summary_head or row.head,
                 ledger_rows=counts[row.id],
-                metrics=_metrics(row, weights),
+                metrics=_metrics(row, has_cost=bool(weights)),
                 claimed_at=row.claimed_at or 0.0,
                 replicate=row.replicate,
                 seed=row.seed,
@@ -133,20 +120,39 @@ def run_records(
                 published=row.published,
                 error=row.error,
                 details=row.details,
+                meanings=meanings,
             )
         )
-    return records
+    records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
+    return [_with_cost(record, weights) for record in records] if weights else records
 
 
-def _metrics(row: RunRow, weights: Mapping[str, float]) -> Metrics:
+def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
+    """Return the stored descriptions of metrics. Older experiments get those of their model."""
+    if experiment.metrics is None:
+        return stored_model(str(run.config.get("model"))).metrics
+    return from_json(experiment.metrics)
+
+
+def _with_cost(record: RunRecord, weights: Mapping[str, float]) -> RunRecord:
+    """Return a run with the weighted sum of its metrics, which is undefined if a part is."""
+    if not record.metrics:
+        return record
+    cost = 0.0
+    for name, price in weights.items():
+        value = record.metrics.get(PREFIX + COST if name == COST else name)
+        if price:
+            cost += price * (math.nan if value is None else value)
+    return replace(record, metrics=record.metrics | {COST: None if math.isnan(cost) else cost})
+
+
+def _metrics(row: RunRow, *, has_cost: bool) -> Metrics:
     """Return a run's metrics, or an empty dict if it has not finished."""
     if not row.has_result:
         return {}
-    seconds, summary = row.wall_seconds, row.metrics
-    cost = sum(price * (summary.get(metric) or 0.0) for metric, price in weights.items())
+    seconds = row.wall_seconds
     return {
-        **summary,
-        **({"cost": cost} if weights else {}),
+        **under_own_names(row.metrics, (*RESOURCES, COST) if has_cost else RESOURCES),
         "steps_per_minute": row.steps * 60 / seconds if seconds else None,
         "peak_rss_mb": row.peak_rss_mb,
         "cpu_seconds": row.cpu_seconds,
@@ -194,11 +200,6 @@ def in_words(found: Interval | None) -> str:
     return text if found.ci_high is None else f"{text} ± {half:,.{digits}f}"
 
 
-def metric_names(records: Sequence[RunRecord | TableRun]) -> list[str]:
-    """Return the names of all metrics, in order of first appearance."""
-    return list(dict.fromkeys(name for record in records for name in record.metrics))
-
-
 def run_warnings(records: Sequence[RunRecord]) -> list[str]:
     """Return the warnings that were stored with runs, each once."""
     return list(dict.fromkeys(text for r in records for text in r.details.get("warnings", ())))
@@ -226,15 +227,17 @@ def point_intervals(
     ]
 
 
-def shown_metrics(points: Sequence[Mapping[str, Interval]]) -> list[str]:
+def shown_metrics(points: Sequence[Mapping[str, Interval]], meanings: Meanings) -> list[str]:
     """Return the main metrics that have values, for summary tables."""
-    return main_metrics(list(dict.fromkeys(m for point in points for m in point if point[m].n)))
+    return meanings.main(m for point in points for m in point if point[m].n)
 
 
 def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
     """Return a row per run: identity, the point's values, state, metrics."""
     import pandas as pd
 
+    settings = {key for record in records for key in record.point}
+    taken = COLUMNS | settings
     rows = [
         {
             "run_id": r.run_id,
@@ -245,11 +248,14 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
             "steps": r.steps,
             "ledger_head": r.ledger_head,
             "ledger_rows": r.ledger_rows,
-            **r.metrics,
+            **{PREFIX + m if m in taken else m: value for m, value in r.metrics.items()},
             "error": r.error,
         }
         for r in records
     ]
+    for key in settings:
+        if not fits_one_column(row.get(key) for row in rows):
+            rows = [row | {key: as_text(row.get(key))} for row in rows]
     return pd.DataFrame(rows)
 
 
@@ -260,23 +266,40 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     """
     import pandas as pd
 
-    from quorumlab.sim_core.ledger.rows import read_step_metrics
-
     runs = pd.DataFrame(
         [(r.number, r.run_id, r.label, r.replicate, r.horizon) for r in records],
         columns=["run", "run_id", "label", "replicate", "horizon"],
     )
-    numbers: dict[str, list[int]] = {}
-    for record in records:
-        numbers.setdefault(record.config["model"], []).append(record.number)
-    steps = []
-    for name, run_ids in numbers.items():
-        own = load_model(name).step_metrics(ledger, run_ids)
-        steps.append(read_step_metrics(ledger, run_ids) if own is None else own)
-    found = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "step"])
-    frame = runs.merge(found, on="run", how="inner")
-    frame = frame[frame["step"] < frame["horizon"]]
+    groups: dict[tuple[str, int], dict[int, int]] = {}
+    for r in records:  # of several experiments, which may share runs
+        groups.setdefault((r.config["model"], r.horizon), {})[r.number] = r.horizon
+    steps = [_steps(ledger, model, own).assign(horizon=n) for (model, n), own in groups.items()]
+    found = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
+    frame = runs.merge(found, on=["run", "horizon"], how="inner")
     return frame.drop(columns=["run", "horizon"]).reset_index(drop=True)
+
+
+def _steps(ledger: Ledger, model: str, horizons: Mapping[int, int]) -> pd.DataFrame:
+    """Return the columns `run` and `step`, and one for each series of a model's runs."""
+    import pandas as pd
+
+    from quorumlab.sim_core.ledger.series import read_series
+
+    if (own := stored_model(model).step_metrics(ledger, list(horizons))) is not None:
+        return own[own["step"] < own["run"].map(horizons)]
+    runs = dict(read_series(ledger, horizons))
+    lengths = np.array([max(map(len, own.values()), default=0) for own in runs.values()], dtype=int)
+    starts, n_rows = np.cumsum(lengths) - lengths, int(lengths.sum())
+    names = sorted({name for series in runs.values() for name in series})
+    columns = {name: np.full(n_rows, np.nan) for name in names}
+    for start, series in zip(starts, runs.values(), strict=True):
+        for name, values in series.items():
+            columns[name][start : start + len(values)] = values
+    place = {
+        "run": np.repeat(np.array(list(runs), dtype=int), lengths),
+        "step": np.arange(n_rows) - np.repeat(starts, lengths),
+    }
+    return pd.DataFrame({**place, **under_own_names(columns, COLUMNS)})
 
 
 class ExperimentResults:
@@ -287,6 +310,12 @@ class ExperimentResults:
     ) -> None:
         self.records, self.point_descriptions, self._ledger = records, point_descriptions, ledger
         self.points = point_intervals(records, self.labels)
+        self.meanings = meanings_of(records)
+
+    @property
+    def main_metrics(self) -> list[str]:
+        """The metrics that tables show by default."""
+        return shown_metrics(self.points, self.meanings)
 
     @cached_property
     def steps(self) -> pd.DataFrame:
@@ -305,12 +334,12 @@ class ExperimentResults:
 
 
 def collect_results(
-    ledger: Ledger, name: str, executions: Mapping[str, Execution] | None = None
+    ledger: Ledger, name: str, executions: Mapping[str, Execution] | None = None, *, metrics: Sequence[str] = ()
 ) -> ExperimentResults:
-    """Return an experiment's results so far."""
+    """Return an experiment's results so far, with the expressions among `metrics`."""
     experiment = ledger.experiment(name)
     assert experiment is not None
     points = experiment.points
     labels, values = ([point[key] for point in points] for key in ("label", "values"))
-    records = run_records(ledger, name, labels, values, executions)
+    records = run_records(ledger, name, labels, values, executions, metrics)
     return ExperimentResults(records, points, ledger)

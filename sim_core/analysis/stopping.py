@@ -13,6 +13,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, finished_metrics, interval
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.simulation import Metrics
@@ -47,7 +48,7 @@ def is_narrow(found: Interval, until: UntilConfig) -> bool:
 def stop_of(finished: Sequence[Metrics], until: UntilConfig) -> Stop:
     """Evaluate the stopping rule on the metrics of a point's replicates."""
     intervals = {
-        name: interval([metrics.get(name) for metrics in finished]) for name in until.metrics
+        name: interval([metrics.get(name) for metrics in finished]) for name in directed(until.metrics)
     }
     return Stop(
         replicates=len(finished),
@@ -57,18 +58,18 @@ def stop_of(finished: Sequence[Metrics], until: UntilConfig) -> Stop:
 
 
 def counts_so_far(
-    rows: Sequence[Mapping[str, Any]], n_points: int, until: UntilConfig, batch: int
+    records: Sequence[RunRecord], n_points: int, until: UntilConfig, batch: int
 ) -> list[int]:
     """Return how many replicates each point should have, given the results so far.
 
     A point gets another batch only after all its earlier replicates have a result.
 
-    `rows` are those of `Ledger.runs_of`; `batch` replicates are added at a time.
+    `batch` replicates are added at a time.
     """
     known: list[dict[int, Metrics]] = [{} for _ in range(n_points)]
-    for row in rows:
-        if row["summary"] is not None:
-            known[row["point"]][row["replicate"]] = row["summary"]
+    for record in records:
+        if record.metrics:
+            known[record.point_index][record.replicate] = record.metrics
     return [_count_so_far(summaries, until, batch) for summaries in known]
 
 

@@ -1,4 +1,4 @@
-"""Settings in which a user's model describes its metrics."""
+"""Settings that describe metrics, and those that name them."""
 
 from __future__ import annotations
 
@@ -6,8 +6,14 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, field_validator
 
+import re
+from collections.abc import Mapping
+from quorumlab.sim_core.metrics.expressions import NUMBER
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 from quorumlab.sim_core.schema import Frozen
+
+CONSTRAINT = re.compile(rf"\s*(\S.*?)\s*(<=|>=)\s*({NUMBER})\s*")
 
 
 class MetricConfig(Frozen):
@@ -45,3 +51,23 @@ def _from_direction(given: Any) -> Any:
 
 
 DeclaredMetrics = dict[str, Annotated[MetricConfig, BeforeValidator(_from_direction)]]
+
+
+def named_metrics(config: Mapping[str, Any]) -> dict[str, list[str]]:
+    """Return the metrics that an experiment's settings name, by key.
+
+    >>> named_metrics({"optimise": {"constraints": ["first(x>=2) <= 9"]}})["optimise.constraints"]
+    ['first(x>=2)']
+    """
+    comparison, search = config.get("comparison", {}), config.get("optimise", {})
+    until = config.get("experiment", {}).get("until") or {}
+    constraints = map(CONSTRAINT.fullmatch, search.get("constraints", ()))
+    named = {
+        "comparison.metrics": comparison.get("metrics", ()),
+        "comparison.cost": comparison.get("cost", ()),
+        "experiment.until.metrics": until.get("metrics", ()),
+        "experiment.until.best": [until.get("best")],
+        "optimise.metric": [search.get("metric")],
+        "optimise.constraints": [found[1] for found in constraints if found],
+    }
+    return {key: list(directed(filter(None, names))) for key, names in named.items()}

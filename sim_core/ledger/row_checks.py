@@ -7,16 +7,18 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from typing import Annotated, Any
 
 from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import ConfigurationError, LedgerFailed, PluginError
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.messages import shortened, shown
-from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.model_registry import ABSENT, experiment_config, stored_model
 from quorumlab.sim_core.run_row import RunRow, Seconds, StoredState, Text
 from quorumlab.sim_core.runs.plan import Label, Point
 from quorumlab.sim_core.schema import Name
@@ -101,16 +103,15 @@ def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[RunRow
 
 
 def model_of(run: Mapping[str, Any]) -> Model:
-    """Return the model of a run row.
+    """Return the model of a run row, see `stored_model`.
 
     Raises:
         LedgerFailed: its configuration names no model.
-        ConfigurationError: the model is not installed.
     """
     name = run["config"].get("model", "network")  # the only model of the first release
     if not isinstance(name, str):
         raise damaged(f"run {run['run_key'][:12]}", "config", "it names no model")
-    return load_model(name)
+    return stored_model(name)
 
 
 def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]]:
@@ -124,6 +125,10 @@ def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]
     points = [Point(label=p["label"], settings=p["settings"]) for p in experiment.points]
     if not points:
         raise damaged(location, "points", "the list is empty")
+    if stored_model(model := str(experiment.config.get("model", "network"))) is ABSENT:
+        raise ConfigurationError(
+            f"{location} needs the model {shown(model)}, which does not load. Install its package"
+        )
     column = "config"
     try:
         config = experiment_config(experiment.config)
@@ -136,6 +141,20 @@ def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]
     except ConfigurationError as error:
         raise damaged(location, column, error) from error
     return config, points
+
+
+def readable_config(experiment: Experiment) -> ExperimentConfig:
+    """Return an experiment's configuration for reading its results, even if a plug-in is gone.
+
+    Raises:
+        LedgerFailed: the stored configuration is invalid.
+    """
+    with suppress(ConfigurationError):  # only a plug-in can check its own settings
+        return stored_points(experiment)[0]
+    try:
+        return validated(ABSENT.experiment, experiment.config)
+    except ConfigurationError as error:
+        raise damaged(f"experiment {experiment.name}", "config", error) from error
 
 
 def kept_kinds(model: Model, run_key: str, detail: str) -> frozenset[str]:

@@ -159,10 +159,3 @@ def read_table(ledger: LedgerReader, table: Table, runs: Sequence[int]) -> pd.Da
             ordered = select(table).where(table.c.run.in_(part)).order_by(*table.primary_key)
             rows += map(tuple, connection.execute(ordered))  # pandas is slow with SQLAlchemy's rows
     return pd.DataFrame(rows, columns=table.columns.keys())
-
-
-def read_step_metrics(ledger: LedgerReader, runs: Sequence[int]) -> pd.DataFrame:
-    """Return the `step_metric` entries of runs, with one column per metric."""
-    rows = read_table(ledger, entry_table(STEP_METRIC), runs)
-    wide = rows.pivot(index=["run", "step"], columns="name", values="value")
-    return wide.rename_axis(columns=None).reset_index()

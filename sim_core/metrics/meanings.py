@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Any, NamedTuple
 
+from pydantic import TypeAdapter
 from quorumlab.sim_core.metrics.expressions import Expression, parse_expression
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESERVED, RESOURCES
 
@@ -127,6 +128,15 @@ def as_json(metrics: Mapping[str, Metric]) -> dict[str, dict[str, Any]]:
         name: {key: value for key, value in metric._asdict().items() if value != defaults[key]}
         for name, metric in metrics.items()
     }
+
+
+def from_json(stored: Mapping[str, Any]) -> dict[str, Metric]:
+    """Return stored descriptions.
+
+    >>> from_json({"wait": {"better": "lower"}}) == {"wait": Metric(Direction.LOWER)}
+    True
+    """
+    return TypeAdapter(dict[str, Metric]).validate_python(stored)
 
 
 def directed(metrics: Iterable[str]) -> dict[str, Direction | None]:

@@ -15,7 +15,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.messages import expect_known
-from quorumlab.sim_core.model_registry import expect_metrics, load_model
+from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import Frozen
@@ -75,6 +75,7 @@ def plan_runs(
     """
     points = points or [Point(label="base")]
     section = config.experiment
+    expect_storable(load_model(config.model))
     expect_metrics(config.model, "comparison.metrics", config.comparison.metrics)
     expect_metrics(config.model, "comparison.cost", config.comparison.cost)
     if section.until is not None:

@@ -12,13 +12,16 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.analysis.curves import CARRIED, curves_of, series_behind
+from quorumlab.sim_core.escaping import for_file
+from quorumlab.sim_core.metrics.names import COLUMNS
+from quorumlab.tasks.charts.points import values_of
 from quorumlab.sim_core.analysis.comparison.factors import PointResult
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
-from quorumlab.sim_core.analysis.results import RunRecord, metric_names, runs_frame
-from quorumlab.sim_core.model_registry import main_metrics, meaning_of
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names, meanings_of
 from quorumlab.tasks.charts.points import effects, intervals, over_factors
 from quorumlab.tasks.charts.theme import (
     BLUE,
@@ -59,12 +62,13 @@ def gallery(
 ) -> Gallery:
     """Render the charts of an experiment. Charts of differences need a `report`."""
     finished = [record for record in records if record.state == "finished"]
-    runs = runs_frame(finished)
-    shown = main_metrics([m for m in metric_names(records) if m in runs and runs[m].notna().any()])
+    meanings = meanings_of(records)
+    drawn = [m for m in metric_names(finished) if values_of(finished, m)["value"].notna().any()]
+    shown = meanings.main(drawn)
     if not shown:
         return {}
     sections: dict[str, dict[str, alt.TopLevelMixin]] = {}
-    sections["Results"] = {"intervals": intervals(runs, shown)}
+    sections["Results"] = {"intervals": intervals(finished, shown)}
     metrics = (
         dict.fromkeys(c.metric for c in (*report.findings, *report.comparisons)) if report else {}
     )
@@ -74,20 +78,22 @@ def gallery(
             chart = effects([c for c in report.comparisons if c.metric == metric])
             if chart is not None:
                 differences[f"effects_{metric}"] = chart
-    ranked = [metric for metric in metrics or shown if metric in runs]
-    found = filter(None, (over_factors(runs, metric, points) for metric in ranked))
+    ranked = [metric for metric in metrics or shown if metric in drawn]
+    found = filter(None, (over_factors(finished, metric, points) for metric in ranked))
     sections["Factors"] = dict(ChainMap(*islice(found, MAX_METRICS)))
     clearest = _labels_to_plot(points, report)
     steps = steps_of([record for record in finished if record.label in clearest])
-    over_steps = [
-        shown[0],
-        *(m for m in main_metrics([str(name) for name in steps]) if meaning_of(m).is_count),
-        *ranked[:2],
-    ]
-    curves = {m: step_curves(steps, m, len(points)) for m in dict.fromkeys(over_steps)}
+    main = meanings.main(str(name) for name in steps if name not in COLUMNS)
+    counts = [m for m in main if meanings.of(m).is_count]
+    lists = [m for m in main if m not in drawn][:2]  # series that have no final value
+    over_steps = dict.fromkeys(
+        series_behind(metric, steps, has_cost=meanings.has_cost)
+        for metric in (shown[0], *counts, *ranked[:2], *lists)
+    )
+    curves = {m: step_curves(steps, m, finished, len(points)) for m in over_steps if m is not None}
     sections["Over steps"] = {f"curve_{m}": curve for m, curve in curves.items() if curve}
     return {
-        title: [render_chart(name, chart) for name, chart in charts.items()]
+        title: [render_chart(for_file(name, charts), chart) for name, chart in charts.items()]
         for title, charts in sections.items()
         if charts
     }
@@ -103,17 +109,16 @@ def _labels_to_plot(points: Sequence[PointResult], report: Report | None) -> lis
     return [label for label in labels if label in chosen]
 
 
-def step_curves(steps: pd.DataFrame, metric: str, n_points: int) -> alt.TopLevelMixin | None:
+def step_curves(steps: pd.DataFrame, metric: str, records: Sequence[RunRecord], n_points: int) -> alt.TopLevelMixin | None:
     """Plot a metric over steps, one curve per point. Return None if there is too little data.
 
     `steps` comes from `steps_frame` and may cover only some of the `n_points` points.
     """
-    if metric not in steps:
+    if steps.empty:
         return None
-    values, label = steps[["label", "run_id", "step", metric]], metric_label(metric)
-    if label.is_count:
-        values = values.assign(**{metric: values.groupby("run_id")[metric].cumsum()})
-    means = mean_table(values, metric, ["label", "step"])
+    values, is_carried = curves_of(steps, metric, records)
+    label = metric_label(metric, meanings_of(records).of(metric))
+    means = mean_table(values, label, ["label", "step"])
     means = means[means["step"] % -(-int(means["step"].max() + 1) // MAX_X_VALUES) == 0]
     if means.dropna(subset="mean")["step"].nunique() < 2:
         return None
@@ -125,7 +130,7 @@ def step_curves(steps: pd.DataFrame, metric: str, n_points: int) -> alt.TopLevel
     band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
     line = base.mark_line().encode(alt.Y("mean:Q"))
     few = f"; {len(labels)} of {n_points} points" if len(labels) < n_points else ""
-    title = heading(metric, means, f"mean with 95 % interval{few}")
+    title = heading(label, means, f"mean with 95 % interval{few}", *([CARRIED] if is_carried else []))
     return alt.layer(band, line).properties(width=WIDTH, height=HEIGHT, title=title)
 
 
@@ -183,7 +188,7 @@ def optimisation(found: Optimisation) -> alt.TopLevelMixin:
     legend = alt.Legend(columns=2, title=None, symbolSize=80)
     colour = alt.Color("kind:N", legend=legend).scale(domain=list(KINDS), range=colours)
     shape = alt.Shape("kind:N", legend=legend).scale(domain=list(KINDS), range=shapes)
-    table, label = trials_table(found), metric_label(found.aim.metric)
+    table, label = trials_table(found), metric_label(found.aim.metric, found.aim.meaning)
     base = alt.Chart(table).encode(colour)
     dots = base.mark_point(size=50, filled=True, opacity=0.9).encode(
         alt.X("trial:Q", title="trial").scale(zero=False, padding=10).axis(grid=False),

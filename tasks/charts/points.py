@@ -10,11 +10,13 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.simulation import Metric
+from quorumlab.tasks.charts.theme import drawable
 from quorumlab.sim_core.analysis.comparison.explanations import short_verdict
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.analysis.comparison.formatting import digits_of
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
-from quorumlab.sim_core.model_registry import meaning_of
 from quorumlab.sim_core.simulation import Direction
 from quorumlab.tasks.charts.theme import (
     BLUE,
@@ -58,19 +60,24 @@ VERDICTS = {
 """Colour, shape and fill of each verdict's marker."""
 
 
-def intervals(runs: pd.DataFrame, metrics: Sequence[str]) -> alt.TopLevelMixin:
-    """Return mean, interval and single values of each point, a panel for each metric.
+def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
+    """Return the columns `label` and `value`, with a row per run."""
+    values = pd.Series([run.metrics.get(metric) for run in runs])
+    return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
 
-    `runs` are finished runs, as `runs_frame` returns them, and `metrics` some of its columns.
-    """
-    every = list(dict.fromkeys(runs["label"]))
-    labels = every[:MAX_POINTS]
-    runs = runs[runs["label"].isin(labels)]
-    dots, parts = runs.groupby("label").head(MAX_DOTS), []
-    for metric in metrics:
-        values = dots[["label", metric]].rename(columns={metric: "value"})
-        both = pd.concat([mean_table(runs, metric, ["label"]), values])
-        parts.append(both.assign(title=metric_label(metric).axis))
+
+def intervals(runs: Sequence[RunRecord], metrics: Sequence[str]) -> alt.TopLevelMixin:
+    """Return mean, interval and single values of each point's runs, a panel for each metric."""
+    every = list(dict.fromkeys(run.label for run in runs))
+    labels, meanings = every[:MAX_POINTS], meanings_of(runs)
+    runs = [run for run in runs if run.label in labels]
+    titles = [metric_label(metric, meanings.of(metric)).axis for metric in metrics]
+    parts = []
+    for metric, title in zip(metrics, titles, strict=True):
+        values = values_of(runs, metric)
+        dots = values.groupby("label").head(MAX_DOTS)
+        both = pd.concat([mean_table(values, meanings.of(metric), ["label"]), dots])
+        parts.append(both.assign(title=title if titles.count(title) == 1 else metric))
     table = pd.concat(parts).dropna(subset=["mean", "value"], how="all")
     row = alt.Y("label:N", sort=labels, title=None).axis(grid=False, ticks=False, domain=False)
     colours = dict(zip(labels, cycle(PALETTE), strict=False))
@@ -110,9 +117,10 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
     if not table["difference"].any():
         return None
     table["band"] = table["band"].clip(upper=MAX_BAND * float(largest))
-    metric, baseline = comparisons[0].metric, comparisons[0].baseline
+    first = comparisons[0]
+    metric, baseline = metric_label(first.metric, first.meaning), first.baseline
     better = {Direction.HIGHER: " (better →)", Direction.LOWER: " (← better)"}
-    title = f"difference from {baseline}{better.get(meaning_of(metric).better, '')}"
+    title = f"difference from {baseline}{better.get(metric.better, '')}"
     row = alt.Y("point:N", sort=None, title=None).axis(grid=False, ticks=False, domain=False)
     base = alt.Chart(table.assign(minus=-table["band"])).encode(row)
     colour = alt.Color("colour:N", scale=None)
@@ -128,12 +136,12 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
         marker,
         base.mark_text(align="left", dx=8).encode(x=alt.value(270), text="text:N"),
     ]
-    name = alt.Title(metric_label(metric).title, subtitle=["shaded: too small to matter"])
+    name = alt.Title(metric.title, subtitle=["shaded: too small to matter"])
     return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
 
 
 def over_factors(
-    runs: pd.DataFrame, metric: str, points: Sequence[PointResult]
+    runs: Sequence[RunRecord], name: str, points: Sequence[PointResult]
 ) -> dict[str, alt.TopLevelMixin]:
     """Return charts of a metric over the factors that vary, by the names of their files.
 
@@ -142,7 +150,8 @@ def over_factors(
     """
     factors = sorted(factors_of(points), key=lambda f: (f.is_number, len(f.levels)), reverse=True)
     labels = [point.label for point in points]
-    table = mean_table(runs, metric, ["label"]).dropna(subset="mean")
+    metric = metric_label(name, meanings_of(runs).of(name))
+    table = mean_table(values_of(runs, name), metric, ["label"]).dropna(subset="mean")
     for number, factor in enumerate(factors):
         values = factor.values if factor.is_number else map(factor.text, factor.values)
         table[f"f{number}"] = table["label"].map(dict(zip(labels, values, strict=True)))
@@ -154,17 +163,17 @@ def over_factors(
     n_cells = math.prod(len(factor.levels) for factor in factors)
     if len(factors) <= 2 and n_cells / 2 < len(points) <= n_cells:
         if has_axis and all(len(factor.levels) <= MAX_CURVES for factor in others):
-            charts[f"over_{metric}"] = curves(table, metric, factors)
+            charts[f"over_{name}"] = curves(table, metric, factors)
         if others and max(len(factor.levels) for factor in factors) <= MAX_LEVELS:
-            charts[f"map_{metric}"] = heat_map(table, metric, factors)
-    return charts or {f"factors_{metric}": panels(table, metric, factors[:MAX_PANELS])}
+            charts[f"map_{name}"] = heat_map(table, metric, factors)
+    return charts or {f"factors_{name}": panels(table, metric, factors[:MAX_PANELS])}
 
 
-def curves(table: pd.DataFrame, metric: str, factors: Sequence[Factor]) -> alt.TopLevelMixin:
+def curves(table: pd.DataFrame, metric: Metric, factors: Sequence[Factor]) -> alt.TopLevelMixin:
     """Return a metric over a number, with a curve for each value of the second factor, if any."""
     across, *others = factors
-    names, title = [metric], None
-    table = table.assign(curve=metric)
+    names, title = [metric.title], None
+    table = table.assign(curve=metric.title)
     if others:
         names, title = [*map(others[0].text, others[0].levels)], others[0].name
         table["curve"] = table["f1"].map(others[0].text)
@@ -180,14 +189,14 @@ def curves(table: pd.DataFrame, metric: str, factors: Sequence[Factor]) -> alt.T
         alt.X("at:Q", title=across.name, scale=scale).axis(grid=False, values=ticks),
         styles["color"],
     )
-    up = alt.Y("mean:Q", title=metric_label(metric).axis).scale(zero=False)
+    up = alt.Y("mean:Q", title=metric.axis).scale(zero=False)
     line = base.mark_line(point=alt.OverlayMarkDef(size=45)).encode(up, styles["strokeDash"])
     bars = base.mark_rule(strokeWidth=1.5, opacity=0.7).encode(alt.Y("low:Q"), alt.Y2("high"))
     name = heading(metric, table, "mean with 95 % interval")
     return alt.layer(bars, line).properties(width=400, height=220, title=name)
 
 
-def heat_map(table: pd.DataFrame, metric: str, factors: Sequence[Factor]) -> alt.TopLevelMixin:
+def heat_map(table: pd.DataFrame, metric: Metric, factors: Sequence[Factor]) -> alt.TopLevelMixin:
     """Return the means of a metric for each pair of values of two factors."""
     across, down = factors
     low, high = table["mean"].min(), table["mean"].max()
@@ -209,14 +218,14 @@ def heat_map(table: pd.DataFrame, metric: str, factors: Sequence[Factor]) -> alt
     return chart.properties(width=alt.Step(62), height=alt.Step(34), title=title)
 
 
-def panels(table: pd.DataFrame, metric: str, factors: Sequence[Factor]) -> alt.TopLevelMixin:
+def panels(table: pd.DataFrame, metric: Metric, factors: Sequence[Factor]) -> alt.TopLevelMixin:
     """Return a metric over each of many factors: a dot for each point."""
     charts = []
     for index, factor in enumerate(factors):
         kind = "Q" if factor.is_number else "N"
         across = alt.X(f"f{index}:{kind}", title=factor.name)
         across = across.scale(zero=False) if factor.is_number else across
-        up = alt.Y("mean:Q", title=metric_label(metric).axis if index % 3 == 0 else None)
+        up = alt.Y("mean:Q", title=metric.axis if index % 3 == 0 else None)
         base = alt.Chart(table).encode(across.axis(grid=False, tickCount=4), up.scale(zero=False))
         bars = base.mark_rule(strokeWidth=1, opacity=0.4, color=BLUE).encode(
             alt.Y("low:Q"), alt.Y2("high")

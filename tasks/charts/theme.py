@@ -15,8 +15,8 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.escaping import printable
 from quorumlab.sim_core.analysis.results import CONFIDENCE
-from quorumlab.sim_core.model_registry import meaning_of
 from quorumlab.sim_core.simulation import Metric
 from quorumlab.sim_core.workspace import write_whole
 
@@ -31,6 +31,8 @@ DARK = {
     BLUE: "#4aa3df", BLACK: "#e6edf3",
 }  # fmt: skip
 """Replacement colours for dark pages."""
+MAX_DRAWN = 1e150
+"""The squares of larger values overflow."""
 PIXELS = 2
 """Scale of PNG files: 192 dots per inch."""
 CONTROL = "(\\\\\\\\)|\\\\(?:u00..|[bfnrt])|[\ufffe\uffff]"
@@ -75,41 +77,48 @@ def series(field: str, names: Sequence[str], title: str | None = None) -> dict[s
     }
 
 
-def metric_label(metric: str) -> Metric:
+def metric_label(metric: str, meaning: Metric) -> Metric:
     """Return a metric with its chart `title` and `axis` label filled in.
 
-    >>> metric_label("bytes_sent").title
-    'bytes sent'
+    >>> metric_label("mean_wait", Metric(unit="min")).axis
+    'mean wait (min)'
     """
-    meaning, name = meaning_of(metric), metric.replace("_", " ")
-    return meaning._replace(title=meaning.title or name, axis=meaning.axis or name)
+    name = printable(metric).replace("_", " ")
+    axis = f"{name} ({meaning.unit})" if meaning.unit else name
+    return meaning._replace(title=meaning.title or name, axis=meaning.axis or axis)
 
 
-def mean_table(values: pd.DataFrame, metric: str, by: Sequence[str]) -> pd.DataFrame:
-    """Return mean, 95 % t interval (`low`, `high`) and number `n` of a metric's values in each group.
+def drawable(values: pd.Series[Any]) -> pd.Series[float]:
+    """Return values with NaN for those that no axis can show."""
+    numbers = values.astype("float64")
+    return numbers.where(numbers.abs() < MAX_DRAWN)
+
+
+def mean_table(values: pd.DataFrame, metric: Metric, by: Sequence[str]) -> pd.DataFrame:
+    """Return mean, 95 % t interval (`low`, `high`) and number `n` of column `value` in each group.
 
     Intervals are clipped to the metric's range. They are NaN for fewer than two values.
 
-    >>> mean_table(pd.DataFrame({"label": "a", "auroc": [0.5, 0.7]}), "auroc", ["label"]).round(2).values.tolist()
+    >>> mean_table(pd.DataFrame({"label": "a", "value": [0.5, 0.7]}), Metric(is_share=True), ["label"]).round(2).values.tolist()
     [['a', 0.6, 0.0, 1.0, 2]]
     """
     from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
 
-    groups = values[metric].astype("float64").groupby([values[name] for name in by], sort=False)
+    groups = drawable(values["value"]).groupby([values[name] for name in by], sort=False)
     table = groups.agg(["mean", "std", "count"]).reset_index()
     n = table["count"]
     half = stdtrit(n.clip(lower=2) - 1, (1 + CONFIDENCE) / 2) * table["std"] / np.sqrt(n)
-    is_share = meaning_of(metric).is_share
-    low = (table["mean"] - half).clip(lower=0 if is_share or values[metric].min() >= 0 else None)
+    is_share = metric.is_share
+    low = (table["mean"] - half).clip(lower=0 if is_share or values["value"].min() >= 0 else None)
     high = (table["mean"] + half).clip(upper=1 if is_share else None)
     return table[[*by, "mean"]].assign(low=low, high=high, n=n)
 
 
-def heading(metric: str, means: pd.DataFrame, note: str) -> alt.Title:
-    """Return a chart title with the metric, a note and the sample size."""
+def heading(metric: Metric, means: pd.DataFrame, note: str, *more: str) -> alt.Title:
+    """Return a chart title with the metric, a note and the sample size, and `more` lines."""
     low, high = means.loc[means["n"] > 0, "n"].agg(["min", "max"])
     size = f"n = {low}" if low == high else f"n = {low} to {high}"
-    return alt.Title(metric_label(metric).title, subtitle=[f"{note}; {size}"])
+    return alt.Title(metric.title, subtitle=[f"{note}; {size}", *more])
 
 
 @dataclass(frozen=True)

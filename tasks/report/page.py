@@ -11,6 +11,8 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from quorumlab.sim_core.analysis.records import meanings_of
+from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.analysis.comparison.differences import POWER
 from quorumlab.sim_core.analysis.comparison.explanations import (
     FIGURES,
@@ -113,7 +115,7 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
         marks=MARKS,
         max_findings=MAX_SENTENCES,
         pictures=pictures,
-        tables=comparisons_of(report) if report else [means_of(subject.points)],
+        tables=comparisons_of(report) if report else [means_of(subject.points, meanings_of(subject.records))],
         explanations=[*(explanations(report) if report else ()), *subject.notes],
         gaps=_gaps(subject),
         min_mean=MIN_MEAN,
@@ -161,12 +163,12 @@ def comparisons_of(report: Report) -> list[ReportTable]:
     return tables
 
 
-def means_of(points: Sequence[PointResult]) -> ReportTable:
+def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
     """Return a table of means, for a report without comparisons."""
-    metrics = shown_metrics([point.intervals for point in points])
+    metrics = shown_metrics([point.intervals for point in points], meanings)
     rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
     title = "Means with 95 % confidence intervals"
-    return _table_of_points(title, metrics, rows, points, "runs.parquet")
+    return _table_of_points(title, [*map(meanings.heading, metrics)], rows, points, "runs.parquet")
 
 
 def settings_of(points: Sequence[PointResult]) -> list[ReportTable]:

@@ -31,7 +31,7 @@ from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
 from quorumlab.sim_core.ledger import access, experiments, store, transactions, writer
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.model_registry import RESOURCE_METRICS
+from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
 from quorumlab.sim_core.runs.plan import Point

@@ -6,6 +6,8 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from quorumlab.sim_core.analysis.records import meanings_of
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.analysis.comparison.differences import (
     POWER,
     difference_of,
@@ -29,7 +31,6 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
 )
 from quorumlab.sim_core.analysis.results import metric_names
 from quorumlab.sim_core.messages import expect_known
-from quorumlab.sim_core.model_registry import directed, main_metrics, meaning_of
 from quorumlab.sim_core.simulation import Metric
 
 ALPHA = 0.05
@@ -47,7 +48,8 @@ class Question:
     alpha: float = ALPHA
     """Family-wise error rate."""
     smallest: SmallestEffect = field(default_factory=SmallestEffect)
-    meaning_of: Callable[[str], Metric] = meaning_of
+    meaning_of: Callable[[str], Metric] | None = None
+    """Describes the metrics of runs that do not carry their meanings."""
 
 
 @dataclass(frozen=True)
@@ -129,7 +131,8 @@ def compare(records: Sequence[Result], labels: Sequence[str], question: Question
     directions = directed(question.metrics)
     expect_known("metric", directions, known)
     expect_known("metric", [*question.smallest.absolute, *question.smallest.shares], known)
-    metrics = list(directions) or main_metrics(known)
+    meanings = meanings_of(records)
+    metrics = list(directions) or meanings.main(known)
     finished = finished_runs(records)
     base = finished.get(baseline, {})
     places = [(label, metric) for label in labels if label != baseline for metric in metrics]
@@ -142,7 +145,7 @@ def compare(records: Sequence[Result], labels: Sequence[str], question: Question
     n_tests = sum(p is not None for p in adjusted)
     comparisons = []
     for (label, metric), d, p, part in zip(places, found, adjusted, samples, strict=True):
-        meaning = question.meaning_of(metric)
+        meaning = (question.meaning_of or meanings.of)(metric)
         if (better := directions.get(metric)) is not None:
             meaning = meaning._replace(better=better)
         least = question.smallest.of(metric, d.baseline_mean, is_share=meaning.is_share)

@@ -16,6 +16,7 @@ from quorumlab.sim_core.analysis.optimisation.trials import (
     best_so_far,
     best_trial,
 )
+from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, in_words, interval
 from quorumlab.sim_core.config import ExperimentConfig
 
@@ -53,10 +54,8 @@ def optimisation_of(
     config: ExperimentConfig, trials: Sequence[Trial], records: Sequence[RunRecord]
 ) -> Optimisation:
     """Summarise an optimisation from its trials and runs."""
-    aim, first = (
-        aim_of(config),
-        config.experiment.replicates,
-    )  # first replicate not used in the search
+    aim = aim_of(config, meanings_of(records))
+    first = config.experiment.replicates  # the first replicate that the search has not used
     best, start = best_trial(trials, aim), trials[0] if trials else None
     fresh_runs = [
         r

@@ -165,8 +165,9 @@ def _study(optuna: Any, aim: Aim, trials: Sequence[Trial], space: Space, sampler
     for trial in trials:
         params, failed = space.params(trial.row), trial.value is None
         if params is not None:
-            state = optuna.trial.TrialState.FAIL if failed else optuna.trial.TrialState.COMPLETE
-            excess = None if failed else dict(zip(names, trial.excess, strict=True))
+            # The sampler ignores FAIL, and would return to a region that fails. PRUNED ranks last.
+            state = optuna.trial.TrialState.PRUNED if failed else optuna.trial.TrialState.COMPLETE
+            excess = dict(zip(names, [math.inf] * len(names) if failed else trial.excess, strict=True))
             study.add_trial(
                 optuna.trial.create_trial(
                     state=state,

@@ -7,19 +7,20 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+import math
+from dataclasses import field
+from quorumlab.sim_core.config.metrics import CONSTRAINT
+from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, interval
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import shown
-from quorumlab.sim_core.model_registry import directed, expect_metrics, meaning_of
+from quorumlab.sim_core.model_registry import expect_metrics, load_model
 from quorumlab.sim_core.simulation import Direction
 
 Row = tuple[Any, ...]
 """A value of each factor."""
-CONSTRAINT = re.compile(
-    r"\s*([A-Za-z_]\w*)\s*(<=|>=)\s*([+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)\s*"
-)
 
 
 @dataclass(frozen=True)
@@ -49,6 +50,7 @@ class Aim:
     metric: str
     better: Direction
     constraints: tuple[Constraint, ...]
+    meaning: Metric = field(default=Metric(), compare=False)
 
     @property
     def verb(self) -> str:
@@ -61,8 +63,10 @@ class Aim:
         return tuple(dict.fromkeys([self.metric, *(c.metric for c in self.constraints)]))
 
 
-def aim_of(config: ExperimentConfig) -> Aim:
+def aim_of(config: ExperimentConfig, meanings: Meanings | None = None) -> Aim:
     """Return the objective and constraints of a configuration.
+
+    With the `meanings` of stored results, its model is not needed.
 
     Raises:
         ConfigurationError: a metric is unknown or has no direction, or a constraint is malformed.
@@ -70,16 +74,19 @@ def aim_of(config: ExperimentConfig) -> Aim:
     settings = config.optimise
     assert settings.metric is not None
     constraints = tuple(parse_constraint(text) for text in settings.constraints)
-    expect_metrics(config.model, "optimise.metric", [settings.metric])
-    expect_metrics(config.model, "optimise.constraints", [c.metric for c in constraints])
+    if meanings is None:
+        expect_metrics(config.model, "optimise.metric", [settings.metric])
+        expect_metrics(config.model, "optimise.constraints", [c.metric for c in constraints])
+        declared = load_model(config.model).describe_metrics(config)
+        meanings = Meanings(declared, has_cost=bool(config.comparison.cost))
     ((metric, named),) = directed([settings.metric]).items()
-    better = named or meaning_of(metric).better
+    better = named or meanings.of(metric).better
     if better == Direction.NEITHER:
         raise ConfigurationError(
             f"optimise.metric: {metric} has no default direction. Write "
             f"{metric}:higher or {metric}:lower"
         )
-    return Aim(metric, better, constraints)
+    return Aim(metric, better, constraints, meanings.of(metric))
 
 
 def parse_constraint(text: str) -> Constraint:
@@ -136,6 +143,9 @@ def trial_of(
         missing = sum(metrics.get(metric) is None for metrics in results)
         if missing and reason is None:
             reason = f"{metric} is undefined in {missing} of {replicates} runs"
+        infinite = sum(math.isinf(metrics.get(metric) or 0.0) for metrics in results)
+        if infinite and reason is None:
+            reason = f"{metric} is infinite in {infinite} of {replicates} runs"
     if reason is not None:
         return Trial(number, label, row, {}, None, reason=reason)
     means = {metric: interval([m[metric] for m in results]) for metric in aim.metrics}

@@ -7,7 +7,7 @@ import hashlib
 import json
 import sys
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any, ClassVar, Literal
 
@@ -16,13 +16,15 @@ from numpy.typing import NDArray
 from pydantic import Field, JsonValue
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.metrics import DeclaredMetrics
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.messages import expect_known, shown
-from quorumlab.sim_core.model_registry import RESOURCE_METRICS
+from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.models.external.process import ModelProcess
 from quorumlab.sim_core.models.external.worker import parts_of
 from quorumlab.sim_core.simulation import (
     ExecutionOptions,
+    Metric,
     Metrics,
     Model,
     ModelSettings,
@@ -33,9 +35,6 @@ from quorumlab.sim_core.simulation import (
 
 DEFAULT_STEPS = 100
 MAX_NAME_BYTES = 64
-IDENTITY = ("run", "run_id", "label", "replicate", "state", "step", "steps", "horizon", "error")
-RESERVED_COLUMNS = {*IDENTITY, "ledger_head", "ledger_rows", "cost", *RESOURCE_METRICS}
-"""Column names in result tables that metrics must not overwrite."""
 
 
 class ExternalSettings(ModelSettings):
@@ -60,6 +59,10 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
 
     settings: ClassVar = ExternalSettings
 
+    metrics: DeclaredMetrics = Field(default_factory=dict)
+    """Direction, unit and wording of the model's metrics, by name: `{wait: lower}` or
+    `{wait: {better: lower, unit: min}}`. They never affect a run."""
+
 
 class External(Model):
     """A user's function, class, command or program."""
@@ -70,6 +73,14 @@ class External(Model):
     def version(self) -> str:
         """Return the protocol version. The hash of the model's code is part of its settings."""
         return "1"
+
+    def describe_metrics(self, config: ExternalExperiment) -> dict[str, Metric]:
+        """Return what the user has declared."""
+        return {name: declared.meaning() for name, declared in config.metrics.items()}
+
+    def code_versions(self, identity: Mapping[str, Any]) -> dict[str, str]:
+        """Return the version of the user's program."""
+        return {identity["program"]: identity["code"]}
 
     def together(self, settings: ExternalSettings) -> int:
         """Return 1: runs are executed one after the other."""
@@ -191,15 +202,6 @@ def _name_of(program: str) -> str:
     return program if parts is None else f"{Path(parts[0]).name}:{parts[1]}"
 
 
-def _column_name(metric: str) -> str:
-    """Return a metric's column name, with a prefix if the name is reserved.
-
-    >>> _column_name("sheep"), _column_name("state")
-    ('sheep', 'metrics.state')
-    """
-    return f"metrics.{metric}" if metric in RESERVED_COLUMNS else metric
-
-
 def _merged(defaults: dict[str, Any], given: dict[str, Any]) -> dict[str, Any]:
     """Merge the given values into the defaults, recursively.
 
@@ -296,7 +298,7 @@ class ExternalRun:
                 saved = np.frombuffer(base64.b64decode(response["checkpoint"]), dtype=np.uint8)
                 state = {"step": np.array(response["step"]), "state": saved}
             else:
-                results = {_column_name(name): value for name, value in response["metrics"].items()}
+                results = {stored_name(name): value for name, value in response["metrics"].items()}
                 self._step = response.get("step", to_step)
                 steps[self._step - 1] = results
                 cpu_seconds = response.get("cpu_seconds", 0.0)

@@ -8,6 +8,10 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import numpy as np
 from pydantic import model_validator
 
+from collections.abc import Mapping
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.plugins import PLUGINS
+from quorumlab.sim_core.network.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import CheckpointMismatch
 from quorumlab.sim_core.models.network.metric_meanings import METRICS
@@ -45,6 +49,7 @@ class Network(Model):
 
     name = "network"
     metrics = METRICS
+    series = (*METRIC_COUNTS, *METRIC_VALUES, "precision", "recall", "f1", "mcc", "benign_blocked_share")
     entries = ENTRIES
     experiment = NetworkExperiment
 
@@ -59,6 +64,12 @@ class Network(Model):
         from quorumlab.sim_core.models.network.identity import identity
 
         return identity(settings)
+
+    def code_versions(self, identity: Mapping[str, Any]) -> dict[str, str]:
+        """Return the versions of a run's plug-ins, and of the reader of its traffic."""
+        versions = {name: content_hash(code) for name, code in identity.get(PLUGINS, {}).items()}
+        reader = f"the reader of traffic={identity['traffic']['kind']}"
+        return versions | {reader: content_hash(identity.get("reader"))}
 
     def start(
         self, settings: NetworkConfig, replicates: Sequence[Replicate], options: ExecutionOptions

@@ -11,15 +11,16 @@ from pydantic import ValidationError
 from quorumlab.sim_core.analysis.results import interval
 from quorumlab.sim_core.analysis.stopping import counts_so_far
 from quorumlab.sim_core.config.design import UntilConfig
+from tests.run_records import record
 
 F1 = UntilConfig(metrics=("f1",), half_width=0.1, maximum=9)
 BATCH = 3
 
 
-def rows(values: list[float | None], point: int = 0) -> list[dict[str, Any]]:
+def rows(values: list[float | None], point: int = 0):
     """Return runs as the ledger gives them; None is a run without a result."""
     return [
-        {"point": point, "replicate": r, "summary": None if v is None else {"f1": v}}
+        record("a", r, {} if v is None else {"f1": v}, point_index=point)
         for r, v in enumerate(values)
     ]
 
@@ -48,22 +49,20 @@ def test_rule_is_checked_after_whole_steps_until_the_maximum():
 
 
 def test_undefined_values_are_never_precise():
-    undefined = [{"point": 0, "replicate": r, "summary": {"f1": None}} for r in range(9)]
+    undefined = [record("a", r, {"f1": None}) for r in range(9)]
     assert counts_so_far(undefined, 1, F1, BATCH) == [9]
 
 
 def test_every_metric_has_to_be_narrow():
     both = F1.model_copy(update={"metrics": ("f1", "recall")})
-    found = [
-        {"point": 0, "replicate": r, "summary": {"f1": 0.5, "recall": r % 2}} for r in range(9)
-    ]
+    found = [record("a", r, {"f1": 0.5, "recall": r % 2}) for r in range(9)]
     assert counts_so_far(found, 1, both, BATCH) == [9]
 
 
 def test_decision_ignores_the_order_of_completion_and_later_replicates():
     found = rows([0.0, 1.0, 0.5, 0.5, 0.5])
     assert counts_so_far(found, 1, F1, BATCH) == counts_so_far(found[::-1], 1, F1, BATCH) == [6]
-    later = [{"point": 0, "replicate": r, "summary": {"f1": 0.5}} for r in (6, 7)]
+    later = [record("a", r, {"f1": 0.5}) for r in (6, 7)]
     assert counts_so_far([*found, *later], 1, F1, BATCH) == [6], "replicate 5 has no result yet"
 
 

@@ -23,7 +23,7 @@ from quorumlab.sim_core.ledger.tables import (
     RUNS,
     SUMMARIES,
 )
-from quorumlab.sim_core.model_registry import RESOURCE_METRICS
+from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
 from quorumlab.sim_core.models.network.mesa_view import NetworkModel
 from quorumlab.sim_core.network.entries import (
     ENTRIES,

@@ -42,11 +42,9 @@ def fixed(tmp_path_factory: pytest.TempPathFactory) -> Any:
 @pytest.fixture(scope="module")
 def expected(fixed: Any) -> dict[str, int]:
     """Return how many replicates the rule asks for at each point."""
-    rows = [
-        {"point": r.point_index, "replicate": r.replicate, "summary": r.metrics}
-        for r in fixed.findings.records
-    ]
-    found = dict(zip(fixed.findings.labels, counts_so_far(rows, 2, RULE, 2), strict=True))
+    found = dict(
+        zip(fixed.findings.labels, counts_so_far(fixed.findings.records, 2, RULE, 2), strict=True)
+    )
     assert len(set(found.values())) == 2, "points with equal numbers would show little"
     return found
 

@@ -19,6 +19,7 @@ from quorumlab.sim_core.analysis.results import RunRecord
 from quorumlab.tasks.charts.gallery import Gallery, gallery, resource_curves
 from quorumlab.tasks.charts.theme import render_chart
 from quorumlab.tasks.report.page import Origin, ReportData, write_report
+from tests.run_records import NETWORK
 
 HOSTILE = "<script>alert(1)</script>&\"'\n$\\frac{\x00"
 GRID = {f"{a}{b}": {"a": a, "b": b} for a in range(3) for b in "xy"}
@@ -54,6 +55,7 @@ def make_records(points: Mapping[str, Mapping[str, Any]]) -> list[RunRecord]:
             wall_seconds=0.0,
             claimed_at=0.0,
             config=dict(point),
+            meanings=NETWORK,
         )
         for index, (label, point) in enumerate(points.items())
         for replicate in range(3)

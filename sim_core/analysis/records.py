@@ -1,0 +1,61 @@
+"""A run of an experiment as tables, charts and comparisons read it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from quorumlab.sim_core.analysis.tables import TableRun
+from quorumlab.sim_core.metrics.meanings import Meanings, merged
+from quorumlab.sim_core.simulation import Metrics
+
+
+@dataclass(frozen=True)
+class RunRecord:
+    """One run of an experiment, as written to summary.json."""
+
+    run_id: str
+    number: int
+    """Key of the run's rows in the database."""
+    point_index: int
+    label: str
+    point: dict[str, Any]
+    replicate: int
+    seed: int
+    state: str
+    steps: int
+    steps_executed: int
+    resumed_from_step: int
+    horizon: int
+    ledger_head: str | None
+    ledger_rows: int
+    metrics: Metrics
+    wall_seconds: float
+    claimed_at: float
+    config: dict[str, Any] = field(repr=False)
+    mlflow_run_id: str | None = None
+    published: bool = False
+    error: str | None = None
+    steps_shared: int = 0
+    details: dict[str, Any] = field(default_factory=dict)
+    """What the model said about the run, see `Progress.details`."""
+    meanings: Meanings = field(default_factory=Meanings, repr=False)
+    """What its metrics mean. The runs of an experiment share it."""
+
+    def with_warnings(self, warnings: Sequence[str]) -> RunRecord:
+        """Return the run with more sentences to show beside its results."""
+        if not warnings:
+            return self
+        every = [*self.details.get("warnings", ()), *warnings]
+        return replace(self, details=self.details | {"warnings": every})
+
+
+def metric_names(records: Sequence[RunRecord | TableRun]) -> list[str]:
+    """Return the names of all metrics, in order of first appearance."""
+    return list(dict.fromkeys(name for record in records for name in record.metrics))
+
+
+def meanings_of(records: Iterable[RunRecord | TableRun]) -> Meanings:
+    """Return what the metrics of runs mean. Other programs' tables say nothing about theirs."""
+    return merged(record.meanings for record in records if isinstance(record, RunRecord))

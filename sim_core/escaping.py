@@ -1,0 +1,158 @@
+"""Names and values from users, made fit for each destination. Different names stay different.
+
+HTML is escaped by Jinja, and SQL takes them as parameters.
+"""
+
+from __future__ import annotations
+
+import csv
+import hashlib
+import io
+import json
+import math
+import re
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+from rich.text import Text
+
+MAX_FILE_NAME = 100
+MAX_MLFLOW_NAME = 230
+"""MLflow allows 250 characters. Prefixes and endings need the rest."""
+MARKDOWN = re.compile(
+    r"[\\`*\[\]|~#&$]|<(?! )|^>|(?<![^\W_])_|_(?![^\W_])|^[-+](?!\d)|:(?=//|\w+:)"
+)
+EXPONENT = re.compile(r"[-+]?\d[\d_]*(\.[\d_]*)?[eE][-+]?\d+$")
+FORMULA = re.compile(r"'*\s*[=+\-@]|'*[\t\r]")
+
+
+def printable(text: str) -> str:
+    r"""Return a text on one line, with control characters spelled out.
+
+    >>> printable("a\nb")
+    'a\\nb'
+    """
+    return "".join(letter if letter.isprintable() else repr(letter)[1:-1] for letter in text)
+
+
+def for_terminal(text: str, style: str = "") -> Text:
+    """Return a text that Rich prints as it is, without markup and emoji codes."""
+    return Text(printable(text), style)
+
+
+def for_markdown(text: str) -> str:
+    r"""Return Markdown that shows a text as it is.
+
+    >>> print(for_markdown("*time* [s] of wait_max"))
+    \*time\* \[s\] of wait_max
+    """
+    return MARKDOWN.sub(r"\\\g<0>", printable(text))
+
+
+def for_file(name: str, others: Iterable[str] = ()) -> str:
+    """Return a file name without a suffix. It differs from `others` even if case is ignored.
+
+    >>> for_file("curve_Sheep"), for_file("a/../../b")
+    ('curve_Sheep', 'a_b-feddf167')
+    """
+    is_plain = re.fullmatch(r"\w[\w .-]*", name) and len(name.encode()) <= MAX_FILE_NAME
+    if is_plain and not any(o != name and o.casefold() == name.casefold() for o in others):
+        return name
+    return _marked(re.sub(r"(?a)\W+", "_", name).strip("_")[:MAX_FILE_NAME] or "_", name)
+
+
+def for_mlflow(name: str) -> str:
+    """Return the key of a metric or parameter in MLflow, which also uses keys as paths.
+
+    >>> for_mlflow("km/h"), for_mlflow("P(wait>5)")
+    ('km/h', 'P_wait_5_')
+    """
+    plain = re.sub(r"[^\w\-.: /]", "_", name)
+    if plain.startswith("..") or {"", ".", ".."} & set(plain.split("/")):
+        plain = re.sub(r"[./]", "_", plain) or "_"
+    return plain if len(plain) <= MAX_MLFLOW_NAME else _marked(plain[: MAX_MLFLOW_NAME - 9], name)
+
+
+def mlflow_keys(names: Iterable[str], endings: Sequence[str] = ()) -> dict[str, str]:
+    """Return a different key for each name, also with any of the `endings` added.
+
+    >>> len(set(mlflow_keys(["P(wait>5)", "P(wait<5)"]).values()))
+    2
+    """
+    keys = {name: for_mlflow(name) for name in names}
+    uses = Counter(keys.values())
+    extended = {key + ending for key in uses for ending in endings}
+    return {
+        name: _marked(key, name) if key in extended or (uses[key] > 1 and key != name) else key
+        for name, key in keys.items()
+    }
+
+
+def _marked(readable: str, name: str) -> str:
+    return f"{readable}-{hashlib.sha256(name.encode(errors='backslashreplace')).hexdigest()[:8]}"
+
+
+def csv_text(rows: Sequence[Mapping[Any, Any]]) -> str:
+    """Return rows as CSV. A text that a spreadsheet would take for a formula gets an apostrophe.
+
+    >>> csv_text([{"=1+1": -2.0, "b": None}]).split()
+    ["'=1+1,b", '-2.0,']
+    """
+    columns = list(dict.fromkeys(column for row in rows for column in row))
+    lines = []
+    for cells in (columns, *([row.get(column) for column in columns] for row in rows)):
+        line = io.StringIO()
+        csv.writer(line).writerow(map(_cell, cells))  # quotes both kinds of line break
+        lines.append(line.getvalue().removesuffix("\r\n") + "\n")
+    return "".join(lines)
+
+
+def _cell(value: Any) -> Any:
+    if isinstance(value, str):
+        return f"'{value}" if FORMULA.match(value) else value
+    return None if isinstance(value, float) and math.isnan(value) else value
+
+
+def for_json(value: Any) -> Any:
+    """Return plain values with null in place of the numbers that JSON does not have.
+
+    >>> for_json({"wait": [1.0, math.inf]})
+    {'wait': [1.0, None]}
+    """
+    if isinstance(value, dict):
+        return {key: for_json(part) for key, part in value.items()}
+    if isinstance(value, list | tuple):
+        return [for_json(part) for part in value]
+    return None if isinstance(value, float) and not math.isfinite(value) else value
+
+
+def yaml_text(values: Mapping[str, Any]) -> str:
+    """Return plain values as YAML. Unlike OmegaConf's writer, it takes `${` for text."""
+    import yaml  # type: ignore[import-untyped]  # not in the small installation
+
+    class Dumper(yaml.SafeDumper):  # type: ignore[misc]
+        """Also quotes texts like 1e3, which other readers take for numbers."""
+
+    Dumper.add_implicit_resolver("tag:yaml.org,2002:float", EXPONENT, list("+-0123456789"))
+    return str(yaml.dump(dict(values), Dumper=Dumper, allow_unicode=True, sort_keys=False))
+
+
+def fits_one_column(values: Iterable[Any]) -> bool:
+    """Return whether Parquet has one type for the values. If not, they are stored `as_text`.
+
+    >>> fits_one_column([1, 0.5, None]), fits_one_column(["auto", 0.5]), fits_one_column([10**20])
+    (True, False, False)
+    """
+    found = list(values)
+    kinds = {type(value) for value in found}
+    exact = 2**63 if kinds == {int} else 2**53
+    if any(isinstance(value, int) and abs(value) >= exact for value in found):
+        return False
+    kinds.discard(type(None))
+    return len(kinds) <= 1 or kinds == {int, float}
+
+
+def as_text(value: Any) -> str | None:
+    """Return the value of a setting as a user writes it."""
+    return value if value is None or isinstance(value, str) else json.dumps(value)
