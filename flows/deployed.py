@@ -6,8 +6,6 @@ The worker's environment sets the workspace (`QUORUMLAB_WORKSPACE`) and default 
 
 from __future__ import annotations
 
-import os
-import shlex
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from io import StringIO
@@ -19,10 +17,12 @@ from rich.console import Console
 
 from quorumlab.flows.commands.run import check_before_start
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.environment import prepare_environment, workspace_folder
-from quorumlab.flows.prefect_flow import experiment
+from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
+from quorumlab.flows.prefect_flow import call_flow
+from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
+from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect_artifacts import show_results
 from quorumlab.tasks.session import LISTENER, ProgressListener, Session
@@ -30,6 +30,7 @@ from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 MAX_VERDICTS = 20
 
 
+@heartbeats()
 def run_from_form(overrides: list[str]) -> str:
     """Run an experiment as a subflow, show its results on this flow run, and return its name.
 
@@ -39,15 +40,15 @@ def run_from_form(overrides: list[str]) -> str:
     """
     folder = workspace_folder()
     prepare_environment(folder)
-    common = shlex.split(os.environ.get("QUORUMLAB_OVERRIDES", ""))  # later overrides win
-    everything = [*common, *overrides, f"workspace={folder}"]
+    everything = [*worker_overrides(), *overrides, f"workspace={folder}"]
     config, points = compose_experiment(everything, multirun=True)
+    config = config.model_copy(update={"executor": preferring_ray(config.executor)})
     plan, _ = check_before_start(config, points)
     get_run_logger().info("%s: %d points, %d runs", plan.name, len(plan.labels), len(plan.runs))
     listener = OutcomeListener()
     token = LISTENER.set(listener)
     try:
-        experiment(config, points)
+        call_flow(config, points)
     finally:
         LISTENER.reset(token)
         if listener.outcome is not None:
@@ -88,6 +89,7 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
         get_run_logger().warning("%s", str(PrefectUnseen(what="tables", reason=error)))
 
 
+@heartbeats()
 def run_command(name: str, work: Callable[[Console], bool | None]) -> None:
     """Run a command and show its output in the log and as an artifact.
 

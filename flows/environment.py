@@ -11,6 +11,7 @@ import gc
 import io
 import logging
 import os
+import shlex
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -139,6 +140,17 @@ def prepare_environment(workspace: Path) -> None:
 def workspace_folder() -> Path:
     """Return the workspace of this process, such as a worker's, if no option names one."""
     return Path(os.environ.get("QUORUMLAB_WORKSPACE") or "workspace").expanduser().absolute()
+
+
+def worker_overrides() -> list[str]:
+    """Return the overrides that the operator has set for all experiments of a Prefect worker."""
+    return shlex.split(os.environ.get("QUORUMLAB_OVERRIDES", ""))
+
+
+def is_in_flow() -> bool:
+    """Return whether a Prefect flow is running this code. Prefect is not imported for that."""
+    context = sys.modules.get("prefect.context")
+    return context is not None and context.FlowRunContext.get() is not None
 
 
 def prefect_database() -> Path | None:

@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from contextvars import ContextVar
+from functools import partial
 from typing import Annotated, Any, cast
 
 import httpx
 from prefect import flow, get_run_logger
-from prefect.runtime import deployment, flow_run
+from prefect.context import FlowRunContext
+from prefect.runtime import flow_run
 from prefect.settings import get_current_settings
 from prefect.utilities.annotations import opaque
 from pydantic import BeforeValidator, GetJsonSchemaHandler
@@ -17,6 +20,7 @@ from pydantic import BeforeValidator, GetJsonSchemaHandler
 from quorumlab.flows.config.overrides import refuse_unregistered
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment, workspace_folder
 from quorumlab.flows.experiment import run_experiment
+from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.prefect_server import expect_server
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
@@ -31,13 +35,18 @@ from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks import prefect_tasks
 from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.orchestrator import Orchestrator, P, Result
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect_artifacts import ProgressArtifact, show_results
 from quorumlab.tasks.prefect_tasks import BothLogs
 from quorumlab.tasks.session import LISTENER, LOG
 from quorumlab.tasks.simulate_batch import BatchContext
+
+MAX_RECORD_BYTES = 400_000
+"""By default, a Prefect server refuses parameters of more than 512 KiB."""
 
 
 class PrefectOrchestrator(Orchestrator):
@@ -131,19 +140,51 @@ def experiment(
             program that is not registered.
         QuorumlabError: as `run_experiment`.
     """
-    asked, own = config.workspace.expanduser().absolute(), workspace_folder()
-    if deployment.id is not None and asked != own:
-        raise ConfigurationError(
-            f"workspace={shortened(str(asked), 200)}: a deployed flow uses the workspace of its worker, "
-            f"{own}. Leave it out, or set QUORUMLAB_WORKSPACE for the worker"
-        )
-    if deployment.id is not None:
+    context = FlowRunContext.get()
+    if (
+        context and context.flow_run and context.flow_run.deployment_id
+    ):  # the values come from a form
+        asked, own = config.workspace.expanduser().absolute(), workspace_folder()
+        if asked != own:
+            raise ConfigurationError(
+                f"workspace={shortened(str(asked), 200)}: a deployed flow uses the workspace of its worker, "
+                f"{own}. Leave it out, or set QUORUMLAB_WORKSPACE for the worker"
+            )
         refuse_unregistered(config, points)
+        config = config.model_copy(update={"executor": preferring_ray(config.executor)})
+    _run(config, points, execute=execute)
+
+
+def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
+    """Run an experiment that this process has composed as a flow, or as a subflow of the current one.
+
+    The parameters of its flow run are a record only, which is shortened to what any server accepts.
+    """
+    name = config.experiment.name or plan_experiment(config, points).name
+    work = partial(_run, config, points, execute=execute)
+
+    @flow(
+        name=experiment.name,
+        flow_run_name=config.experiment.name or config.experiment.title,
+        persist_result=False,
+    )
+    def recorded(name: str, config: dict[str, Any], points: list[Any]) -> None:
+        del name, config, points
+        work()
+
+    record = config.model_dump(mode="json"), [point.model_dump(mode="json") for point in points]
+    if len(json.dumps(record)) > MAX_RECORD_BYTES:
+        record = config.model_dump(mode="json", include={"workspace", "experiment"}), []
+    recorded(name, *record)
+
+
+def _run(config: ExperimentConfig, points: Sequence[Point], *, execute: bool) -> None:
     prepare_environment(config.workspace)
     outcome = OUTCOME.get(FlowOutcome())
     outcome.has_begun = True
     try:
-        run_experiment(config, points, PrefectOrchestrator(), execute=execute)
+        with heartbeats():
+            run_experiment(config, points, PrefectOrchestrator(), execute=execute)
     except BaseException as error:  # Ctrl-C, too
         outcome.error = error
         raise
@@ -164,7 +205,7 @@ def run_as_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: b
     outcome = FlowOutcome()
     OUTCOME.set(outcome)
     try:
-        experiment(config, list(points), execute)
+        call_flow(config, points, execute=execute)
     except httpx.HTTPError as error:
         UNDELIVERABLE.set()
         if not outcome.has_begun or isinstance(outcome.error, httpx.HTTPError):

@@ -90,7 +90,14 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
 def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -> Executor:
     settings = worth_starting(session.config.executor, plan.size)
     with session.stage("executor", f"starting {settings.kind}"):
-        return stack.enter_context(open_executor(settings, session.log_target))
+        return stack.enter_context(
+            open_executor(
+                session.config.executor,
+                session.log_target,
+                size=plan.size,
+                warn=session.warn,
+            )
+        )
 
 
 class _Dispatcher:
@@ -98,7 +105,6 @@ class _Dispatcher:
 
     def __init__(self, session: Session, executor: Executor, orchestrator: Orchestrator) -> None:
         self._session, self._executor, self._orchestrator = session, executor, orchestrator
-        self._description = session.config.executor.kind
         self._occupancy = Occupancy(operations=session.ledger.operations)
         self._executions: dict[str, Execution] = {}
         self._adjustments: list[dict[str, Any]] = []
@@ -171,7 +177,7 @@ class _Dispatcher:
         """Return what was done in all rounds."""
         return Effort(
             executions=self._executions,
-            executor=self._description,
+            executor=self._executor.describe(),
             batches=tuple(self._occupancy.stays()),
             adjustments=tuple(self._adjustments),
             queue=self._queue,

@@ -16,7 +16,7 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
-from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
+from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_prefect_console
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
@@ -83,18 +83,21 @@ def launch_experiment(
         console = console or Console(highlight=False)
         is_flow = config.orchestrator.kind == "prefect"
         prepare_environment(workspace)  # before Prefect, Ray and MLflow are imported
-        if is_flow:
+        needs_server = is_flow and not is_in_flow()
+        if needs_server:
             begin_server(workspace)
         if not is_complete:
             warm_up = threading.Thread(target=_warm_up, args=(config, plan), daemon=True)
             warm_up.start()
+        terminal = Terminal(console)
         if is_flow:
             with console.status("starting Prefect"):
-                use_server()
+                if needs_server:
+                    use_server(terminal.warn)
                 from quorumlab.flows.prefect_flow import run_as_flow
 
-                quiet_prefect_console()
-        terminal = Terminal(console)
+                if needs_server:
+                    quiet_prefect_console()
         with cleaning_afterwards(config, console), terminal.display:
             token = LISTENER.set(terminal)
             try:

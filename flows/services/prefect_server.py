@@ -18,6 +18,7 @@ import sys
 import tempfile
 import threading
 import time
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import IO
@@ -96,7 +97,7 @@ def begin_server(workspace: Path) -> None:
         _own.append(TemporaryServer())
 
 
-def use_server() -> None:
+def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
     """Point Prefect at the server from `begin_server`, or at the profile's server if it answers."""
     from prefect.context import refresh_global_settings_context
     from prefect.settings import get_current_settings
@@ -105,10 +106,16 @@ def use_server() -> None:
     if not _own or os.environ.get("PREFECT_API_URL"):
         return
     profile = get_current_settings().api.url  # `prefect server start` leaves one behind
-    if profile and _failure(api_url(profile)) is None:
+    reason = _client_failure(api_url(profile)) if profile else None
+    if profile and reason is None:
         _own.pop().stop()
         os.environ["PREFECT_API_URL"] = api_url(profile)
     else:
+        if profile and reason:
+            warn(
+                f"the server of your Prefect profile, {without_logins(profile)}, does not answer: "
+                f"{shortened(reason, 200)}. Using a temporary one"
+            )
         os.environ["PREFECT_API_URL"] = _own[0].url
     refresh_global_settings_context()
 
@@ -130,12 +137,30 @@ def expect_server() -> None:
     if not url:  # Prefect starts one
         return
     own = next((server for server in _own if server.url == url), None)
-    if reason := own.wait() if own else _failure(url):
+    if reason := own.wait() if own else _client_failure(url):
         raise PrefectUnreachable(place=without_logins(url), reason=shortened(reason, 400))
 
 
+def _client_failure(url: str) -> str | None:
+    """Return why Prefect's client, with its certificates, key and headers, gets no answer; or None."""
+    from prefect.client.orchestration import get_client
+    from prefect.settings import PREFECT_API_URL, PREFECT_CLIENT_MAX_RETRIES, temporary_settings
+
+    try:
+        with (
+            temporary_settings({PREFECT_API_URL: url, PREFECT_CLIENT_MAX_RETRIES: 0}),
+            get_client({"timeout": ANSWER_SECONDS}, sync_client=True) as client,
+        ):
+            error = client.api_healthcheck()
+    except (OSError, httpx.InvalidURL) as unusable:  # such as a missing file of certificates
+        error = unusable
+    if isinstance(error, httpx.HTTPStatusError):
+        return f"status {error.response.status_code}"
+    return None if error is None else without_logins(str(error)) or type(error).__name__
+
+
 def _failure(url: str) -> str | None:
-    """Return why Prefect's API does not answer, or None if it does."""
+    """Return why a temporary server does not answer yet, or None if it does."""
     is_encrypted = url.startswith("https:")  # reading certificates takes 60 ms
     try:
         answer = httpx.get(f"{url}/health", timeout=ANSWER_SECONDS, verify=is_encrypted)

@@ -56,7 +56,6 @@ PAGES = {
     DASHBOARD: "watch progress and compare results",
 }
 START_SECONDS = 180.0
-HEARTBEAT_SECONDS = 30
 LOG_LINES = 8
 
 
@@ -177,7 +176,6 @@ def _programs(folder: Path, addresses: Mapping[str, str], password: str) -> dict
         CLIENT: password,
         "PREFECT_WORKER_WEBSERVER_HOST": HOST,
         "PREFECT_WORKER_WEBSERVER_PORT": port[WORKER],
-        "PREFECT_FLOWS_HEARTBEAT_FREQUENCY": str(HEARTBEAT_SECONDS),
         "QUORUMLAB_WORKSPACE": str(folder),
     }
     start = ["prefect", "server", "start", "--host"]

@@ -1,0 +1,69 @@
+"""Let Prefect's server mark flow runs of quorumlab as crashed when their process is gone.
+
+That frees their concurrency slots, and `quorumlab reconcile` schedules their work again. Prefect's own
+heartbeats do not serve: all flows on a server send them, at intervals that each process chooses.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import copy_context
+from datetime import timedelta
+
+from prefect.client.orchestration import get_client
+from prefect.client.schemas.objects import StateType
+from prefect.events import emit_event
+from prefect.events.actions import ChangeFlowRunState
+from prefect.events.schemas.automations import AutomationCore, EventTrigger, Posture
+from prefect.events.schemas.events import ResourceSpecification
+from prefect.runtime import flow_run
+
+HEARTBEAT_SECONDS = 30
+AUTOMATION = "quorumlab: flow runs whose process is gone"
+HEARTBEAT = "quorumlab.flow-run.heartbeat"
+DONE = "quorumlab.flow-run.done"
+ENDS = {f"prefect.flow-run.{end}" for end in ("Completed", "Failed", "Cancelled", "Crashed")}
+
+
+@contextmanager
+def heartbeats() -> Iterator[None]:
+    """Tell the server that the current flow run is alive while the block lasts."""
+    resource = {"prefect.resource.id": f"prefect.flow-run.{flow_run.id}"}
+    ended = threading.Event()
+
+    def beat() -> None:
+        while not ended.is_set():
+            emit_event(HEARTBEAT, resource)
+            ended.wait(HEARTBEAT_SECONDS)
+        emit_event(DONE, resource)
+
+    thread = threading.Thread(target=copy_context().run, args=(beat,), daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join(HEARTBEAT_SECONDS)
+
+
+def register_crash_detection() -> None:
+    """Create or replace the automation that waits for three missed heartbeats."""
+    silence = timedelta(seconds=3 * HEARTBEAT_SECONDS)
+    trigger = EventTrigger(
+        after={HEARTBEAT},
+        expect={HEARTBEAT, DONE, *ENDS},
+        match=ResourceSpecification({"prefect.resource.id": ["prefect.flow-run.*"]}),
+        for_each={"prefect.resource.id"},
+        posture=Posture.Proactive,
+        threshold=1,
+        within=silence,
+    )
+    message = f"No heartbeat for {silence.seconds} seconds. The process has probably died."
+    action = ChangeFlowRunState(state=StateType.CRASHED, message=message)
+    automation = AutomationCore(name=AUTOMATION, trigger=trigger, actions=[action])
+    with get_client(sync_client=True) as client:
+        for known in client.read_automations_by_name(AUTOMATION):
+            client.delete_automation(known.id)
+        client.create_automation(automation)
