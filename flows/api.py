@@ -20,7 +20,7 @@ from rich.console import Console
 from quorumlab.flows.commands.run import launch_experiment
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model, quoted
-from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.environment import is_in_flow, worker_overrides, workspace_folder
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import metric_names
@@ -123,8 +123,9 @@ def run(
     points: Mapping[str, Sequence[str]] | None = None,
     model: str | None = None,
     workspace: Path | str | None = None,
-    orchestrator: str = "none",
+    orchestrator: str | None = None,
     quiet: bool = False,
+    raise_on_failure: bool = False,
 ) -> Results:
     """Run an experiment and return its results. Finished runs are reused.
 
@@ -134,16 +135,21 @@ def run(
         model: A model of your own, as with `--model`: `"wolves.py:WolfSheep"`.
         workspace: Workspace folder; by default QUORUMLAB_WORKSPACE, or `workspace`.
         orchestrator: `none` for this process; `prefect` for a flow (not within a running event loop,
-            such as a notebook's).
+            such as a notebook's). By default a subflow within a Prefect flow, otherwise `none`.
         quiet: Print nothing.
+        raise_on_failure: Raise if runs fail, instead of returning results in the state `failed`.
 
     Raises:
         UserError: the configuration cannot be used.
         ServiceUnavailable: a service that is needed does not start.
-
-    If runs fail, the state of the results is `failed`.
+        RunFailed: a run failed, and `raise_on_failure` is set.
     """
-    arguments = [f"orchestrator={orchestrator}", *choose_model(model), *overrides]
+    arguments = (
+        [*worker_overrides(), "orchestrator=prefect"] if is_in_flow() else ["orchestrator=none"]
+    )
+    if orchestrator is not None:
+        arguments.append(f"orchestrator={orchestrator}")
+    arguments += [*choose_model(model), *overrides]
     for label, settings in (points or {}).items():
         if isinstance(settings, str):
             raise ConfigurationError(
@@ -156,6 +162,8 @@ def run(
     try:
         launch_experiment(config, found, console=console)
     except RunFailed as error:
+        if raise_on_failure:
+            raise
         console.print(str(error), style="bold red", markup=False)
     return load(plan_runs(config, found).name, workspace=folder)
 

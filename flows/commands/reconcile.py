@@ -100,6 +100,8 @@ def find_repairs(
 
 def _experiment_of(record: Record) -> str:
     """Return the name of a flow run's experiment, or its own if its parameters are of another version."""
+    if isinstance(name := record.parameters.get("name"), str):
+        return name
     try:
         config = experiment_config(record.parameters["config"])
         points = [Point(**point) for point in record.parameters.get("points") or []]
