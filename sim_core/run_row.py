@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from enum import StrEnum
@@ -18,6 +19,8 @@ from pydantic import (
     with_config,
 )
 
+INFINITE = "infinite"
+"""Key of the details that has the sign of each infinite metric. JSON has no infinity."""
 MAX_STEPS = 10_000_000
 """The upper limit of `simulation.steps`."""
 
@@ -107,7 +110,8 @@ class RunRow(Mapping[str, Any]):
     @property
     def metrics(self) -> dict[str, float | None]:
         """The model's metrics at the horizon; none without a result."""
-        return self.summary or {}
+        infinite = {name: sign * math.inf for name, sign in self.details.get(INFINITE, {}).items()}
+        return {**(self.summary or {}), **infinite}
 
     @property
     def steps_done(self) -> int:

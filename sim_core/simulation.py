@@ -13,14 +13,14 @@ import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from enum import StrEnum
 from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol
 
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.metrics.meanings import Direction as Direction, Metric as Metric
+from quorumlab.sim_core.metrics.meanings import Direction as Direction
+from quorumlab.sim_core.metrics.meanings import Metric as Metric
 from quorumlab.sim_core.model_settings import ModelSettings as ModelSettings
 from quorumlab.sim_core.model_settings import StepsSection as StepsSection
 
@@ -100,7 +100,7 @@ class Progress:
     state: Arrays | None = None
     """State needed to resume. With None, an interrupted run restarts from step 0."""
     metrics: Mapping[str, NDArray[np.float64]] = field(default_factory=dict)
-    """Per-step metrics `[n_steps]`, for models without custom entry kinds."""
+    """Per-step metrics `[n_steps]`. In a run of one step without state, each may have any length."""
     entries: Mapping[str, Entries] = field(default_factory=dict)
     """Entries to store, by kind."""
     digests: Sequence[tuple[bytes, ...]] = ()

@@ -23,6 +23,7 @@ from quorumlab.sim_core.ledger.validation import (
     validate_runs,
 )
 from quorumlab.sim_core.messages import shortened
+from quorumlab.sim_core.metrics.names import under_own_names
 
 MAX_REASON = 400
 ADDRESS = "QUORUMLAB_LEDGER"
@@ -91,7 +92,9 @@ def check_results(
 
     failed = []
     suite = own_expectations(expectations)
-    table = pd.DataFrame([{"run": run["run_key"], **run["summary"]} for run in runs])
+    table = pd.DataFrame(
+        [{"run": run.run_key, **under_own_names(run.metrics, ["run"])} for run in runs]
+    )
     with _library() as great_expectations:
         source = _context(great_expectations).data_sources.add_pandas("results")
         definition = source.add_dataframe_asset("results").add_batch_definition_whole_dataframe(

@@ -187,11 +187,18 @@ def show_chart(
 
 
 def show_lines(
-    table: pd.DataFrame, x: str, y: str, caption: str, *, key: str, series: str | None = None
+    table: pd.DataFrame,
+    x: str,
+    y: str,
+    caption: str,
+    *,
+    key: str,
+    series: str | None = None,
+    title: str = "",
 ) -> None:
     """Show one line per series, each with its own colour and dash pattern."""
     n_series = table[series].nunique() if series else 0
-    chart = alt.Chart(table, title=y, height=280 + 18 * n_series).encode(
+    chart = alt.Chart(table, title=title or y, height=280 + 18 * n_series).encode(
         alt.X(x, title=None if x == "time" else x),
         alt.Y(y, title=None),
         tooltip=[name for name in (series, x, y) if name],

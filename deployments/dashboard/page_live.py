@@ -18,6 +18,7 @@ from quorumlab.dashboard.queries import (
     run_table,
     step_metric_names,
 )
+from quorumlab.sim_core.analysis.curves import CARRIED
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 
 RATE, RATE_SAMPLES = "steps_per_minute", 10
@@ -99,7 +100,7 @@ def _curves(name: str, metric: str) -> None:
     if table is None:
         return
     if table.empty:
-        st.info(f"{metric} has no value yet.", icon=":material/info:")
+        st.info(f"{ui.escape_markdown(metric)} has no value yet.", icon=":material/info:")
         return
     last = table.groupby("point", sort=False).tail(1)
     newest = "; ".join(f"{row.point}: {row.mean:.3g}" for row in last.head(6).itertuples())
@@ -109,8 +110,9 @@ def _curves(name: str, metric: str) -> None:
         bars = alt.Chart(table).mark_bar().encode(alt.X("mean", title=metric), points)
         ui.show_chart(bars, caption, key="bars")
         return
-    table = table.rename(columns={"mean": metric})
-    ui.show_lines(table, "step", metric, caption, key="curves", series="point")
+    if "is_carried" in table and table["is_carried"].any():
+        caption += f" {CARRIED.capitalize()}."
+    ui.show_lines(table, "step", "mean", caption, key="curves", series="point", title=metric)
 
 
 def resource_samples(folder: Path) -> pd.DataFrame:

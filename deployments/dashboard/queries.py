@@ -7,23 +7,29 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+import numpy as np
 import pandas as pd
-from sqlalchemy import Table, case, event, func, select
+from sqlalchemy import case, event, func, select
 
+from quorumlab.sim_core.analysis.curves import curves_of
+from quorumlab.sim_core.analysis.results import collect_results, steps_frame
+from quorumlab.sim_core.analysis.series import stored_series
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES, entry_table
+from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
+from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX
+from quorumlab.sim_core.models.network.model import NETWORK
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
+from quorumlab.sim_core.network.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.simulation import STEP_METRIC
 from quorumlab.sim_core.workspace import existing_workspace, read_ledger_settings
 
 MAX_CURVES = 12
 MAX_ROWS = 500_000
 """Maximum number of ledger rows read for a chart."""
 METRICS: Any = ENTRY_TABLES["metrics"]
-STEP_METRICS: Table = entry_table(STEP_METRIC)
 USES = EXPERIMENT_RUNS.c
 STEPS_DONE = case((RUNS.c.steps < USES.horizon, RUNS.c.steps), else_=USES.horizon)
 
@@ -109,12 +115,36 @@ def newest_step(ledger: Ledger, name: str) -> dict[str, int]:
 
 
 def step_metric_names(ledger: Ledger, name: str) -> list[str]:
-    """Return the metrics that an experiment has for each step."""
-    mine = select(USES.run).where(USES.experiment == name).limit(1).scalar_subquery()
-    wanted = select(STEP_METRICS.c.name).where(STEP_METRICS.c.run == mine, STEP_METRICS.c.step == 0)
-    with ledger.reading() as connection:
-        found = list(connection.execute(wanted).scalars())
-    return found or [column for column in METRICS.c.keys() if column not in ("run", "step")]  # noqa: SIM118
+    """Return the metrics that an experiment has for each step, the main ones first."""
+    if _is_network(ledger, name):
+        names, meanings = [*METRIC_COUNTS, *METRIC_VALUES], Meanings(NETWORK.metrics)
+    else:
+        results = collect_results(ledger, name)
+        started = {record.point_index: record for record in results.records if record.steps}
+        names = list(stored_series(ledger, list(started.values())[:MAX_CURVES]))
+        meanings = results.meanings
+    return list(dict.fromkeys([*meanings.main(names), *names]))
+
+
+def _is_network(ledger: Ledger, name: str) -> bool:
+    return bool(find_experiment(ledger, name).config.get("model", NETWORK.name) == NETWORK.name)
+
+
+def _series_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd.DataFrame:
+    """Return `metric_curves` from stored series, with the column `is_carried`."""
+    records = [r for r in collect_results(ledger, name).records if r.point_index < MAX_CURVES]
+    n_points = len({record.label for record in records})
+    n_replicates = max(1, MAX_ROWS // (n_points * max(1, *(r.ledger_rows for r in records))))
+    records = [record for record in records if record.replicate < n_replicates]
+    steps = steps_frame(ledger, records)
+    column = PREFIX + metric if metric in COLUMNS else metric
+    if column not in steps:
+        return pd.DataFrame(columns=["point", "step", "mean", "runs"])
+    values, is_carried = curves_of(steps, column, records)
+    every = -(-(int(values["step"].max()) + 1) * n_points // max_points)
+    values = values[np.isfinite(values["value"]) & (values["step"] % every == 0)]
+    means = values.groupby(["label", "step"])["value"].agg(mean="mean", runs="count").reset_index()
+    return means.rename(columns={"label": "point"}).assign(is_carried=is_carried)
 
 
 def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd.DataFrame:
@@ -126,11 +156,10 @@ def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd
         metric: One of `step_metric_names`.
         max_points: Rows to return at most. Steps between them are left out.
     """
+    if not _is_network(ledger, name):
+        return _series_curves(ledger, name, metric, max_points)
     labels = point_labels(ledger, name)[:MAX_CURVES]
-    table, value = METRICS, METRICS.c.get(metric)
-    if value is None:
-        table = select(STEP_METRICS).where(STEP_METRICS.c.name == metric).subquery()
-        value = table.c.value
+    table, value = METRICS, METRICS.c[metric]
     with ledger.reading() as connection:
         longest = select(func.max(STEPS_DONE)).join(EXPERIMENT_RUNS, USES.run == RUNS.c.id)
         steps = connection.execute(longest.where(USES.experiment == name)).scalar_one() or 1

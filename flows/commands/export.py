@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import hashlib
 import json
+import math
 import shutil
 from collections.abc import Sequence
 from importlib.metadata import version
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from rich.console import Console
 from rich.progress import track
@@ -21,6 +22,7 @@ from quorumlab.sim_core.ledger.rows import stream_entries
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, entry_table
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.run_row import RunRow
 from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:
@@ -62,7 +64,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     console.print(f"{name}: {len(files)} files, {megabytes:,.1f} MB, in {target}", soft_wrap=True)
 
 
-def _write_table(ledger: Ledger, runs: Sequence[dict[str, Any]], table: Table, path: Path) -> None:
+def _write_table(ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Path) -> None:
     """Write the rows of all runs up to the experiment's horizon, with run keys in place of numbers."""
     import pyarrow as pa
     import pyarrow.parquet as pq
@@ -72,8 +74,9 @@ def _write_table(ledger: Ledger, runs: Sequence[dict[str, Any]], table: Table, p
     schema = pa.schema([("run_id", pa.string()), *columns])
     with pq.ParquetWriter(path, schema, compression="zstd") as writer:
         for run in runs:
-            for rows in stream_entries(ledger, run["id"], table.name):  # one batch at a time
-                within = [(run["run_key"], *row[1:]) for row in rows if row[1] < run["horizon"]]
+            end = run.horizon if run.steps > 1 else math.inf  # one step may have long series
+            for rows in stream_entries(ledger, run.id, table.name):  # one batch at a time
+                within = [(run.run_key, *row[1:]) for row in rows if row[1] < end]
                 values = zip(*within, strict=True) if within else [()] * len(schema)
                 arrays = [pa.array(v, f.type) for v, f in zip(values, schema, strict=True)]
                 writer.write_batch(pa.RecordBatch.from_arrays(arrays, schema=schema))

@@ -56,8 +56,10 @@ def curves_of(steps: pd.DataFrame, column: str, records: Sequence[RunRecord]) ->
         record, after = runs[label, run_id], recorded[recorded > last]
         if record.horizon > 1:  # a gap in a run that goes on stays a gap
             length = record.details.get(LENGTH, ends[label, run_id] + 1)
-            after = after[(length <= after) & (after < record.horizon)]
+            after = after[(length <= after) & (after < record.steps)]
         later += [(label, run_id, step, value) for step in after]
     if not later:
         return Curves(values, is_carried=False)
-    return Curves(pd.concat([defined, pd.DataFrame(later, columns=values.columns)]), is_carried=True)
+    return Curves(
+        pd.concat([defined, pd.DataFrame(later, columns=values.columns)]), is_carried=True
+    )

@@ -3,23 +3,25 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cached_property
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
-from itertools import chain
-from quorumlab.sim_core.analysis.records import RunRecord as RunRecord, metric_names as metric_names, meanings_of
+from quorumlab.sim_core.analysis.records import RunRecord as RunRecord
+from quorumlab.sim_core.analysis.records import meanings_of
+from quorumlab.sim_core.analysis.records import metric_names as metric_names
+from quorumlab.sim_core.config.design import ComparisonConfig
+from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.escaping import as_text, fits_one_column
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COLUMNS, COST, PREFIX, RESOURCES, under_own_names
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.analysis.tables import TableRun
-from quorumlab.sim_core.config.design import ComparisonConfig
-from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.simulation import Metrics
 
@@ -33,6 +35,8 @@ CONFIDENCE = 0.95
 ROUNDING = 1e-9
 """A half-width below this fraction of the mean is treated as rounding error."""
 MAX_DIGITS = 8
+SMALLEST_PLAIN, LARGEST_PLAIN = 1e-6, 1e15
+"""Numbers outside this range are written with an exponent."""
 
 
 @dataclass(frozen=True)
@@ -124,7 +128,19 @@ def run_records(
             )
         )
     records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
-    return [_with_cost(record, weights) for record in records] if weights else records
+    return _with_infinities([_with_cost(r, weights) for r in records] if weights else records)
+
+
+def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
+    """Return runs with a warning for each infinite metric, which no mean includes."""
+    infinite = [[m for m, value in r.metrics.items() if math.isinf(value or 0)] for r in records]
+    n_runs = sum(bool(record.metrics) for record in records)
+    warnings = {
+        metric: f"{metric} is infinite in {n:,} of {n_runs:,} runs. Its means leave these out"
+        for metric, n in Counter(chain(*infinite)).items()
+    }
+    pairs = zip(records, infinite, strict=True)
+    return [record.with_warnings([warnings[m] for m in metrics]) for record, metrics in pairs]
 
 
 def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
@@ -170,12 +186,14 @@ def interval(values: Sequence[float | None]) -> Interval:
     finite = np.array([v for v in values if v is not None and math.isfinite(v)], dtype=np.float64)
     if finite.size == 0:
         return Interval(0, None, None, None, None)
-    mean = float(finite.mean())
+    # Scaling by a power of two is exact, and keeps sums and squares within the range of floats.
+    scale = 2.0 ** (math.frexp(np.abs(finite).max())[1] - 1)
+    mean = float((finite / scale).mean()) * scale + 0.0
     if finite.size == 1:
         return Interval(1, mean, None, None, None)
     from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
 
-    sd = float(finite.std(ddof=1))
+    sd = float((finite / scale).std(ddof=1)) * scale
     quantile = float(stdtrit(finite.size - 1, (1 + CONFIDENCE) / 2))
     half = quantile * sd / math.sqrt(finite.size)
     return Interval(int(finite.size), mean, mean - half, mean + half, sd)
@@ -191,6 +209,10 @@ def in_words(found: Interval | None) -> str:
     """
     if found is None or found.mean is None:
         return "-"
+    size = max(abs(found.mean), found.half_width or 0.0)
+    if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
+        margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
+        return f"{found.mean:.4g}{margin}"
     digits = 3 if abs(found.mean) < 10 else 1 if abs(found.mean) < 1000 else 0
     half = found.half_width or 0.0
     smallest = half if half > ROUNDING * abs(found.mean) else abs(found.mean)
@@ -334,7 +356,11 @@ class ExperimentResults:
 
 
 def collect_results(
-    ledger: Ledger, name: str, executions: Mapping[str, Execution] | None = None, *, metrics: Sequence[str] = ()
+    ledger: Ledger,
+    name: str,
+    executions: Mapping[str, Execution] | None = None,
+    *,
+    metrics: Sequence[str] = (),
 ) -> ExperimentResults:
     """Return an experiment's results so far, with the expressions among `metrics`."""
     experiment = ledger.experiment(name)

@@ -12,7 +12,6 @@ from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import (
     RUNS_AT_ONCE,
-    Series,
     by_step,
     read_series,
     series_names,
@@ -23,6 +22,7 @@ from quorumlab.sim_core.metrics.expressions import FORMS, LENGTH, Expression, pa
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.series import Series
 from quorumlab.sim_core.simulation import Metrics
 
 

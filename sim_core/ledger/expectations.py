@@ -18,7 +18,7 @@ from quorumlab.sim_core.rules import Compared as Compared
 from quorumlab.sim_core.rules import Query as Query
 from quorumlab.sim_core.rules import Rules as Rules
 from quorumlab.sim_core.run_row import RunRow
-from quorumlab.sim_core.simulation import EntryKind, Model
+from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind, Model
 
 Run = RunRow
 """A row of `Ledger.runs_of`."""
@@ -79,7 +79,11 @@ def gaps(table: str) -> str:
 def uncommitted(kind: EntryKind) -> str:
     """Return the query for entries outside the run's committed steps."""
     source = f"{{batch}} AS r JOIN {kind.name} AS e ON e.run = r.run"
-    return where(source, kind, "e.step < 0 OR e.step >= (SELECT steps FROM run WHERE id = r.run)")
+    # The series of a run of one step have any length. Its block covers them.
+    steps = "NULLIF(steps, 1)" if kind is STEP_METRIC else "steps"
+    return where(
+        source, kind, f"e.step < 0 OR e.step >= (SELECT {steps} FROM run WHERE id = r.run)"
+    )
 
 
 def unkept(kept: Kept, kind: EntryKind) -> str:

@@ -13,8 +13,9 @@ import numpy as np
 from sqlalchemy import Connection, Table, literal, select, tuple_
 
 from quorumlab.sim_core.ledger.experiments import in_parts
-from quorumlab.sim_core.ledger.tables import entry_table, row_tables
-from quorumlab.sim_core.simulation import STEP_METRIC, Entries, EntryKind
+from quorumlab.sim_core.ledger.tables import row_tables
+from quorumlab.sim_core.runs.series import hashed_name
+from quorumlab.sim_core.simulation import Entries, EntryKind
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -117,7 +118,7 @@ def _packer(kind: EntryKind, sizes: tuple[int, ...]) -> Callable[[Row], bytes]:
         if texts or None in row:
             values = [NAN if value is None else value for value in row]
             for k in texts:
-                values[k] = str(values[k]).encode()
+                values[k] = hashed_name(str(values[k]))
         try:
             return pack_values(*values)
         except (StructError, OverflowError) as error:

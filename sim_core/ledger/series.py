@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+import math
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from operator import itemgetter
 from typing import Any
@@ -12,14 +13,28 @@ from numpy.typing import NDArray
 from sqlalchemy import Connection, select
 
 from quorumlab.sim_core.ledger.experiments import in_parts
+from quorumlab.sim_core.ledger.rows import insert_rows
 from quorumlab.sim_core.ledger.tables import RUNS, entry_table
 from quorumlab.sim_core.ledger.transactions import Database
+from quorumlab.sim_core.runs.series import Series
+from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.simulation import STEP_METRIC
 
 TABLE = entry_table(STEP_METRIC)
-Series = dict[str, NDArray[np.float64]]
-"""The values `[n_steps]` of each metric of a run from step 0 on, with NaN where it has none."""
 RUNS_AT_ONCE = 50
+
+
+def insert_series(connection: Connection, segments: Iterable[tuple[int, Segment, int]]) -> None:
+    """Write the series of segments, each given with its run and the first step that is new."""
+    rows = [
+        (run, step, name, None if math.isnan(value) else value)
+        for run, segment, first_new in segments
+        if first_new < segment.next_step
+        for name, values in segment.series.items()
+        for step, value in enumerate(values[first_new - segment.first_step :].tolist(), first_new)
+    ]
+    rows.sort(key=itemgetter(0, 1))  # in the order of the primary key, pages fill up
+    insert_rows(connection, TABLE, rows)
 
 
 def read_series(

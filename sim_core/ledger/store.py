@@ -16,6 +16,7 @@ from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.experiments import ERASED, ExperimentTables, in_parts
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.rows import insert_entries, insert_rows
+from quorumlab.sim_core.ledger.series import insert_series
 from quorumlab.sim_core.ledger.tables import (
     BLOCKS,
     CHECKPOINTS,
@@ -372,6 +373,7 @@ def _add_rows(connection: Connection, written: Sequence[tuple[Claim, Segment, in
             if (rows := segment.rows.get(table.name)) is not None
         ]
         insert_entries(connection, table, parts)
+    insert_series(connection, ((claim.run, segment, new) for claim, segment, new in written))
     blocks = [
         (claim.run, *block)
         for claim, segment, first_new in written

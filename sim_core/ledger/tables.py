@@ -23,8 +23,8 @@ from sqlalchemy import (
 from sqlalchemy.schema import CreateIndex, CreateTable
 from sqlmodel import Field, SQLModel
 
-from quorumlab.sim_core.model_registry import MODELS, load_model
-from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind
+from quorumlab.sim_core.model_registry import entry_kinds
+from quorumlab.sim_core.simulation import EntryKind
 
 
 class Experiment(SQLModel, table=True):
@@ -159,9 +159,7 @@ BLOCKS = _table_of_steps(
 @cache
 def row_tables() -> tuple[Table, ...]:
     """Return all tables with rows of a run's steps: blocks, and the entries of built-in models."""
-    models = [load_model(name) for name in MODELS]
-    kinds = dict.fromkeys(kind for model in models for kind in (*model.entries, STEP_METRIC))
-    return (BLOCKS, *map(entry_table, kinds))
+    return (BLOCKS, *map(entry_table, entry_kinds()))
 
 
 def all_tables() -> tuple[Table, ...]:

@@ -20,7 +20,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES, row_tables
 from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_hash
-from quorumlab.sim_core.simulation import EntryKind, Model
+from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind, Model
 
 Columns = Mapping[str, Any]
 """A row of the table `run`, unchecked."""
@@ -167,7 +167,9 @@ def _chain(
             yield step, "block", f"block {step} contains an invalid hash"
             return
         for index, kind, empty_digest in kept:
-            rows = steps[kind.name].take(run["id"], step)
+            cursor = steps[kind.name]
+            is_series = kind is STEP_METRIC
+            rows = _series_rows(cursor, run, step) if is_series else cursor.take(run["id"], step)
             found = _digest(model, kind, rows) if rows else empty_digest
             if found != digests[HASH_BYTES * index : HASH_BYTES * (index + 1)]:
                 reason = found if isinstance(found, str) else "rows do not match the digest"
@@ -181,6 +183,14 @@ def _chain(
             yield step, "head", f"the summary at step {step + 1} has a different head"
     if run["head"] is not None and run["head"] != previous.hex():
         yield run["steps"] - 1, "head", "the stored head is not the hash of the last block"
+
+
+def _series_rows(cursor: _Steps, run: Columns, step: int) -> list[Row]:
+    """Return the values that a step's digest covers, sorted without the database's collation."""
+    rows = cursor.take(run["id"], step)
+    while run["steps"] == 1 and isinstance(later := cursor.stray(run["id"]), int):
+        rows += cursor.take(run["id"], later)
+    return sorted(rows, key=lambda row: (row[0], str(row[1])))
 
 
 def _digest(model: Model, kind: EntryKind, rows: Sequence[Row]) -> bytes | str:

@@ -175,7 +175,8 @@ class SharedSteps:
             return
         kept = self._kept[key]
         if not kept or kept[0].run_key == key:
-            self._budget -= len(segment.checkpoint) + sum(r.nbytes for r in segment.rows.values())
+            arrays = (*segment.rows.values(), *segment.series.values())
+            self._budget -= len(segment.checkpoint) + sum(array.nbytes for array in arrays)
             if self._budget >= 0:
                 kept.append(segment)
 

@@ -9,14 +9,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-import numpy as np
-
 from quorumlab.sim_core.config.experiment import ProfileKind
 from quorumlab.sim_core.errors import RunTimeout, RunTooLarge
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, decode, encode
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
+from quorumlab.sim_core.runs.series import Series, series_digests, storable_results, storable_series
 from quorumlab.sim_core.simulation import (
     STEP_METRIC,
     Entries,
@@ -90,6 +89,8 @@ class Segment:
     """Whether the segment was reused from another run's prefix."""
     details: Mapping[str, Any] = field(default_factory=dict)
     """See `Progress.details`."""
+    series: Series = field(default_factory=dict)
+    """Values from `first_step` on, of a model without entries of its own."""
 
 
 def resident_mb() -> float:
@@ -186,7 +187,14 @@ def simulate_replicates(
 
 def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: bytes) -> Segment:
     """Build the segment for steps `first` to `step - 1`, extending the chain from `head`."""
-    rows, digests = entries_of(run.model, progress, first, step)
+    series: Series = {}
+    if run.model.entries == (STEP_METRIC,):
+        is_one_call = run.steps == 1 and progress.state is None
+        series = storable_series(progress, None if is_one_call else step - first)
+        digests = series_digests(run.model, series, first, step)
+    else:
+        digests = [b"".join(kinds) for kinds in progress.digests]
+    results, details = storable_results(progress)
     blocks = chain_blocks(head, first, digests)
     head = blocks[-1].hash if blocks else head
     return Segment(
@@ -195,14 +203,15 @@ def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: byte
         next_step=step,
         head=head,
         blocks=blocks,
-        rows=rows,
+        rows=progress.entries,
+        series=series,
         checkpoint=None
         if progress.state is None
         else encode(Checkpoint(run.run_key, step, head, progress.state)),
-        metrics=progress.results,
+        metrics=results,
         is_last=step == run.steps,
         resources=Resources(0.0, progress.cpu_seconds, progress.rss_mb),
-        details=progress.details,
+        details=details,
     )
 
 
@@ -211,19 +220,3 @@ def next_end(spec: RunSpec, first: int, cuts: frozenset[int] = frozenset()) -> i
     due = first - first % spec.checkpoint_every + spec.checkpoint_every
     ends = (*cuts, spec.model.change_step(spec.config) or 0)
     return min(spec.steps, due, *(end for end in ends if end > first))
-
-
-def entries_of(
-    model: Model, progress: Progress, first: int, last: int
-) -> tuple[Mapping[str, Entries], list[bytes]]:
-    """Return the entries of steps `first` to `last - 1`, and each step's concatenated digests."""
-    if model.entries != (STEP_METRIC,):
-        return progress.entries, [b"".join(digests) for digests in progress.digests]
-    names = sorted(progress.metrics)
-    entries = np.zeros((last - first, len(names)), dtype=STEP_METRIC.record)
-    entries["step"] = np.arange(first, last)[:, None]
-    entries["name"] = [name.encode() for name in names]
-    for column, name in enumerate(names):
-        entries["value"][:, column] = progress.metrics[name]
-    digests = [model.digest(STEP_METRIC.name, len(names), step.tobytes()) for step in entries]
-    return {STEP_METRIC.name: entries.reshape(-1)}, digests

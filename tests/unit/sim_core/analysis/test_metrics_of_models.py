@@ -1,0 +1,139 @@
+"""Results carry the metrics of their own model, and what settings derive from them."""
+
+from math import inf, nan
+
+import numpy as np
+import pytest
+
+from quorumlab.flows.api import load
+from quorumlab.sim_core import model_registry
+from quorumlab.sim_core.analysis.curves import curves_of
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.simulation import Direction, EntryKind, Metric, Progress
+from tests.inline import run_inline
+from tests.scripted_model import install, scripted
+
+
+def verdicts(folder, *metrics):
+    table = load("e", workspace=folder).compare(metrics=metrics)
+    return dict(zip(table["metric"], table["verdict"], strict=True))
+
+
+def rising(*names):
+    return lambda x, replicate: dict.fromkeys(names, x + (1 + x) * replicate / 100)
+
+
+def wave(top, _replicate):
+    """Rise to `top`, fall to 1 and stop, within 10 steps."""
+    ill = [*range(1, int(top)), *range(int(top), 0, -1)]
+    return Progress({"ill": 1.0}, metrics={"ill": np.array(ill + [nan] * (10 - len(ill)))})
+
+
+def test_names_of_the_network_mean_nothing_to_another_model(tmp_path, monkeypatch):
+    install(monkeypatch, rising("wait", "recall", "metrics.cost", "metrics.error"))
+    outcome = run_inline(tmp_path, *scripted(0, 1))
+    assert verdicts(tmp_path) == dict.fromkeys(["wait", "recall", "cost", "error"], "higher")
+    assert all("traffic" not in each.sentence for each in outcome.comparison.comparisons)
+    assert set(verdicts(tmp_path, "cost:lower", "metrics.cost:lower").values()) == {"worse"}
+    runs = load("e", workspace=tmp_path).runs
+    assert runs["error"].isna().all()
+    assert runs["metrics.error"].equals(runs["wait"])
+
+
+def test_descriptions_are_stored_and_older_experiments_use_their_models(tmp_path, monkeypatch):
+    install(monkeypatch, rising("wait"), metrics={"wait": Metric(Direction.LOWER)})
+    run_inline(tmp_path, *scripted(0, 1))
+    monkeypatch.delitem(model_registry.loaded, "scripted")
+    assert verdicts(tmp_path) == {"wait": "worse"}
+    install(monkeypatch, rising("wait"), metrics={"wait": Metric(Direction.HIGHER)})
+    assert verdicts(tmp_path) == {"wait": "worse"}
+    with opened(tmp_path) as (_, ledger):
+        ledger.set_experiment("e", metrics=None)
+    assert verdicts(tmp_path) == {"wait": "better"}
+
+
+def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch):
+    install(monkeypatch, lambda _, n: {"wait": [2.0, inf, nan][n], "cost": 1.0})
+    findings = run_inline(tmp_path, *scripted(), "++comparison.cost={wait: 3, cost: 1}").findings
+    assert [record.metrics["cost"] for record in findings.records] == [7, inf, None]
+    assert findings.main_metrics == ["wait", "metrics.cost", "cost"]
+    assert "cost is infinite in 1 of 3 runs. Its means leave these out" in findings.warnings
+
+
+@pytest.mark.parametrize("metric", ["cost", "'max(y)'", "y:lower"])
+def test_the_stopping_rule_sees_derived_metrics(tmp_path, monkeypatch, metric):
+    install(monkeypatch, lambda _, n: Progress({"y": 100.0 + n}, metrics={"y": [200 + n, 100 + n]}))
+    until = f"experiment.until={{metrics: [{metric}], relative: 0.5, maximum: 90}}"
+    overrides = scripted(steps=2, replicates=30)
+    outcome = run_inline(tmp_path, *overrides, "++comparison.cost={y: 2}", until)
+    assert outcome.counts["finished"] == 30
+
+
+def test_entries_without_a_table_are_refused_before_any_run(tmp_path, monkeypatch):
+    births = EntryKind("birth", np.dtype([("step", "<u4")]), ("step",))
+    install(monkeypatch, rising("y"), entries=(births,))
+    with pytest.raises(ConfigurationError, match=r"no table for its entries birth.*Progress"):
+        run_inline(tmp_path, *scripted())
+    assert not (tmp_path / "ledger.db").exists()
+
+
+def test_expressions_come_from_stored_series(tmp_path, monkeypatch):
+    install(monkeypatch, wave)
+    run_inline(tmp_path, *scripted(2, 4, steps=10, replicates=1))
+    expected = {
+        "max(ill)": [2, 4],
+        "length": [3, 7],
+        "mean(ill)": [4 / 3, 16 / 7],
+        "sum(ill[5:])": [5, 6],
+        "first(ill>2)": [nan, 2],
+    }
+    results = load("e", workspace=tmp_path, metrics=list(expected))
+    np.testing.assert_array_equal(results.runs[list(expected)].T, list(expected.values()))
+    assert results.warnings == [
+        "sum(ill[5:]) carries the final state forward after an early stop in 2 of 2 runs",
+        "first(ill>2) is undefined: no step meets the condition in 1 of 2 runs",
+    ]
+    assert results.compare(metrics=["argmax(ill)"])["difference"].tolist() == [2]
+    with pytest.raises(UserError, match="no series 'il': did you mean ill"):
+        results.compare(metrics=["max(il)"])
+    with pytest.raises(UserError, match=r"Write FUNCTION\(NAME\)"):
+        results.compare(metrics=["peak(ill)"])
+
+
+def test_the_network_has_expressions_and_checks_them_before_it_runs(tmp_path):
+    small = "experiment.replicates=2", "simulation={nodes: 8, steps: 12}"
+    with pytest.raises(ConfigurationError, match="did you mean messages_sent"):
+        run_inline(tmp_path, *small, "comparison.metrics=['sum(message_sent)']")
+    assert not (tmp_path / "ledger.db").exists()
+    outcome = run_inline(tmp_path, *small, "comparison.metrics=['sum(nodes_up[2:])',length]")
+    found = [
+        (r.metrics["sum(nodes_up[2:])"], r.metrics["length"]) for r in outcome.findings.records
+    ]
+    assert found == [(80, 12)] * 2
+    assert set(outcome.findings.steps.columns[4:]) == set(
+        model_registry.load_model("network").series
+    )
+
+
+def test_curves_do_not_average_the_survivors_only(tmp_path, monkeypatch):
+    install(monkeypatch, lambda _, n: wave(2 + 2 * n, n))
+    findings = run_inline(tmp_path, *scripted(steps=10, replicates=2)).findings
+    values, is_carried = curves_of(findings.steps, "ill", findings.records)
+    assert values.groupby("step")["value"].mean().tolist() == [1, 2, 2, 2.5, 2, 1.5, 1]
+    assert is_carried
+    assert (len(findings.steps), findings.steps["ill"].count()) == (20, 3 + 7)
+
+
+def test_a_run_of_one_step_keeps_series_of_any_length_under_its_hash(tmp_path, monkeypatch):
+    install(monkeypatch, lambda _, n: Progress({"y": 1.0}, metrics={"y": [1], "q": range(n + 3)}))
+    assert run_inline(tmp_path, *scripted(), "validation.mode=strict").state == "finished"
+    results = load("e", workspace=tmp_path, metrics=["sum(q)", "length", "max(y)"])
+    assert results.runs[["sum(q)", "length"]].to_numpy().tolist() == [[3, 3], [6, 4], [10, 5]]
+    assert results.warnings == [
+        "max(y) comes from a single value, not from a series, in 3 of 3 runs"
+    ]
+    with opened(tmp_path) as (_, ledger):
+        ledger.write(lambda db: db.exec_driver_sql("DELETE FROM step_metric WHERE step = 4"))
+        assert list(verify_runs(ledger, ledger.runs_of("e"))) == [3]
