@@ -24,6 +24,7 @@ from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
 from quorumlab.tasks.simulate import simulate
+from quorumlab.tasks.start_over import make_way
 from quorumlab.tasks.validate import validate
 from quorumlab.tasks.write_results import write_results
 
@@ -49,7 +50,10 @@ def run_experiment(
         name = config.experiment.name or plan_experiment(config, points).name
         return expect_finished(report_experiment(name, config, stages))
     plan = stages.run(plan_experiment, config, points)
+    kept = make_way(config, plan)
     with open_session(plan.name, config, log=stages.log) as session:
+        if kept is not None:
+            session.warn(str(kept))
         plan = stages.run(register, session, plan)
         with _running(session, plan):
             with session.telemetry.sampling():

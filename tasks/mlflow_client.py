@@ -21,6 +21,7 @@ from quorumlab.tasks.mlflow_database import DATABASE, FILES, provide_database
 
 if TYPE_CHECKING:  # importing mlflow takes seconds
     from mlflow import MlflowClient
+    from mlflow.entities import Run
 
 SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
@@ -100,6 +101,17 @@ def optional_files(
             "access to the server's artifact store, or start the server with --serve-artifacts. "
             "Then run quorumlab publish NAME"
         )
+
+
+def search_runs(client: MlflowClient, experiment_id: str, tag: str, value: str) -> list[Run]:
+    """Return all active runs of an MLflow experiment that have a tag."""
+    runs: list[Run] = []
+    token = None
+    while True:
+        page = client.search_runs([experiment_id], f"tags.`{tag}` = '{value}'", page_token=token)
+        runs += page
+        if not (token := page.token):
+            return runs
 
 
 def find_experiment(client: MlflowClient, title: str, workspace: Path) -> str:

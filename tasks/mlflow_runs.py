@@ -1,82 +1,74 @@
 """Publication of an experiment to MLflow: a run per point, and one for the experiment as a whole.
 
-MLflow shows what the ledger says. A run is tagged with the hash of its content. One that is complete and
-has the same hash stays; all others are created anew, and what they replace is deleted last. Publishing
-again therefore completes whatever a kill has interrupted.
+MLflow shows what the ledger says, but it cannot change a parameter or a curve. So a run is tagged with
+the hash of its content. One that is complete and has the same hash stays. All others are created anew,
+get what users added to the runs they replace, and those are deleted last. Publishing again therefore
+completes whatever a kill has interrupted.
 """
 
 from __future__ import annotations
 
-import json
-import math
 import shutil
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from dataclasses import asdict, dataclass, replace
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
 
-from quorumlab.sim_core.analysis.records import meanings_of, metric_names
-from quorumlab.sim_core.analysis.results import (
-    ExperimentResults,
-    Interval,
-    RunRecord,
-    runs_frame,
-)
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
-from quorumlab.sim_core.escaping import csv_text, for_markdown, mlflow_keys
 from quorumlab.sim_core.fault_points import fault_point
-from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.metrics.names import COLUMNS
-from quorumlab.sim_core.run_row import ENDED
-from quorumlab.sim_core.runs.point_values import flatten
-from quorumlab.tasks.mlflow_client import DATABASE, find_experiment, mlflow_client, optional_files
-from quorumlab.tasks.monitoring.sampling import read_resources
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.tasks.mlflow_additions import (
+    NAME,
+    NOTE,
+    PARENT,
+    additions_to,
+    copy_additions,
+    record_of,
+)
+from quorumlab.tasks.mlflow_client import find_experiment as find_group
+from quorumlab.tasks.mlflow_client import mlflow_client, optional_files, search_runs
+from quorumlab.tasks.mlflow_content import Content, contents_of, metric_keys
+from quorumlab.tasks.mlflow_database import DATABASE, FILES
+from quorumlab.tasks.mlflow_groups import (
+    BEGAN,
+    EXPERIMENT,
+    KIND,
+    SUPERSEDED,
+    delete_view,
+    follow_renames,
+    group_of,
+    save_view,
+)
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:  # importing them takes seconds
-    import pandas as pd
     from mlflow import MlflowClient
     from mlflow.entities import Run
 
-MAX_ROWS = 100
-"""Values of a curve, taken evenly: a point is one request then. All are in steps.parquet."""
-MAX_POINTS = 1_000
-"""Points with a run of their own, which takes up to 0.1 s. All are in the experiment's tables."""
-MAX_SENTENCES = 20
-BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
-"""Endings of the keys of an interval's bounds."""
-CONTENT, EXPERIMENT = "quorumlab.content", "quorumlab.experiment"
-VIEW = "mlflow.sharedViewState."
-"""Prefix of the tags of an MLflow experiment that keep its saved views."""
-NOTE, LINK = "mlflow.note.content", "Points with their means: "
-Value = tuple[str, float, int, int]
-"""Metric, value, milliseconds since 1970, step."""
+CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
+LACKS_FILES, REPLACED_BY = "quorumlab.lacks_files", "quorumlab.replaced_by"
+FIRST_RELEASE = "quorumlab.state"
+"""Only the runs of the first release have this tag. They are laid out differently, and stay."""
+PROGRESS_EVERY = 100
 
 
 @dataclass(frozen=True)
-class Content:
-    """Content of an MLflow run, except for curves and files."""
+class Target:
+    """Where an experiment is published."""
 
-    name: str
-    kind: str
-    """`point` or `experiment`."""
-    is_finished: bool
-    params: Mapping[str, str]
-    metrics: Mapping[str, float]
-    made_of: Sequence[str | None]
-    """Ledger heads of the replicates, or hashes of the points."""
-    start_ms: int = 0
-    """First claim of a run, as kept in the ledger: origin of timestamps."""
-    note: str = ""
-
-    @property
-    def digest(self) -> str:
-        """Hash by which a published run is found again."""
-        return content_hash(asdict(replace(self, start_ms=0)))
+    client: MlflowClient
+    group: str
+    """Id of the MLflow experiment."""
+    experiment: Experiment
+    workspace: Path
+    optional_files: Callable[[str], AbstractContextManager[None]]
 
 
 def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> dict[str, str]:
@@ -88,55 +80,152 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         ConfigurationError: the address of the MLflow server is missing.
         ServiceUnavailable: MLflow does not answer, or refuses. Publish again to continue.
     """
-    config, name, findings = session.config, outcome.name, outcome.findings
-    points, common = describe_points(findings)
-    whole = Content(
-        name=name,
-        kind="experiment",
-        is_finished=all(record.state == "finished" for record in findings.records),
-        params=common,
-        metrics={},
-        made_of=[point.digest for point in points],
-        note=describe_experiment(outcome),
+    tracking, workspace, findings = (
+        session.config.tracking,
+        session.workspace.folder,
+        outcome.findings,
     )
+    experiment = find_experiment(session.ledger, outcome.name)
+    contents = contents_of(outcome, experiment, session.workspace, replicates=tracking.replicates)
+    points = [content for content in contents if content.kind == "point"]
     problems: list[str] = []
-    with mlflow_client(config.tracking, config.workspace) as client:
-        target = find_experiment(client, config.experiment.title, config.workspace)
+    with mlflow_client(tracking, workspace) as client:
+        follow_renames(client, session.ledger, experiment.name)
+        group = find_group(client, group_of(client, experiment), workspace)
         keys = metric_keys(findings)
-        _save_view(client, target, name, points, [keys[m] for m in findings.main_metrics])
-        found = _runs_of(client, target, name)
-        ids = {r.data.tags[CONTENT]: r.info.run_id for r in found if r.info.status != "RUNNING"}
-        if new := [point for point in points if point.digest not in ids]:
-            runs = runs_frame(findings.records)
-            finished = runs["run_id"][runs["state"] == "finished"]
-            steps = findings.steps[findings.steps["run_id"].isin(finished)]
-            replicates, curves = (dict(iter(table.groupby("label"))) for table in (runs, steps))
-            for point in new:
-                table = csv_text(replicates[point.name].to_dict("records"))
-                own = [record for record in findings.records if record.label == point.name]
-                values = mean_curves(curves.get(point.name, steps[:0]), own, point.start_ms)
-                with (
-                    _created(client, target, name, point, values) as created,
-                    optional_files(client, config.tracking, created, problems),
-                ):
-                    client.log_text(created, table, "replicates.csv")
-                ids[point.digest] = created
-        if renew or whole.digest not in ids:
-            with (
-                _created(client, target, name, whole, system_metrics(session.folder)) as created,
-                optional_files(client, config.tracking, created, problems),
-            ):
-                client.log_artifacts(created, str(session.folder))
-            ids[whole.digest] = created
-        kept = {ids[content.digest] for content in (*points, whole)}
-        _delete(client, [old for old in found if old.info.run_id not in kept], config.workspace)
+        save_view(client, group, experiment.name, points, [keys[m] for m in findings.main_metrics])
+        optional = partial(optional_files, client, tracking, problems=problems)
+        target = Target(client, group, experiment, workspace, optional)
+        found = _replaceable(target)
+        complete = {r.data.tags[CONTENT]: r for r in found if r.info.status != "RUNNING"}
+        ids: dict[str, str] = {}
+        for number, content in enumerate(contents, 1):
+            same = None if renew and content.folder else complete.get(content.digest)
+            ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
+            if number % PROGRESS_EVERY == 0:
+                session.listener.stage(f"publishing to MLflow: {number:,} of {len(contents):,}")
+        settings = {key for content in contents for key in content.params}
+        earlier = {r.mlflow_run_id: r.label for r in findings.records if r.mlflow_run_id}
+        for old, successor in _successors(found, contents, ids, earlier):
+            _retire(target, old, successor, settings)
     if problems:
         session.warn(problems[0])
-    return {point.name: ids[point.digest] for point in points}
+    return {point.name: ids[point.subject] for point in points}
 
 
-def delete_published(tracking: TrackingConfig, title: str, name: str, workspace: Path) -> None:
-    """Delete the MLflow runs of an experiment, which is in the MLflow experiment `title`.
+def _replaceable(target: Target) -> list[Run]:
+    return [
+        run
+        for run in search_runs(target.client, target.group, EXPERIMENT, target.experiment.name)
+        if CONTENT in run.data.tags
+        and FIRST_RELEASE not in run.data.tags
+        and run.data.tags.get(KIND) != SUPERSEDED
+    ]
+
+
+def _provide(target: Target, content: Content, same: Run | None, parent: str | None) -> str:
+    """Return the id of a run with this content: a new one, unless there is the same already."""
+    if same is None:
+        return _create(target, content, parent)
+    run, tags = str(same.info.run_id), same.data.tags
+    if parent and tags.get(PARENT) != parent:
+        target.client.set_tag(run, PARENT, parent)
+    if LACKS_FILES in tags and _upload(target, run, content.texts(), content.folder):
+        target.client.delete_tag(run, LACKS_FILES)
+    return run
+
+
+def _create(target: Target, content: Content, parent: str | None) -> str:
+    from mlflow.entities import Metric, Param
+
+    client, texts = target.client, content.texts()
+    summary = [(key, value, content.start_ms, 0) for key, value in content.metrics.items()]
+    metrics = [Metric(*value) for value in (*summary, *content.curves())]
+    tags = {
+        **content.tags,
+        **({PARENT: parent} if parent else {}),
+        EXPERIMENT: target.experiment.name,
+        BEGAN: repr(target.experiment.created_at),
+        CONTENT: content.digest,
+        SUBJECT: content.subject,
+        KIND: content.kind,
+        NAME: content.name,
+        NOTE: content.note,
+    }
+    tags |= record_of(tags, content.params, {m.key for m in metrics}, _sizes(texts, content.folder))
+    created = client.create_run(target.group, content.start_ms, tags=tags, run_name=content.name)
+    run = str(created.info.run_id)
+    fault_point("publish.created")
+    client.log_batch(run, metrics, [Param(*param) for param in content.params.items()])
+    fault_point("publish.logged")
+    if not _upload(target, run, texts, content.folder):
+        client.set_tag(run, LACKS_FILES, "true")
+    client.set_terminated(run, "FINISHED" if content.is_finished else "FAILED", content.end_ms)
+    return run
+
+
+def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
+    sizes = {name: len(text.encode()) for name, text in texts.items()}
+    if folder is not None:
+        files = filter(Path.is_file, folder.rglob("*"))
+        sizes |= {file.relative_to(folder).as_posix(): file.stat().st_size for file in files}
+    return sizes
+
+
+def _upload(target: Target, run: str, texts: Mapping[str, str], folder: Path | None) -> bool:
+    with target.optional_files(run):
+        for name, text in texts.items():
+            target.client.log_text(run, text, name)
+        if folder is not None:
+            target.client.log_artifacts(run, str(folder))
+        return True
+    return False
+
+
+def _successors(
+    found: Sequence[Run],
+    contents: Sequence[Content],
+    ids: Mapping[str, str],
+    labels: Mapping[str, str],
+) -> Iterator[tuple[Run, str | None]]:
+    """Yield the runs that are out of date, each with the one that replaces it.
+
+    `labels` has the points of the runs that the ledger knows. Those of quorumlab 0.1 have no subject.
+    """
+    named = {(content.kind, content.name): content.subject for content in contents}
+    current = set(ids.values())
+    for run in found:
+        if run.info.run_id not in current:
+            tags, name = run.data.tags, labels.get(run.info.run_id, run.info.run_name)
+            subject = tags.get(SUBJECT)
+            if subject not in ids:
+                subject = named.get((tags.get(KIND), name))
+            yield run, ids.get(subject)
+
+
+def _retire(target: Target, old: Run, successor: str | None, settings: Collection[str]) -> None:
+    """Delete a run once its successor has all that users added. Otherwise mark it as superseded."""
+    client, run = target.client, old.info.run_id
+    is_redundant = has_files = False
+    with target.optional_files(run):
+        added = additions_to(client, run, successor, settings)
+        has_files = bool(added and added.files)
+        is_redundant = not added or bool(successor and copy_additions(client, added, successor))
+    if successor:
+        client.set_tag(run, REPLACED_BY, successor)
+    if not is_redundant:
+        client.set_tag(run, KIND, SUPERSEDED)
+        client.set_tag(run, NAME, f"{old.info.run_name} ({SUPERSEDED})")
+    elif has_files or SUBJECT not in old.data.tags:  # links to a user's files keep working
+        client.delete_run(run)
+    else:
+        _delete(client, [old], target.workspace)
+
+
+def delete_published(
+    tracking: TrackingConfig, ledger: Ledger, experiment: Experiment, workspace: Path
+) -> None:
+    """Delete the MLflow runs of an experiment.
 
     Raises:
         ConfigurationError: the address of the MLflow server is missing.
@@ -145,40 +234,12 @@ def delete_published(tracking: TrackingConfig, title: str, name: str, workspace:
     if tracking.kind == "mlflow_local" and not (workspace / DATABASE).exists():
         return
     with mlflow_client(tracking, workspace, MlflowUndeleted) as client:
-        found = client.get_experiment_by_name(title)
-        if found is not None:
-            _delete(client, _runs_of(client, found.experiment_id, name), workspace)
-            for key, value in found.tags.items():
-                if key == f"{VIEW}{name}" or value.startswith(f"{LINK}[{name}]"):
-                    client.delete_experiment_tag(found.experiment_id, key)
-
-
-def _runs_of(client: MlflowClient, target: str, name: str) -> list[Run]:
-    wanted = f"tags.`{EXPERIMENT}` = '{name}'"
-    return list(client.search_runs([target], wanted, max_results=50_000))
-
-
-@contextmanager
-def _created(
-    client: MlflowClient, target: str, experiment: str, content: Content, values: Iterable[Value]
-) -> Iterator[str]:
-    """Yield the id of a new run. Mark the run complete when the block ends."""
-    from mlflow.entities import Metric, Param
-
-    tags = {
-        EXPERIMENT: experiment,
-        CONTENT: content.digest,
-        "quorumlab.kind": content.kind,
-        NOTE: content.note,
-    }
-    run = str(client.create_run(target, tags=tags, run_name=content.name).info.run_id)
-    fault_point("publish.created")
-    summary = [(key, value, content.start_ms, 0) for key, value in content.metrics.items()]
-    metrics = [Metric(*value) for value in (*summary, *values)]
-    client.log_batch(run, metrics, [Param(*param) for param in content.params.items()])
-    fault_point("publish.logged")
-    yield run
-    client.set_terminated(run, "FINISHED" if content.is_finished else "FAILED")
+        follow_renames(client, ledger, experiment.name)
+        found = client.get_experiment_by_name(group_of(client, experiment))
+        if found is not None and found.lifecycle_stage == "active":
+            group = found.experiment_id
+            _delete(client, search_runs(client, group, EXPERIMENT, experiment.name), workspace)
+            delete_view(client, group, experiment.name)
 
 
 def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
@@ -186,123 +247,5 @@ def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
     for run in runs:
         client.delete_run(run.info.run_id)
         files = Path(unquote(urlsplit(run.info.artifact_uri).path))
-        if files.is_relative_to(workspace.absolute() / "mlartifacts"):
+        if files.is_relative_to(workspace.absolute() / FILES):
             shutil.rmtree(files.parent, ignore_errors=True)
-
-
-def describe_points(findings: ExperimentResults) -> tuple[list[Content], dict[str, str]]:
-    """Return the content of each point that has a result or has failed, and what all have in common."""
-    records: dict[int, list[RunRecord]] = {}
-    for record in findings.records:
-        if record.state in ENDED:
-            records.setdefault(record.point_index, []).append(record)
-    params = {}
-    for index, (run, *_) in records.items():
-        settings = flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
-        known = {key: value for key, value in settings.items() if value is not None}
-        params[index] = {k: v if isinstance(v, str) else json.dumps(v) for k, v in known.items()}
-    keys = mlflow_keys(key for each in params.values() for key in each)
-    params = {index: {keys[k]: v for k, v in each.items()} for index, each in params.items()}
-    metrics = metric_keys(findings)
-    common = set.intersection(*(set(each.items()) for each in params.values()))
-    points = [
-        Content(
-            name=mine[0].label,
-            kind="point",
-            is_finished=all(record.state == "finished" for record in mine),
-            params=dict(params[index].items() - common),
-            metrics=flat_intervals(findings.points[index], metrics),
-            made_of=[f"{r.run_id} {r.state} {r.horizon} {r.ledger_head}" for r in mine],
-            start_ms=round(1e3 * min(record.claimed_at for record in mine)),
-        )
-        for index, mine in list(records.items())[:MAX_POINTS]
-    ]
-    return points, dict(common)
-
-
-def _save_view(
-    client: MlflowClient, target: str, name: str, points: Sequence[Content], shown: Sequence[str]
-) -> None:
-    """Save a view of MLflow's list of runs, which shows no metrics by default, and link to it.
-
-    Its columns are the main metrics and the parameters that differ and that all points have.
-    The link is in the description of the MLflow experiment, unless a user has written another.
-    """
-    params = set.intersection(*(set(point.params) for point in points))
-    columns = [f"metrics.`{metric}`" for metric in shown]
-    columns += [f"params.`{param}`" for param in sorted(params)]
-    state = {
-        "selectedColumns": columns,
-        "columnOrder": columns,
-        "searchFilter": f"tags.`{EXPERIMENT}` = '{name}'",
-        "orderByAsc": True,
-    }
-    view = {"name": name, "createdAt": points[0].start_ms, "state": json.dumps(state)}
-    client.set_experiment_tag(target, f"{VIEW}{name}", json.dumps(view))
-    if client.get_experiment(target).tags.get(NOTE, LINK).startswith(LINK):
-        page = f"#/experiments/{target}/runs?workflowType=machine_learning&viewStateShareKey={name}"
-        note = f"{LINK}[{name}]({page}). Others are under *Views* there."
-        client.set_experiment_tag(target, NOTE, note)
-
-
-def metric_keys(findings: ExperimentResults) -> dict[str, str]:
-    """Return MLflow's key of each metric, the main ones first."""
-    return mlflow_keys([*findings.main_metrics, *metric_names(findings.records)], list(BOUNDS))
-
-
-def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
-    """Return means and interval bounds that are defined, in the order in which MLflow compares them.
-
-    >>> flat_intervals({"f1": Interval(2, 0.5, 0.4, 0.6, 0.01)}, {"f1": "f1"})
-    {'f1': 0.5, 'f1_ci_low': 0.4, 'f1_ci_high': 0.6}
-    """
-    return {
-        f"{key}{ending}": value
-        for ending, part in {"": "mean", **BOUNDS}.items()
-        for name, key in keys.items()
-        if (value := getattr(intervals[name], part)) is not None
-    }
-
-
-def mean_curves(steps: pd.DataFrame, records: Sequence[RunRecord], start_ms: int) -> list[Value]:
-    """Return the means of each step over the replicates of a point, whose rows are given."""
-    import pandas as pd
-
-    from quorumlab.sim_core.analysis.curves import curves_of
-
-    keys = mlflow_keys(str(name) for name in steps if name not in COLUMNS)
-    curves = {keys[m]: curves_of(steps, m, records).values for m in meanings_of(records).main(keys)}
-    means = pd.DataFrame({key: c.groupby("step")["value"].mean() for key, c in curves.items()})
-    return _values("steps", means, start_ms + means.index)
-
-
-def system_metrics(folder: Path) -> list[Value]:
-    """Return what the machine and the processes of an experiment did, as far as it is kept."""
-    samples = read_resources(folder)
-    if samples.empty:
-        return []
-    times = [time.timestamp() * 1e3 for time in samples.pop("time")]
-    return _values("system", samples.drop(columns="seconds"), times)
-
-
-def _values(prefix: str, table: pd.DataFrame, times: Iterable[float]) -> list[Value]:
-    every = max(1, math.ceil(len(table) / MAX_ROWS))
-    return [
-        (f"{prefix}/{name}", value, round(time), step)
-        for name, column in table.items()
-        for step, time, value in list(zip(table.index, times, column, strict=True))[::-every]
-        if math.isfinite(value)
-    ]
-
-
-def describe_experiment(outcome: Outcome) -> str:
-    """Return a text for the experiment's run, in Markdown: how it ended, and what distinguishes its points."""
-    counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
-    verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
-    text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
-    if comparison is None:
-        return text
-    found = [f"- {for_markdown(each.sentence)}" for each in comparison.findings[:MAX_SENTENCES]]
-    lines = found or ["- No difference is shown. More replicates may show one."]
-    head = f"**Compared with {comparison.baseline}** (p-values adjusted after Holm):"
-    return "\n".join([text, "", head, "", *lines, "- All comparisons: `comparison.json`"])

@@ -1,3 +1,4 @@
 # Results stay in the workspace.
 kind: "off"
 uri: null
+replicates: false

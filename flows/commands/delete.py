@@ -82,7 +82,7 @@ def _delete(
     """Delete all parts; the ledger's rows last, so that the command can be repeated."""
     revoke_claims(ledger, name)
     if experiment is not None:
-        _delete_from_mlflow(workspace, experiment, console)
+        _delete_from_mlflow(workspace, ledger, experiment, console)
     place = workspace.experiment(name)
     if place.is_symlink():  # its target is the user's
         place.unlink()
@@ -97,22 +97,23 @@ def _delete(
         (workspace.folder / FOLDER / name).unlink(missing_ok=True)
 
 
-def _delete_from_mlflow(workspace: Workspace, experiment: Experiment, console: Console) -> None:
+def _delete_from_mlflow(
+    workspace: Workspace, ledger: Ledger, experiment: Experiment, console: Console
+) -> None:
     """Delete the experiment's MLflow runs from the server and the workspace. Warn on failure."""
-    title = experiment.config.get("experiment", {}).get("title")
     places = []
     with suppress(ValidationError):  # written by another version
         tracking = TrackingConfig.model_validate(experiment.config.get("tracking", {}))
         places += [tracking] if tracking.kind == "mlflow_server" else []
     if (workspace.folder / "mlflow.db").exists():
         places.append(TrackingConfig(kind="mlflow_local"))
-    if title is None or not places:
+    if not places:
         return
     prepare_environment(workspace.folder)
     from quorumlab.tasks.mlflow_runs import delete_published
 
     for tracking in places:
         try:
-            delete_published(tracking, title, experiment.name, workspace.folder)
+            delete_published(tracking, ledger, experiment, workspace.folder)
         except (ServiceUnavailable, ConfigurationError) as error:
             console.print(f"[yellow]MLflow runs not deleted:[/] {escape(str(error))}")

@@ -173,6 +173,8 @@ class TrackingConfig(Frozen):
     kind: Literal["mlflow_local", "mlflow_server", "off"] = "mlflow_local"
     uri: str | None = None
     """URI of the MLflow server. Defaults to MLFLOW_TRACKING_URI."""
+    replicates: bool = False
+    """Whether each replicate becomes a child run of its point."""
 
     @field_validator("uri")
     @classmethod

@@ -12,6 +12,7 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
+from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.ledger import DETAILS
@@ -26,6 +27,8 @@ from quorumlab.sim_core.simulation import Model
 
 ADVICE = "Another program or quorumlab version may have written it: restore a copy of the ledger, or choose another workspace"
 MAX_REASON = 200
+FIRST_MODEL = "network"
+"""The model of stored settings that name none: the first release had no other."""
 
 
 class _Row(BaseModel):
@@ -73,7 +76,7 @@ def _first_error(location: str, error: ValidationError, *, skip: int = 0) -> Led
 
 
 def checked_experiment(row: Mapping[str, Any]) -> Experiment:
-    """Return the experiment of a row.
+    """Return the experiment of a row, with today's keys in its settings. The row stays as it is.
 
     Raises:
         LedgerFailed: the row is damaged.
@@ -83,7 +86,8 @@ def checked_experiment(row: Mapping[str, Any]) -> Experiment:
     except ValidationError as error:
         name = row["name"] if isinstance(row["name"], str) else ""
         raise _first_error(f"experiment {shown(name)}", error) from error
-    return Experiment(**row)
+    config = upgrade_settings({"model": FIRST_MODEL, **row["config"]})
+    return Experiment(**{**row, "config": config})
 
 
 def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[RunRow]:
@@ -108,7 +112,7 @@ def model_of(run: Mapping[str, Any]) -> Model:
     Raises:
         LedgerFailed: its configuration names no model.
     """
-    name = run["config"].get("model", "network")  # the only model of the first release
+    name = run["config"].get("model", FIRST_MODEL)
     if not isinstance(name, str):
         raise damaged(f"run {run['run_key'][:12]}", "config", "it names no model")
     return stored_model(name)

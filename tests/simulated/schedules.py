@@ -105,11 +105,14 @@ class Simulator:
                 "time": clock,
                 "open_executor": lambda *_: nullcontext(Workers(self.machine)),
             },
-            experiment: {"write_results": lambda *_: Files()},
+            experiment: {"write_results": lambda *_: Files(), "make_way": lambda *_: None},
             session: storage | {"present": locks.present},
             experiments: {"time": clock},
             access: storage | {"is_at_work": locks.is_at_work},
-            mlflow_runs: {"mlflow_client": lambda *_: self.mlflow.client()},
+            mlflow_runs: {
+                "mlflow_client": lambda *_: self.mlflow.client(),
+                "additions_to": lambda *_: None,
+            },
             Ledger: {"row_counts": lambda _, runs: dict.fromkeys(runs, 0)},  # slow, and only shown
             publish: {"add_mlflow_runs": lambda *_: None},
             reconcile: {

@@ -171,6 +171,12 @@ class SimulatedOrchestrator(Orchestrator):
         return future
 
 
+class Page(list):
+    """The only page of a search."""
+
+    token = None
+
+
 class Mlflow:
     """A tracking server that outlives its clients."""
 
@@ -222,13 +228,16 @@ class Mlflow:
 
     def search_runs(self, _: object, wanted: str, **__: object) -> list[Any]:
         self._at("search_runs")
-        return [run for run in self.runs.values() if f"'{run.experiment}'" in wanted]
+        return Page(run for run in self.runs.values() if f"'{run.experiment}'" in wanted)
 
-    def create_run(self, _: str, *, tags: Mapping[str, str], run_name: str) -> Any:
+    def create_run(self, *_: object, tags: Mapping[str, str], run_name: str) -> Any:
         self._at("create_run")
         self._n_created += 1
         info = SimpleNamespace(
-            run_id=f"m{self._n_created}", status="RUNNING", artifact_uri="s3://b/c/d"
+            run_id=f"m{self._n_created}",
+            run_name=run_name,
+            status="RUNNING",
+            artifact_uri="s3://b/c/d",
         )
         run = SimpleNamespace(
             info=info, data=SimpleNamespace(tags=tags), name=run_name, values=[], files={}
@@ -243,6 +252,10 @@ class Mlflow:
         self.runs[run].values += [(m.key, m.value, m.step) for m in metrics]
         self.runs[run].values += [(p.key, p.value) for p in params]
 
+    def set_tag(self, run: str, key: str, value: str) -> None:
+        self._at("set_tag")
+        self.runs[run].data.tags[key] = value
+
     def log_text(self, run: str, text: str, name: str) -> None:
         self._at("log_text")
         self.runs[run].files[name] = text
@@ -251,7 +264,7 @@ class Mlflow:
         self._at("log_artifacts")
         self.runs[run].files["folder"] = "all"
 
-    def set_terminated(self, run: str, status: str) -> None:
+    def set_terminated(self, run: str, status: str, _: int) -> None:
         self._at("set_terminated")
         self.runs[run].info.status = status
 

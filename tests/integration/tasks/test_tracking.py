@@ -26,7 +26,7 @@ from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.tasks.mlflow_client import mlflow_client
-from quorumlab.tasks.mlflow_runs import VIEW
+from quorumlab.tasks.mlflow_groups import VIEW
 from tests.choices import write_table
 from tests.inline import call
 from tests.ledger_tools import rechain
@@ -83,22 +83,6 @@ def content(folder: Path) -> dict[str, Any]:
 
 def summary(folder: Path) -> dict[str, Any]:
     return json.loads((folder / "experiments" / "mine" / "summary.json").read_text())
-
-
-@pytest.fixture(scope="module")
-def database(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return a new database of MLflow to copy: making one takes seconds."""
-    folder = tmp_path_factory.mktemp("mlflow")
-    with mlflow_client(TrackingConfig(), folder):
-        return folder / "mlflow.db"
-
-
-@pytest.fixture
-def folder(tmp_path: Path, database: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Return a workspace with an empty database of MLflow."""
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("quorumlab.tasks.mlflow_database.TEMPLATE", database)
-    return tmp_path
 
 
 def test_a_point_is_a_run_with_means_curves_and_its_replicates(folder: Path) -> None:

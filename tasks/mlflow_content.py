@@ -1,0 +1,282 @@
+"""What MLflow shows of an experiment: parameters, means, curves and origin of each of its runs."""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property, partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, Literal
+
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.results import CONFIDENCE, ExperimentResults, Interval, runs_frame
+from quorumlab.sim_core.escaping import csv_text, for_markdown, mlflow_keys
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.metrics.names import COLUMNS
+from quorumlab.sim_core.run_row import ENDED, State
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.versions.store import version_of
+from quorumlab.sim_core.workspace import Workspace
+from quorumlab.tasks.monitoring.sampling import read_resources
+from quorumlab.tasks.outcome import Outcome
+
+if TYPE_CHECKING:  # importing it takes seconds
+    import pandas as pd
+
+MAX_ROWS = 100
+"""Values of a curve, taken evenly. All are in steps.parquet."""
+MAX_POINTS = 1_000
+"""Points with a run of their own. All are in the experiment's tables."""
+MAX_SENTENCES = 20
+MAX_NOTE = 4_000
+"""Characters of a description, which leaves users some room in it."""
+BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
+"""Endings of the keys of an interval's bounds."""
+Value = tuple[str, float, int, int]
+"""Metric, value, milliseconds since 1970, step."""
+
+
+@dataclass(frozen=True)
+class Content:
+    """Content of an MLflow run. Curves and texts are computed only if it has to be created."""
+
+    name: str
+    kind: Literal["experiment", "point", "replicate"]
+    records: Sequence[RunRecord]
+    params: Mapping[str, str]
+    metrics: Mapping[str, float]
+    tags: Mapping[str, str]
+    curves: Callable[[], list[Value]]
+    texts: Callable[[], dict[str, str]] = dict
+    """Small files, by name."""
+    folder: Path | None = None
+    """Its files are uploaded."""
+    note: str = ""
+    parent: str = ""
+    """The subject of the run that it is nested in."""
+
+    @property
+    def subject(self) -> str:
+        """What the run is about. It stays when replicates are added or labels change."""
+        key = "" if self.kind == "experiment" else self.records[0].run_id[:24]
+        return f"{self.kind} {key}".strip()
+
+    @property
+    def digest(self) -> str:
+        """Hash by which a published run is found again."""
+        heads = [[r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records]
+        shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
+        return content_hash([heads, shown])
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether all its replicates have a valid result."""
+        return all(record.state == State.FINISHED for record in self.records)
+
+    @property
+    def start_ms(self) -> int:
+        """When its first replicate began."""
+        return _start_ms(self.records)
+
+    @property
+    def end_ms(self) -> int:
+        """So that MLflow's duration is the time that its replicates took together."""
+        return self.start_ms + math.ceil(1e3 * sum(r.wall_seconds for r in self.records))
+
+
+def _start_ms(records: Sequence[RunRecord]) -> int:
+    return round(1e3 * min((r.claimed_at for r in records if r.claimed_at), default=0))
+
+
+def contents_of(
+    outcome: Outcome, experiment: Experiment, workspace: Workspace, *, replicates: bool
+) -> list[Content]:
+    """Return the points that have ended, their replicates if asked for, and the experiment."""
+    findings, folder = outcome.findings, workspace.experiment(experiment.name)
+    ended: dict[int, list[RunRecord]] = {}
+    for record in findings.records:
+        if record.state in ENDED:
+            ended.setdefault(record.point_index, []).append(record)
+    params = _params({index: records[0] for index, records in ended.items()})
+    keys, tables = metric_keys(findings), _Tables(findings)
+    points = [
+        Content(
+            name=records[0].label,
+            kind="point",
+            records=records,
+            params=params[index],
+            metrics=flat_intervals(findings.points[index], keys),
+            tags=_origin(experiment, experiment.points[index]["settings"], workspace),
+            curves=partial(tables.curves, records),
+            texts=partial(tables.texts, records[0].label),
+        )
+        for index, records in list(ended.items())[:MAX_POINTS]
+    ]
+    nested = [_replicate(p, r, keys, tables) for p in points if replicates for r in p.records]
+    whole = Content(
+        name=experiment.name,
+        kind="experiment",
+        records=findings.records,
+        params=_common(params.values()),
+        metrics={},
+        tags=_common(point.tags for point in points),
+        curves=partial(system_metrics, folder),
+        folder=folder,
+        note=_within_limit(describe_experiment(outcome)),
+    )
+    return [*points, *nested, whole]
+
+
+def _replicate(
+    point: Content, record: RunRecord, keys: Mapping[str, str], tables: _Tables
+) -> Content:
+    results = record.metrics if record.state == State.FINISHED else {}
+    return Content(
+        name=f"{point.name} / {record.replicate}",
+        kind="replicate",
+        records=[record],
+        params={**point.params, "replicate": str(record.replicate)},
+        metrics={key: value for m, key in keys.items() if (value := results.get(m)) is not None},
+        tags={**point.tags, "quorumlab.run_key": record.run_id},
+        curves=partial(tables.curves, [record]),
+        parent=point.subject,
+    )
+
+
+def _common(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
+    return dict(set.intersection(*(set(each.items()) for each in mappings)))
+
+
+def _params(runs: Mapping[int, RunRecord]) -> dict[int, dict[str, str]]:
+    """Return all settings of each point, so that points of different experiments can be compared."""
+    settings = {
+        index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
+        for index, run in runs.items()
+    }
+    keys = mlflow_keys(key for each in settings.values() for key in each)
+    return {
+        index: {keys[k]: v if isinstance(v, str) else json.dumps(v) for k, v in each.items()}
+        for index, each in settings.items()
+    }
+
+
+def _origin(
+    experiment: Experiment, point: Mapping[str, Any], workspace: Workspace
+) -> dict[str, str]:
+    """Return the tags that say which code a point ran with."""
+    config, environment = {**experiment.config, **point}, experiment.environment
+    tags = {
+        "mlflow.source.type": "LOCAL",
+        "mlflow.source.name": config.get("program") or config["model"],
+        "quorumlab.model_version": config.get("code") or environment.get("model_version"),
+    }
+    version = version_of(workspace.folder, config)
+    if version is not None and version.commit:
+        tags["mlflow.source.git.commit"] = version.commit
+        tags["quorumlab.uncommitted_changes"] = json.dumps(version.is_dirty)
+    return {key: str(value) for key, value in tags.items() if value}
+
+
+def metric_keys(findings: ExperimentResults) -> dict[str, str]:
+    """Return MLflow's key of each metric, the main ones first."""
+    return mlflow_keys([*findings.main_metrics, *metric_names(findings.records)], list(BOUNDS))
+
+
+def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
+    """Return means and interval bounds that are defined, in the order in which MLflow compares them.
+
+    >>> flat_intervals({"f1": Interval(2, 0.5, 0.4, 0.6, 0.01)}, {"f1": "f1"})
+    {'f1': 0.5, 'f1_ci_low': 0.4, 'f1_ci_high': 0.6}
+    """
+    return {
+        f"{key}{ending}": value
+        for ending, part in {"": "mean", **BOUNDS}.items()
+        for name, key in keys.items()
+        if (value := getattr(intervals[name], part)) is not None
+    }
+
+
+@dataclass(frozen=True)
+class _Tables:
+    """The tables of an experiment by point, read when they are first needed."""
+
+    findings: ExperimentResults
+
+    @cached_property
+    def _runs(self) -> dict[Any, pd.DataFrame]:
+        return dict(iter(runs_frame(self.findings.records).groupby("label")))
+
+    @cached_property
+    def _steps(self) -> dict[Any, pd.DataFrame]:
+        return dict(iter(self.findings.steps.groupby("label")))
+
+    def texts(self, label: str) -> dict[str, str]:
+        return {"replicates.csv": csv_text(self._runs[label].to_dict("records"))}
+
+    def curves(self, records: Sequence[RunRecord]) -> list[Value]:
+        steps = self._steps.get(records[0].label)
+        finished = [record.run_id for record in records if record.state == State.FINISHED]
+        if steps is None or not finished:
+            return []
+        return mean_curves(steps[steps["run_id"].isin(finished)], records)
+
+
+def mean_curves(steps: pd.DataFrame, records: Sequence[RunRecord]) -> list[Value]:
+    """Return mean and t interval of each step over the replicates whose rows are given."""
+    import pandas as pd
+    from scipy.special import stdtrit
+
+    from quorumlab.sim_core.analysis.curves import curves_of
+
+    keys = mlflow_keys((str(name) for name in steps if name not in COLUMNS), list(BOUNDS))
+    columns = {}
+    for metric in meanings_of(records).main(keys):
+        values = curves_of(steps, metric, records).values.groupby("step")["value"]
+        key, mean = keys[metric], values.mean()
+        half = values.sem() * stdtrit(values.count().to_numpy() - 1, (1 + CONFIDENCE) / 2)
+        columns |= {key: mean, f"{key}_ci_low": mean - half, f"{key}_ci_high": mean + half}
+    table = pd.DataFrame(columns)
+    return _values("steps", table, _start_ms(records) + table.index)
+
+
+def system_metrics(folder: Path) -> list[Value]:
+    """Return what the machine and the processes of an experiment did, as far as it is kept."""
+    samples = read_resources(folder)
+    if samples.empty:
+        return []
+    times = [time.timestamp() * 1e3 for time in samples.pop("time")]
+    return _values("system", samples.drop(columns="seconds"), times)
+
+
+def _values(prefix: str, table: pd.DataFrame, times: Iterable[float]) -> list[Value]:
+    every = max(1, math.ceil(len(table) / MAX_ROWS))
+    return [
+        (f"{prefix}/{name}", value, round(time), step)
+        for name, column in table.items()
+        for step, time, value in list(zip(table.index, times, column, strict=True))[::-every]
+        if math.isfinite(value)
+    ]
+
+
+def _within_limit(note: str) -> str:
+    if len(note) <= MAX_NOTE:
+        return note
+    return note[:MAX_NOTE].rpartition("\n")[0] + "\n\nThe rest is in `report.html`."
+
+
+def describe_experiment(outcome: Outcome) -> str:
+    """Return a text for the experiment's run, in Markdown: how it ended, and what distinguishes its points."""
+    counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
+    verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
+    text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
+    for warning in outcome.findings.warnings[:MAX_SENTENCES]:
+        text += f"\n\n**Warning:** {for_markdown(warning)}"
+    if comparison is None:
+        return text
+    found = [f"- {for_markdown(each.sentence)}" for each in comparison.findings[:MAX_SENTENCES]]
+    lines = found or ["- No difference is shown. More replicates may show one."]
+    head = f"**Compared with {comparison.baseline}** (p-values adjusted after Holm):"
+    return "\n".join([text, "", head, "", *lines, "- All comparisons: `comparison.json`"])

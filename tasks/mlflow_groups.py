@@ -1,0 +1,116 @@
+"""Where an experiment is in MLflow. What MLflow calls an experiment is a group of ours."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Sequence
+from pathlib import PurePath
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
+from quorumlab.sim_core.ledger.row_checks import FIRST_MODEL
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.tasks.mlflow_additions import NAME, NOTE
+from quorumlab.tasks.mlflow_client import search_runs
+from quorumlab.tasks.mlflow_content import Content
+
+if TYPE_CHECKING:
+    from mlflow import MlflowClient
+
+EXPERIMENT, KIND = "quorumlab.experiment", "quorumlab.kind"
+BEGAN = "mlflow.quorumlab.began"
+"""Tells apart the experiments that have had one name."""
+SUPERSEDED = "superseded"
+"""The kind of a run that is out of date, and stays for what a user added to it."""
+UNTITLED = "experiment"
+"""The group of the built-in model, and in quorumlab 0.1 of all experiments without a study."""
+VIEW = "mlflow.sharedViewState."
+"""Prefix of the tags of an MLflow experiment that keep its saved views."""
+LINK = "Points with their means: "
+
+
+def group_of(client: MlflowClient, experiment: Experiment) -> str:
+    """Return the name of an experiment's group: where it is already, else its study or model."""
+    title, *others = _groups(experiment)
+    for other in others:
+        found = client.get_experiment_by_name(other)
+        if found and search_runs(client, found.experiment_id, EXPERIMENT, experiment.name):
+            return other
+    return title
+
+
+def _groups(experiment: Experiment) -> list[str]:
+    config = experiment.config
+    title = config.get("experiment", {}).get("title", UNTITLED)
+    if title != UNTITLED or config["model"] == FIRST_MODEL:
+        return [title]
+    return [model_name(config.get("program") or config["model"]), UNTITLED]
+
+
+def model_name(program: str) -> str:
+    """Return a short name for a model.
+
+    >>> [model_name(p) for p in ("/a/model.py:Fishery", "shop.py:simulate", "Rscript a/sir.R {n}")]
+    ['Fishery', 'shop', 'sir']
+    """
+    if found := re.fullmatch(r"(.+?)(?:\.py)?:([A-Za-z_][\w.]*)", program):
+        is_class = found[2][0].isupper()
+        name = found[2] if is_class else PurePath(found[1]).name
+    else:
+        words = program.split()
+        is_interpreter = len(words) > 1 and re.fullmatch(r"[^-].*\.[A-Za-z]+", words[1])
+        name = PurePath(words[1] if is_interpreter else words[0]).stem
+    return re.sub(r"[^\w-]+", "-", name).strip("-")[:64] or UNTITLED
+
+
+def follow_renames(client: MlflowClient, ledger: Ledger, name: str) -> None:
+    """Give the runs of experiments that were kept under a dated name that name in MLflow too."""
+    everyone = sorted(ledger.experiments(), key=lambda each: each.created_at)
+    for kept in everyone:
+        former, began = kept.environment.get(FORMER_NAME), repr(kept.created_at)
+        if former is None or name not in (former, kept.name):
+            continue
+        for group in filter(None, map(client.get_experiment_by_name, _groups(kept))):
+            for run in search_runs(client, group.experiment_id, EXPERIMENT, former):
+                if run.data.tags.get(BEGAN, began) == began:  # runs of 0.1 belong to the oldest
+                    if run.info.run_name == former and run.data.tags.get(KIND) == "experiment":
+                        client.set_tag(run.info.run_id, NAME, kept.name)
+                    client.set_tag(run.info.run_id, EXPERIMENT, kept.name)
+
+
+def save_view(
+    client: MlflowClient, group: str, name: str, points: Sequence[Content], shown: Sequence[str]
+) -> None:
+    """Save a view of MLflow's list of runs, which shows no metrics by default, and link to it.
+
+    Its columns are the main metrics and the parameters that differ and that all points have.
+    The link is in the description of the group, unless a user has written in it.
+    """
+    params = set.intersection(*(set(point.params) for point in points))
+    differing = [key for key in sorted(params) if len({p.params[key] for p in points}) > 1]
+    columns = [*(f"metrics.`{key}`" for key in shown), *(f"params.`{key}`" for key in differing)]
+    state = {
+        "selectedColumns": columns,
+        "columnOrder": columns,
+        "searchFilter": f"tags.`{EXPERIMENT}` = '{name}'",
+        "orderByAsc": True,
+    }
+    view = {"name": name, "createdAt": points[0].start_ms, "state": json.dumps(state)}
+    client.set_experiment_tag(group, f"{VIEW}{name}", json.dumps(view))
+    note = client.get_experiment(group).tags.get(NOTE)
+    if not note or note == _link(group, note.removeprefix(f"{LINK}[").partition("]")[0]):
+        client.set_experiment_tag(group, NOTE, _link(group, name))
+
+
+def delete_view(client: MlflowClient, group: str, name: str) -> None:
+    """Delete an experiment's view, and the link to it."""
+    for key, value in client.get_experiment(group).tags.items():
+        if key == f"{VIEW}{name}" or value == _link(group, name):
+            client.delete_experiment_tag(group, key)
+
+
+def _link(group: str, name: str) -> str:
+    page = f"#/experiments/{group}/runs?workflowType=machine_learning&viewStateShareKey={name}"
+    return f"{LINK}[{name}]({page}). Others are under *Views* there."

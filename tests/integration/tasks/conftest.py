@@ -1,0 +1,24 @@
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.tasks.mlflow_client import mlflow_client
+
+
+@pytest.fixture(scope="session")
+def database(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a new database of MLflow to copy: making one takes seconds."""
+    folder = tmp_path_factory.mktemp("mlflow")
+    with mlflow_client(TrackingConfig(), folder):
+        return folder / "mlflow.db"
+
+
+@pytest.fixture
+def folder(tmp_path: Path, database: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Return a workspace with an empty database of MLflow."""
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("quorumlab.tasks.mlflow_database.TEMPLATE", database)
+    return tmp_path
