@@ -223,7 +223,7 @@ def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
     config, _ = stored_experiment(folder, name)
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:
-        tracking = TrackingConfig(kind="mlflow_server", uri=to)
+        tracking = TrackingConfig(kind="mlflow_server", uri=to, replicates=tracking.replicates)
     tracking_address(tracking, config.workspace)
     changes = {"tracking": tracking, "output": OutputConfig()}
     outcome = show_report(name, config.model_copy(update=changes), console)
