@@ -173,7 +173,7 @@ class RunTimeout(RunFailed):
     handling = Handling.DEGRADED
     message = (
         "run {run} exceeded limits.max_seconds={limit} at step {step} of {steps}. Raise the limit and "
-        "run the same command again to continue it"
+        "run the same command again to continue it from its last checkpoint, or to start it over if it has none"
     )
 
 

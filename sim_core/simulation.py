@@ -114,6 +114,8 @@ class Progress:
 
     The sentences under `warnings` are shown wherever the results are.
     """
+    step: int | None = None
+    """The step reached, if a model that times its own checkpoints has stopped before `to_step`."""
 
 
 class Simulation(Protocol):
@@ -157,6 +159,8 @@ class ExecutionOptions:
     checkpoint_every: int = 50
     memory_mb: int | None = None
     """Memory limit for the model's separate processes, in MiB."""
+    times_checkpoints: bool = False
+    """Whether `checkpoint.every` is null, which leaves them to the model; see `Progress.step`."""
 
 
 class Rehearsal(NamedTuple):
@@ -180,6 +184,8 @@ class Model(ABC):
     """Names of the per-step metrics. If given, expressions are checked before any run starts."""
     entries: ClassVar[tuple[EntryKind, ...]] = (STEP_METRIC,)
     """Kinds of ledger entries, in the order in which they are hashed. Plug-ins cannot add kinds."""
+    state_is_code: ClassVar[bool] = False
+    """Whether loading a state can execute code, as a pickle does. Its checkpoints are then signed."""
 
     @property
     @abstractmethod
@@ -238,6 +244,12 @@ class Model(ABC):
 
         Raises:
             UserError: the settings are invalid.
+        """
+
+    def prepare(self, points: Sequence[Any]) -> None:
+        """Store what workers, `resume` and `replay` need, given the settings of each point.
+
+        It is called before the runs are entered in the ledger, and not in a dry run.
         """
 
     def check_state(self, state: Arrays, step: int) -> None:

@@ -15,6 +15,7 @@ from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.tasks.machine import describe_environment
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.versions import version_notes
 
 
 def register(session: Session, plan: Plan) -> Plan:
@@ -35,6 +36,9 @@ def register(session: Session, plan: Plan) -> Plan:
         if config.experiment.until is not None or config.optimise.factors:
             plan = plan_runs(config, plan.points, _replicates_so_far(session, plan))
     write_plan(session, plan, existing)
+    for note in version_notes(ledger, plan.name):
+        session.log.info("%s", note)
+        session.listener.note(note)
     return plan
 
 
@@ -66,4 +70,5 @@ def write_plan(session: Session, plan: Plan, existing: Experiment | None) -> Non
         created_at=existing.created_at if existing else now,
         updated_at=now,
     )
+    load_model(config.model).prepare(plan.configs)
     session.ledger.register(experiment, [(planned.point, planned.spec) for planned in plan.runs])

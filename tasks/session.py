@@ -47,6 +47,9 @@ class ProgressListener:
     def tried(self, aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float) -> None:
         """Trials of an optimisation have ended; the others take about so many seconds."""
 
+    def note(self, text: str) -> None:
+        """Something is worth knowing, and nothing is wrong."""
+
     def warn(self, text: str) -> None:
         """Something went wrong, and the experiment continues."""
 

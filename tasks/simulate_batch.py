@@ -24,6 +24,7 @@ from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
+from quorumlab.sim_core.runs.signatures import signed, verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.simulation import Model
 from quorumlab.sim_core.workspace import write_whole
@@ -149,6 +150,7 @@ class _Work:
                 self._fail(self._claims[item.run_key], item.message)
         else:
             self._session.telemetry.segment(trace, item, self._specs[item.run_key])
+            item = signed(item, self._specs[item.run_key].model)
             written = self._context.writer.submit(self._claims[item.run_key], item)
             self._pending.append((written, item))
             while self._pending and self._pending[0][0].done():
@@ -174,6 +176,10 @@ class _Work:
         with about_run(spec), self._session.telemetry.operations.timed("checkpoint.read"):
             start, checkpoint = load_checkpoint(
                 spec.model, claim, self._session.checkpoints, self._log
+            )
+        if claim.checkpoints and checkpoint is None:
+            self._session.listener.warn(
+                f"run {spec.run_key[:12]} starts over: its checkpoints are missing, altered or not yours"
             )
         self.done[spec.run_key] = Execution(resumed_from_step=start)
         profile = spec.profile if self._death is None else "off"
@@ -233,7 +239,7 @@ def load_checkpoint(
     """Return step and bytes of a run's newest checkpoint that is whole; step 0 and None without."""
     for stored in claim.checkpoints:
         try:
-            content = folder.read(stored)
+            content = verified(folder.read(stored), claim.run_key, model, stored.name)
             step = decode(content, claim.run_key, model, source=stored.name).step
             LOG.debug("resumes at step %d from checkpoint %s", step, stored.name)
             return step, content

@@ -23,6 +23,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, entry_table
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.run_row import RunRow
+from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:
@@ -60,6 +61,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     digests = {str(path.relative_to(target)): _sha256(path) for path in files}
     manifest = {"experiment": name, "quorumlab": version("quorumlab"), "files": digests}
     write_whole(target / "manifest.json", json.dumps(manifest, indent=2))
+    note_own_files(folder, [target])
     megabytes = sum(path.stat().st_size for path in files) / 1e6
     console.print(f"{name}: {len(files)} files, {megabytes:,.1f} MB, in {target}", soft_wrap=True)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from rich.table import Table
 
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.config.ledger import DETAILS
-from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.errors import CheckpointMismatch, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
 from quorumlab.sim_core.ledger.experiments import planned_run
@@ -25,9 +26,13 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run, verify_runs
 from quorumlab.sim_core.messages import once_in_full
-from quorumlab.sim_core.run_row import State
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.run_row import RunRow, State
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.sim_core.runs.signatures import signed, verified
 from quorumlab.sim_core.runs.simulate import RunSpec, simulate
+from quorumlab.sim_core.workspace import Workspace
 
 
 def show_experiments(folder: Path, console: Console) -> None:
@@ -61,11 +66,14 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         experiment = find_experiment(ledger, name)
         rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
+        resumes = _resume_steps(ledger, [row for row in rows if not row.has_result])
     table = Table(
         title=f"{name}: {state}", title_justify="left", box=SIMPLE_HEAD, padding=(0, 1, 0, 0)
     )
     for heading in ("run", "point", "rep.", "state", "steps", "ledger head"):
         table.add_column(heading, no_wrap=heading != "point", overflow="fold")
+    if resumes:
+        table.add_column("resumes at", no_wrap=True)
     for row in rows:
         table.add_row(
             row.run_key[:12],
@@ -74,6 +82,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             row.state,
             f"{row.steps_done}/{row.horizon}",
             (row.summary_head or row.head or "-")[:12],
+            *([f"step {resumes[row.id]}"] if row.id in resumes else []),
         )
     console.print(table)
     known = set[str]()
@@ -88,6 +97,21 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             console.print(f"to {verb} a {what} run: quorumlab replay RUN")
     if state in ("abandoned", "interrupted"):
         console.print(f"not running; to continue: quorumlab resume {name}")
+
+
+def _resume_steps(ledger: Ledger, rows: Sequence[RunRow]) -> dict[int, int]:
+    """Return the step of each run's newest checkpoint that would be accepted, or 0."""
+    folder = CheckpointFolder(Workspace(ledger.workspace).checkpoints)
+    steps = {row.id: 0 for row in rows}
+    checkpoints = ledger.checkpoints_of(list(steps))
+    for row in rows:
+        for step, place in checkpoints[row.id]:
+            if steps[row.id] < step <= row.horizon:
+                with suppress(CheckpointMismatch):  # a run would pass over it too
+                    model = stored_model(row.config["model"])
+                    verified(folder.read(place), row.run_key, model, place.name)
+                    steps[row.id] = step
+    return steps
 
 
 def verify_workspace(folder: Path, target: str | None, console: Console) -> bool:
@@ -147,14 +171,16 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         UserError: no run, or several, begin with `start`.
     """
     with opened(folder) as (_, ledger):
-        rows = {r.run_key: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
+        uses = [(e.name, r) for e in ledger.experiments() for r in ledger.runs_of(e.name)]
+        rows = {r.run_key: (name, r) for name, r in sorted(uses, key=lambda use: use[1].horizon)}
         matching = [key for key in rows if key.startswith(start)]
         if len(matching) != 1:
             raise UserError(
                 f"{len(matching)} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
             )
-        key, row = matching[0], rows[matching[0]]
-        spec = replace(spec_of(ledger, key), max_seconds=float("inf"))
+        key, (name, row) = matching[0], rows[matching[0]]  # where it is longest
+        spec = replace(spec_of(ledger, key, [name]), max_seconds=float("inf"))
+        spec.model.check(spec.config)
         if row.detail in DETAILS:
             spec = replace(spec, detail=row.detail)
         broken = row.state == State.QUARANTINED or verify_run(ledger, row) is not None
@@ -163,7 +189,7 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
             (claim,) = ledger.claim([spec])
         for segment in simulate(spec):
             if broken:
-                ledger.commit(claim, segment)
+                ledger.commit(claim, signed(segment, spec.model))
             head = segment.head.hex()
     if broken:
         console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
@@ -179,7 +205,8 @@ def stored_plan(ledger: Ledger, experiment: Experiment) -> Plan:
     """Return the plan of an experiment, including every replicate in the ledger."""
     replicates = Counter(row.point for row in ledger.runs_of(experiment.name))
     counts = [replicates[index] for index in range(len(experiment.points))]
-    return plan_runs(*stored_points(experiment), counts)
+    config, points = stored_points(experiment)
+    return plan_runs(config.model_copy(update={"workspace": ledger.workspace}), points, counts)
 
 
 def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:

@@ -173,7 +173,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
     """Simulate a few steps and print estimates for the whole experiment. Nothing is written."""
     plan, _ = check_before_start(config, points)
     samples = plan.configs[:: max(1, len(plan.configs) // SAMPLED_POINTS)]
-    limit, began = config.limits.max_seconds, time.monotonic()
+    limit, began = config.limits.max_seconds or float("inf"), time.monotonic()
 
     def check_timeout(step: int) -> None:
         if time.monotonic() > began + limit:

@@ -133,6 +133,10 @@ class Terminal(ProgressListener):
         """Show how many trials have ended, and the best of them."""
         self.console.print(progress_line(aim, trials, wanted, seconds), highlight=False)
 
+    def note(self, text: str) -> None:
+        """Show a note."""
+        self.console.print(text, markup=False, emoji=False)
+
     def warn(self, text: str) -> None:
         """Show a warning."""
         self.console.print(f"[yellow]warning:[/] {escape(text)}")

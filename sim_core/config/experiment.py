@@ -49,8 +49,9 @@ class AlertsConfig(Frozen):
     """Share of an operation's calls since the last check that failed."""
     throughput_drop_percent: float = Field(20.0, gt=0, lt=100)
     """Drop in steps per second, relative to the slowest earlier check."""
-    stalled_seconds: Positive = 60.0
-    """Time without a completed step while runs are active."""
+    stalled_seconds: Positive | None = 60.0
+    """Time without a committed step while runs are active. Null, the default for your own model,
+    never alerts."""
 
 
 class AdaptationConfig(Frozen):
@@ -90,6 +91,9 @@ class ExperimentSection(Frozen):
     """Runs per point. With `until`, the number of runs added per round."""
     until: UntilConfig | None = None
     """Stopping rule that adds replicates as needed. Null runs exactly `replicates`."""
+    keep_old: bool = False
+    """If the name belongs to an experiment with other files or settings, keep that one under a dated
+    name and compare the new one with it."""
 
     @model_validator(mode="after")
     def _check_maximum(self) -> ExperimentSection:
@@ -103,15 +107,17 @@ class ExperimentSection(Frozen):
 class CheckpointConfig(Frozen):
     """Checkpoints, from which interrupted runs resume."""
 
-    every: int = Field(50, ge=1)
-    """Steps between checkpoints. Ledger entries are committed at the same interval."""
+    every: int | None = Field(50, ge=1)
+    """Steps between checkpoints. Ledger entries are committed at the same interval. Null, the default
+    for your own model, saves its long runs as often as is cheap, and other models at the end."""
 
 
 class LimitsConfig(Frozen):
     """Resource limits for runs and experiments."""
 
-    max_seconds: Positive = 300.0
-    """Maximum wall time per run. The clock restarts when a run resumes."""
+    max_seconds: Positive | None = 300.0
+    """Maximum wall time per run. The clock restarts when a run resumes. Null, the default for your own
+    model, sets no limit."""
     memory_mb: int | None = Field(None, ge=1)
     """Maximum resident memory of a run's process, checked after each segment."""
     max_runs: int = Field(100_000, ge=1, le=10_000_000)

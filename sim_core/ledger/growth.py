@@ -10,9 +10,11 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.row_checks import label_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs, result_relevant
+from quorumlab.sim_core.versions.store import changed_files
 
 CODE_IN_SETTINGS = {"reader": "the way its data files are read", "plugins": "a plug-in"}
 """Parts of a run's identity that are not the user's settings."""
@@ -39,6 +41,8 @@ def why_start_over(
         keys = {key for key in before | now if before.get(key) != now.get(key)}
         if keys and keys <= CODE_IN_SETTINGS.keys():
             return f"{CODE_IN_SETTINGS[min(keys)]} has changed since {existing.name} began"
+    if config.experiment.keep_old and (conflicts := _conflicts(existing, plan, config)):
+        return f"{existing.name} exists with different settings: {'; '.join(conflicts)}"
     return None
 
 
@@ -58,10 +62,19 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
     Raises:
         ExperimentConflict: anything else differs.
     """
-    if existing.key == plan.key:
-        return
+    if existing.key != plan.key and (conflicts := _conflicts(existing, plan, config)):
+        raise ExperimentConflict(
+            f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
+            "add points, replicates and steps. Change or omit experiment.name, or add "
+            "experiment.keep_old=true to keep the old experiment under a dated name and compare with it"
+        )
+
+
+def _conflicts(existing: Experiment, plan: Plan, config: ExperimentConfig) -> list[str]:
     before, points = stored_points(existing)
     conflicts = []
+    if files := changed_files(config.workspace, existing.config, config.model_dump()):
+        conflicts.append(f"its runs differ in code or data ({listed(files)})")
     if existing.environment.get("model_version") != load_model(config.model).version():
         conflicts.append("the code of the model has changed")
     if before.experiment.seed != config.experiment.seed:
@@ -88,8 +101,4 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
         if missing:
             differences = f" in {', '.join(sorted(keys))}" if keys else ""
             conflicts.append(f"its points {', '.join(missing)} are missing or differ{differences}")
-    if conflicts:
-        raise ExperimentConflict(
-            f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
-            "add points, replicates and steps. Change or omit experiment.name"
-        )
+    return conflicts

@@ -6,6 +6,7 @@ import time
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
+from pathlib import Path
 from typing import Any
 
 from sqlalchemy import Connection, Engine, bindparam, delete, select, text, tuple_, update
@@ -74,6 +75,16 @@ class Ledger(ExperimentTables):
         """Use a folder for checkpoints; see `Database` for the other arguments."""
         super().__init__(engine, attempts=attempts, operations=operations)
         self._checkpoints = checkpoints
+
+    @property
+    def workspace(self) -> Path:
+        """The folder with this ledger's checkpoints and versions."""
+        return self._checkpoints.folder.parent
+
+    def checkpoints_of(self, runs: Sequence[int]) -> dict[int, list[tuple[int, Stored]]]:
+        """Return step and place of the checkpoints of runs, newest first."""
+        with self.reading() as connection:
+            return _stored(connection, runs)
 
     def claim(self, specs: Sequence[RunSpec]) -> list[Claim]:
         """Take ownership of runs. Their previous owners can no longer write to them.

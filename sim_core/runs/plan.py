@@ -5,6 +5,7 @@ A run key hashes only the inputs that affect the result.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Annotated, Any
@@ -120,9 +121,10 @@ def _planned_runs(
                 replicate=replicate,
                 detail=config.ledger.detail,
                 checkpoint_every=load_model(part.model).checkpoint_every(
-                    part, config.checkpoint.every
+                    part, config.checkpoint.every or part.simulation.steps
                 ),
-                max_seconds=config.limits.max_seconds,
+                times_checkpoints=config.checkpoint.every is None,
+                max_seconds=config.limits.max_seconds or math.inf,
                 memory_mb=config.limits.memory_mb,
                 partitions=config.executor.partitions,
                 point=labels[index],

@@ -47,6 +47,7 @@ class RunSpec:
     """Number of processes per simulation, if the executor supports partitions."""
     point: str = ""
     profile: ProfileKind = "off"
+    times_checkpoints: bool = False
 
     @property
     def model(self) -> Model:
@@ -146,7 +147,12 @@ def simulate_replicates(
         for run, start in zip(specs, starts, strict=True)
     ]
     options = ExecutionOptions(
-        spec.detail, spec.partitions, open_remote, spec.checkpoint_every, spec.memory_mb
+        spec.detail,
+        spec.partitions,
+        open_remote,
+        spec.checkpoint_every,
+        spec.memory_mb,
+        spec.times_checkpoints,
     )
     simulation = spec.model.start(spec.config, replicates, options)
 
@@ -161,12 +167,12 @@ def simulate_replicates(
         for run in specs:
             fault_point(f"segment.{run.replicate}")
         segments = deque(
-            _segment(run, progress, first, step, head)
+            _segment(run, progress, first, progress.step or step, head)
             for run, progress, head in zip(
                 specs, simulation.advance(step, after_step), heads, strict=True
             )
         )
-        heads = [segment.head for segment in segments]
+        step, heads = segments[0].next_step, [segment.head for segment in segments]
         seconds, cpu_seconds = clock() - mark, time.process_time() - cpu_mark
         peak_mb = peak_rss_mb()
         while segments:  # release each segment early: checkpoints can be large

@@ -92,7 +92,7 @@ def find_issues(figures: Mapping[str, float], limits: AlertsConfig) -> list[Issu
     return [
         replace(issue, text=issue.text.format(figures[limit]))
         for limit, issue in ISSUES.items()
-        if figures.get(limit, 0.0) > getattr(limits, limit)
+        if figures.get(limit, 0.0) > (getattr(limits, limit) or float("inf"))
     ]
 
 

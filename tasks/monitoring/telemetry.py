@@ -197,7 +197,7 @@ class Telemetry:
         """Return the state of each component: ok, or what is wrong."""
         commits = self.operations.figures().get("ledger.commit")
         n_failed, idle = commits.errors if commits else 0, self._idle_seconds()
-        is_stalled = idle > self._limits.stalled_seconds
+        is_stalled = idle > (self._limits.stalled_seconds or float("inf"))
         return {
             "ledger": f"{n_failed} transactions failed" if n_failed else "ok",
             "executor": f"no step for {idle:,.0f} s" if is_stalled else "ok",

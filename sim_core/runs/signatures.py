@@ -1,0 +1,90 @@
+"""Signatures of checkpoints that are code, such as the pickle of a user's model.
+
+The key is kept outside the workspace, so a workspace from somebody else has no valid checkpoint.
+"""
+
+from __future__ import annotations
+
+import hmac
+import os
+import secrets
+import tempfile
+from contextlib import suppress
+from dataclasses import replace
+from pathlib import Path
+
+from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
+from quorumlab.sim_core.runs.checkpoints import next_step
+from quorumlab.sim_core.runs.simulate import Segment
+from quorumlab.sim_core.simulation import Model
+from quorumlab.sim_core.user_folders import is_writable, private_folder
+
+KEY_FILE = "QUORUMLAB_CHECKPOINT_KEY_FILE"
+SIGNATURE_BYTES, MIN_KEY_BYTES = 32, 16
+
+
+def signed(segment: Segment, model: Model) -> Segment:
+    """Return a segment to commit: with a signature after its checkpoint, if its model needs one."""
+    if segment.checkpoint is None or not model.state_is_code:
+        return segment
+    signature = _signature(segment.checkpoint, segment.run_key, segment.next_step)
+    return replace(segment, checkpoint=segment.checkpoint + signature)
+
+
+def verified(stored: bytes, run_key: str, model: Model, source: str) -> bytes:
+    """Return a stored checkpoint without its signature.
+
+    Raises:
+        CheckpointMismatch: it needs one, and was not signed with this user's key for this run.
+    """
+    if not model.state_is_code:
+        return stored
+    content, signature = stored[:-SIGNATURE_BYTES], stored[-SIGNATURE_BYTES:]
+    if not hmac.compare_digest(signature, _signature(content, run_key, next_step(content))):
+        expected = f"this run's signature with the key {_key_file()}"
+        raise CheckpointMismatch(path=source, expected=expected, found="another")
+    return content
+
+
+def signing_key() -> bytes:
+    """Return this user's key. It is created on first use.
+
+    Raises:
+        ConfigurationError: the key cannot be read, or is too short.
+    """
+    path = _key_file()
+    advice = f"Set {KEY_FILE} to a private file with at least {MIN_KEY_BYTES} random characters"
+    try:
+        if not path.exists():
+            _create(path)
+        key = path.read_bytes().strip()
+    except OSError as error:
+        raise ConfigurationError(f"checkpoint key {path}: {error.strerror}. {advice}") from error
+    if len(key) < MIN_KEY_BYTES:
+        raise ConfigurationError(f"checkpoint key {path} is too short. {advice}")
+    return key
+
+
+def _signature(content: bytes, run_key: str, step: int) -> bytes:
+    signature = hmac.new(signing_key(), f"{run_key}:{step}:".encode(), "sha256")
+    signature.update(content)
+    return signature.digest()
+
+
+def _key_file() -> Path:
+    if named := os.environ.get(KEY_FILE):
+        return Path(named)
+    folder = f"{os.environ.get('XDG_STATE_HOME') or '~/.local/state'}/quorumlab"
+    return (
+        Path(folder).expanduser() if is_writable(folder) else private_folder()
+    ) / "checkpoint.key"
+
+
+def _create(path: Path) -> None:
+    """Write a key that only this user can read. Of several processes, the first one wins."""
+    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    with tempfile.NamedTemporaryFile("w", dir=path.parent, encoding="ascii") as file:
+        print(secrets.token_hex(), file=file, flush=True)
+        os.fsync(file.fileno())
+        with suppress(FileExistsError):
+            path.hardlink_to(file.name)

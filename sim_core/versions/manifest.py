@@ -1,0 +1,178 @@
+"""What one run used beyond its version, and which of its files are outputs."""
+
+from __future__ import annotations
+
+import os
+import tempfile
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any
+
+from pathspec import GitIgnoreSpec
+
+from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.versions.checkout import Checkout, outdated
+from quorumlab.sim_core.versions.fingerprints import MAX_FILES, MISSING, TOO_MANY, fingerprint
+from quorumlab.sim_core.versions.mentions import absolute, existing, is_system, words_in
+from quorumlab.sim_core.versions.store import SHIPPED
+from quorumlab.sim_core.versions.version import Version
+from quorumlab.sim_core.versions.written import ANY_CONTENT, WrittenFiles
+
+UNSTEADY = "changed during the run"
+"""Stands for a hash, and matches no file."""
+READ_UNOBSERVED = (".parquet", ".feather", ".arrow", ".h5", ".nc", ".duckdb", ".gpkg", ".tif")
+"""Formats that compiled libraries open without Python noticing."""
+
+
+@dataclass(frozen=True)
+class Opened:
+    """The files that a model's Python opened, by absolute path."""
+
+    read: Mapping[str, list[int] | None] = field(default_factory=dict)
+    """Read before they were written, with their size and time then. None if missing."""
+    written: Mapping[str, str] = field(default_factory=dict)
+    """With `a` if they were appended to, otherwise `w`."""
+
+
+def named_inputs(version: Version, parameters: Any, start: Path, root: Path) -> dict[str, str]:
+    """Return the hashes of the uncovered files that a model's code or parameters name."""
+    names = {existing(text, start, start) for text in _texts(parameters)} | {*version.named}
+    return {
+        name: fingerprint(absolute(name, start))
+        for name in names
+        if name is not None and _needs_watching(version, name, start, root)
+    }
+
+
+def _needs_watching(version: Version, name: str, start: Path, root: Path) -> bool:
+    """Return whether a path is neither covered by a version nor ignored."""
+    inside = os.path.relpath(absolute(name, start), root)
+    if not os.path.isabs(name):  # an absolute path leads past the copy
+        is_covered = inside in version.folders and not any(
+            other.startswith(f"{inside}/") for other in version.others
+        )
+        if is_covered or inside in version.files or inside in version.outputs:
+            return False
+    ignore = GitIgnoreSpec.from_lines(version.ignore)
+    return not any(map(ignore.match_file, (name, inside, f"{name}/")))
+
+
+def _texts(value: Any) -> Iterator[str]:
+    if isinstance(value, str):
+        yield from {value, *words_in(value)}
+    elif isinstance(value, dict | list):
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from _texts(part)
+
+
+class RunInputs:
+    """Watches the inputs of one run. Create it before the run starts."""
+
+    def __init__(self, checkout: Checkout, parameters: Any, expected: dict[str, str]) -> None:
+        """`expected` has the hashes that the driver and earlier runs saw. This run adds its own."""
+        self._checkout, self._expected = checkout, expected
+        self._start, self._root = checkout.original(checkout.cwd), checkout.original(checkout.root)
+        self._named = named_inputs(checkout.version, parameters, self._start, self._root)
+
+    def manifest(self, opened: Opened, changes: Iterable[Path]) -> dict[str, str]:
+        """Return the hashes of the run's uncovered inputs so far.
+
+        Raises:
+            ModelFailed: a file of the version that has no copy is different now.
+        """
+        checkout, version = self._checkout, self._checkout.version
+        written = {*map(Path, opened.written), *changes}
+        if names := outdated(version, checkout.root, written):
+            raise ModelFailed(no_copy_of(names))
+        hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
+        for text, stamp in opened.read.items():
+            path = Path(text)
+            name = (
+                os.path.relpath(path, checkout.cwd) if path.is_relative_to(checkout.top) else text
+            )
+            if is_system(path) or not _needs_watching(version, name, self._start, self._root):
+                continue
+            if (now := _size_and_time(path)) == stamp:
+                hashes[name] = fingerprint(path)
+            elif now is not None or not path.is_relative_to(tempfile.gettempdir()):
+                hashes[name] = UNSTEADY
+            if stamp is not None and not os.path.lexists(checkout.original(path)):
+                hashes.pop(name, None)  # made during the run, by another program
+        return dict(sorted(hashes.items()))
+
+    def warnings(self, manifest: Mapping[str, str]) -> list[str]:
+        """Return what a reader of the results must know about these inputs.
+
+        Raises:
+            ModelFailed: this node of a cluster has other inputs than the driver.
+        """
+        changed = [
+            name
+            for name, found in manifest.items()
+            if self._expected.setdefault(name, found) != found or found == UNSTEADY
+        ]
+        if changed and os.environ.get(SHIPPED):
+            raise ModelFailed(
+                f"{listed(changed)} on node {os.uname().nodename} is not what the experiment began "
+                "with. Give all nodes the same file. If it is no input, add it to ignore=[...]"
+            )
+        unchecked = [name for name, found in manifest.items() if found == TOO_MANY]
+        return [
+            *(
+                f"{name} changed while the experiment ran, so its runs may have read different "
+                "data. Run it again. If this is no input, add it to ignore=[...]"
+                for name in changed
+            ),
+            *(
+                f"{name} has more than {MAX_FILES:,} files, of which only those that Python opens "
+                "are checked before reuse. After a change to others, use fresh=true"
+                for name in unchecked
+            ),
+        ]
+
+    def record_files(self, opened: Opened, changes: Iterable[Path], record: WrittenFiles) -> None:
+        """Record what the run read and wrote in the project, after its outputs were copied there."""
+        checkout, files = self._checkout, self._checkout.version.files
+        read = {checkout.original(Path(path)) for path in opened.read}
+        modes = {checkout.original(Path(path)): mode for path, mode in opened.written.items()}
+        for path in read | modes.keys() | {*map(checkout.original, changes)}:
+            if not path.is_relative_to(self._root):
+                continue
+            name = str(path.relative_to(self._root))
+            was_maybe_read = path not in modes or path.suffix in READ_UNOBSERVED
+            if path in read:
+                record.add_input(name)
+            elif not (name in files and was_maybe_read) and (found := fingerprint(path)) != MISSING:
+                content = ANY_CONTENT if modes.get(path) == "a" else found
+                was = files[name].meaning if name in files else checkout.version.outputs.get(name)
+                record.add_output(name, content, was)
+
+    def _named_and_not_written(self, written: set[Path]) -> Iterator[tuple[str, str]]:
+        for name, before in self._named.items():
+            path = absolute(name, self._start)
+            outputs = [p for p in written if p.is_relative_to(path) or p.match(str(path))]
+            if not outputs:
+                yield name, before if fingerprint(path) == before else UNSTEADY
+            elif path.is_dir():  # a folder for outputs, which may hold inputs too
+                for suffix in {*READ_UNOBSERVED} - {output.suffix for output in outputs}:
+                    if (found := fingerprint(path / "**" / f"*{suffix}")) != MISSING:
+                        yield f"{name}/**/*{suffix}", found
+
+
+def no_copy_of(names: list[str]) -> str:
+    """Return why runs of a version cannot be executed any more."""
+    return (
+        f"{listed(names)} on {os.uname().nodename} is missing or has changed since the experiment "
+        "began, and the workspace has no copy. Restore it, or use quorumlab run to simulate with "
+        "today's files. If it is no input, add it to ignore=[...]"
+    )
+
+
+def _size_and_time(path: Path) -> list[int] | None:
+    try:
+        found = path.stat()
+    except OSError:
+        return None
+    return [found.st_size, found.st_mtime_ns]
