@@ -114,6 +114,8 @@ class Progress:
 
     The sentences under `warnings` are shown wherever the results are.
     """
+    files: Mapping[str, bytes] = field(default_factory=dict)
+    """Files to keep with a run that has reached its horizon, by relative path."""
     step: int | None = None
     """The step reached, if a model that times its own checkpoints has stopped before `to_step`."""
 
@@ -161,6 +163,8 @@ class ExecutionOptions:
     """Memory limit for the model's separate processes, in MiB."""
     times_checkpoints: bool = False
     """Whether `checkpoint.every` is null, which leaves them to the model; see `Progress.step`."""
+    is_checked: bool = False
+    """Whether to repeat this run, see `Model.checks_seed`."""
 
 
 class Rehearsal(NamedTuple):
@@ -178,6 +182,8 @@ class Model(ABC):
     """Base class of models. The engine derives tables, checks, plots and comparisons from it."""
 
     name: ClassVar[str]
+    checks_seed: ClassVar[bool] = False
+    """Whether the model repeats one run of an experiment, and sets `reproducible` in its details."""
     metrics: ClassVar[Mapping[str, Metric]] = {}
     """Metric descriptions. Runs may also report undeclared metrics."""
     series: ClassVar[tuple[str, ...]] = ()

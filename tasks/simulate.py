@@ -7,14 +7,17 @@ import queue
 import time
 from collections import deque
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
+from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.batches import Adaptation, make_batches, next_batch
 from quorumlab.tasks.execution.early_failure import EarlyFailure
@@ -61,6 +64,8 @@ def simulate(
             if missing := missing_runs(current, rows):
                 if dispatcher is None:
                     missing[0] = with_profiler(missing[0], session.config.profiling.kind)
+                    if not any("reproducible" in row.details for row in rows):
+                        missing = _with_check(missing)
                     executor = _start_executor(session, current, stack)
                     dispatcher = _Dispatcher(session, executor, orchestrator or Orchestrator())
                     stack.callback(dispatcher.close)
@@ -72,6 +77,8 @@ def simulate(
                 n_executed += len(missing)
             current = next_round(session, current, search, n_executed)
     remove_garbage(session.ledger, session.checkpoints, session.name)
+    if dispatcher is not None:
+        _warn_of_overwritten_files(session, rows)
     return dispatcher.effort() if dispatcher else Effort()
 
 
@@ -85,6 +92,23 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
         if not row.has_result or not has_detail:
             missing.append(run.spec)
     return missing
+
+
+def _with_check(specs: list[RunSpec]) -> list[RunSpec]:
+    """Have one run checked. It is of the last point, because the first often has less randomness."""
+    if not specs[0].model.checks_seed:
+        return specs
+    chosen = next(spec for spec in specs if spec.point == specs[-1].point)
+    return [replace(spec, is_checked=True) if spec is chosen else spec for spec in specs]
+
+
+def _warn_of_overwritten_files(session: Session, rows: Sequence[RunRow]) -> None:
+    files = RunFiles(session.workspace.folder)
+    if shared := files.written_by_several(rows):
+        session.warn(
+            f"Several runs wrote {listed(shared)}, so your folder has only the last one's. "
+            f"Each run's own files are in {files.folder}"
+        )
 
 
 def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -> Executor:

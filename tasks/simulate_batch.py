@@ -24,6 +24,7 @@ from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
+from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.signatures import signed, verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.simulation import Model
@@ -149,6 +150,10 @@ class _Work:
             with about_run(self._specs[item.run_key]):
                 self._fail(self._claims[item.run_key], item.message)
         else:
+            if item.files:  # first, so that no result lacks them
+                files = RunFiles(self._session.workspace.folder)
+                files.keep(item.run_key, item.next_step, item.files)
+                item = replace(item, files={})
             self._session.telemetry.segment(trace, item, self._specs[item.run_key])
             item = signed(item, self._specs[item.run_key].model)
             written = self._context.writer.submit(self._claims[item.run_key], item)

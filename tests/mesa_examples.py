@@ -32,8 +32,10 @@ for parameters, seed in runs:
         from mesa.experimental.devs import ABMSimulator
         parameters["simulator"] = ABMSimulator()
     model = getattr(importlib.import_module(module), name)(**parameters, seed=seed)
-    for _ in range(steps):
-        if model.running:
+    if name == "WolfSheep":  # its grass grows by scheduled events
+        parameters["simulator"].run_for(steps)
+    else:
+        while model.running and model.steps < steps:
             model.step()
     values = getattr(model, "datacollector", None)
     values = {} if values is None else {k: v[-1] for k, v in values.model_vars.items() if v}
@@ -131,6 +133,4 @@ def check_example(example: Example, python: Path, folder: Path) -> None:
     assert direct.returncode == 0, direct.stderr
     expected = pd.DataFrame(json.loads(direct.stdout))
     found = runs[list(expected)]
-    pd.testing.assert_frame_equal(
-        found, expected.where(expected.abs() < float("inf")), check_exact=True
-    )
+    pd.testing.assert_frame_equal(found, expected, check_exact=True)

@@ -6,8 +6,18 @@ model: external
 program: null # FILE.py:NAME, MODULE:NAME, a command with {parameters}, or a program
 python: null # interpreter that has the model's dependencies; null: quorumlab's
 parameters: {} # model arguments; omitted ones keep their defaults
+classes: {} # what builds an argument from nested parameters, such as {scenario: Scenario}
+seed_parameter: null # the parameter that takes the seed; null: one with a usual name
+seed_type: null # int, numpy, random or random_state; null: as annotated, or int
+check_seed: true # repeat one run in a fresh interpreter
+isolation: null # fork, process or none; null: fork where that is safe
 checkpoints: false # whether a program in another language can save its state
 metrics: {} # direction, unit and wording, such as {wait: {better: lower, unit: min}}
+
+collect:
+  attributes: [] # attributes of the model to read as metrics
+  names: [] # names for the values of a returned tuple
+  file: null # CSV or JSON file of results that each run writes
 
 simulation:
   steps: null # null: 100, or 1 for a function

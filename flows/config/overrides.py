@@ -20,7 +20,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.model_registry import model_names
-from quorumlab.sim_core.models.external.worker import parts_of
+from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.plugins import ENTRY_POINTS, offers
 from quorumlab.sim_core.runs.plan import Point
 

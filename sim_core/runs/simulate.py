@@ -47,6 +47,8 @@ class RunSpec:
     """Number of processes per simulation, if the executor supports partitions."""
     point: str = ""
     profile: ProfileKind = "off"
+    is_checked: bool = False
+    """See `Model.checks_seed`."""
     times_checkpoints: bool = False
 
     @property
@@ -92,6 +94,8 @@ class Segment:
     """See `Progress.details`."""
     series: Series = field(default_factory=dict)
     """Values from `first_step` on, of a model without entries of its own."""
+    files: Mapping[str, bytes] = field(default_factory=dict)
+    """See `Progress.files`."""
 
 
 def resident_mb() -> float:
@@ -153,6 +157,7 @@ def simulate_replicates(
         spec.checkpoint_every,
         spec.memory_mb,
         spec.times_checkpoints,
+        is_checked=spec.is_checked,
     )
     simulation = spec.model.start(spec.config, replicates, options)
 
@@ -218,6 +223,7 @@ def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: byte
         is_last=step == run.steps,
         resources=Resources(0.0, progress.cpu_seconds, progress.rss_mb),
         details=details,
+        files=progress.files,
     )
 
 

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
+import shutil
 import signal
 import subprocess
+import sys
 import tempfile
 import time
+import weakref
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cached_property
@@ -19,23 +23,30 @@ import psutil
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.messages import shortened
+from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.protocol import MAX_LINE_BYTES
+from quorumlab.sim_core.models.external.worker.text import MAX_BYTES
 
-WORKER = Path(__file__).with_name("worker.py")
+WORKER = Path(__file__).with_name("worker") / "__main__.py"
 POLL_SECONDS = 0.5
 """Interval between time and memory checks while waiting for the model."""
 MAX_SHOWN = 500
 """Maximum characters of the model's output to include in an error."""
 THREADS = dict.fromkeys(("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS"), "1")
 """One thread per process, because there is already one process per CPU."""
+DEFAULTS = THREADS | {"MPLBACKEND": "Agg"}
+"""Environment of a model, unless the user sets it. `plt.show()` must not wait for a window."""
 MAX_GROWTH_MB = 1_000
 """Memory growth since the first run above which the process is replaced."""
 MIB = 2**20
+MAX_OUTPUT_BYTES = 4 * MAX_BYTES
+"""Size of a run's printed output at which the older part is dropped."""
 
 
 class ModelProcess:
     """A worker for one program, which executes runs one after the other."""
 
-    def __init__(self, python: str, program: str) -> None:
+    def __init__(self, python: str | None, program: str, cwd: Path | None = None) -> None:
         """Start the worker.
 
         Raises:
@@ -43,17 +54,30 @@ class ModelProcess:
         """
         self._first_mb = self._growth_mb = 0.0
         self._output = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with the process
+        environment = DEFAULTS | os.environ | {"PYTHONHASHSEED": "0"}
+        if python is not None and parts_of(program) is None:
+            environment["PATH"] = self._path_with(python)
         try:
             self._process = subprocess.Popen(  # noqa: S603 - the user's own program
-                [python, "-u", str(WORKER), program],
+                [python or sys.executable, "-u", str(WORKER), program],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=self._output,
-                env=THREADS | os.environ | {"PYTHONHASHSEED": "0"},
+                env=environment,
+                cwd=cwd,
                 start_new_session=True,  # so that close() can kill the whole process group
             )
         except OSError as error:
             raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
+
+    def _path_with(self, python: str) -> str:
+        """Return a search path on which `python` and `python3` are this interpreter."""
+        folder, found = Path(tempfile.mkdtemp()), Path(shutil.which(python) or python).absolute()
+        weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
+        for name in ("python", "python3"):  # a link would lose the virtual environment
+            (folder / name).write_text(f'#!/bin/sh\nexec {shlex.quote(str(found))} "$@"\n')
+            (folder / name).chmod(0o700)
+        return os.pathsep.join([str(folder), *os.get_exec_path(), str(found.parent)])
 
     def is_usable(self, *, is_current: bool = False) -> bool:
         """Return whether the process is alive, within its growth limit and, optionally, up to date."""
@@ -69,7 +93,11 @@ class ModelProcess:
         Raises:
             ModelFailed: the model cannot be loaded.
         """
-        (description,) = self.ask({}, lambda: None)
+        try:
+            (description,) = self.ask({}, lambda: None)
+        except ModelFailed:
+            self.close()  # it holds half of an import
+            raise
         return description
 
     def ask(
@@ -95,7 +123,7 @@ class ModelProcess:
                 if "error" in response:
                     raise ModelFailed(self._with_output(response["error"]))
                 yield response
-                if finished and request:
+                if finished and request.get("isolation") == "none":
                     self._first_mb = self._first_mb or response["rss_mb"]
                     self._growth_mb = response["rss_mb"] - self._first_mb
                 if finished:
@@ -110,11 +138,14 @@ class ModelProcess:
     def _lines(self, poll: Callable[[], None], max_mb: float | None) -> Iterator[bytes]:
         assert self._process.stdout is not None
         pipe, parts, last_check = self._process.stdout.fileno(), list[bytes](), time.monotonic()
+        size = 0
         while True:
             is_ready = wait([pipe], POLL_SECONDS)
             poll()
             if time.monotonic() > last_check + POLL_SECONDS:
                 last_check = time.monotonic()
+                if os.fstat(self._output.fileno()).st_size > MAX_OUTPUT_BYTES:
+                    self._drop_old_output()
                 if max_mb is not None and (rss := self._memory_mb()) > max_mb:
                     raise ModelFailed(
                         f"the model's process used {rss:,.0f} MiB, more than limits.memory_mb={max_mb}"
@@ -127,6 +158,11 @@ class ModelProcess:
                     yield from lines[1:]
                     parts.clear()
                 parts.append(rest)
+                size = len(rest) if lines else size + len(rest)
+                if size > MAX_LINE_BYTES:
+                    raise ModelFailed(
+                        f"the model sent more than {MAX_LINE_BYTES // MIB} MiB at once"
+                    )
             if self._process.poll() is not None and not (is_ready and chunk):
                 return
 
@@ -136,14 +172,29 @@ class ModelProcess:
         with suppress(psutil.NoSuchProcess):
             worker = psutil.Process(self._process.pid)
             for process in (worker, *worker.children(recursive=True)):
-                with suppress(psutil.NoSuchProcess):
-                    rss += process.memory_info().rss
+                with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+                    memory = process.memory_full_info()  # forks share most of theirs
+                    rss += getattr(memory, "pss", memory.uss)
         return rss / MIB
+
+    def printed(self, most: int) -> bytes:
+        """Return the last bytes that the model has printed during this run."""
+        size = os.fstat(self._output.fileno()).st_size
+        return os.pread(self._output.fileno(), min(size, most), max(0, size - most))
+
+    def _drop_old_output(self) -> None:
+        """Cut the output short, while the model is paused so that none of the newest is lost."""
+        os.killpg(self._process.pid, signal.SIGSTOP)
+        try:
+            newest = self.printed(MAX_BYTES + 1)
+            self._output.truncate(0)
+            os.write(self._output.fileno(), newest)
+        finally:
+            os.killpg(self._process.pid, signal.SIGCONT)
 
     def _with_output(self, error: str) -> str:
         """Append the end of the model's output during this run to an error message."""
-        self._output.seek(0)
-        text = self._output.read().decode(errors="replace").strip()[-MAX_SHOWN:]
+        text = self.printed(4 * MAX_SHOWN).decode(errors="replace").strip()[-MAX_SHOWN:]
         return f"{error}\n  model output: {shortened(text, MAX_SHOWN)}" if text else error
 
     def close(self) -> None:

@@ -127,7 +127,6 @@ def test_functions_commands_and_programs(
         ("x = b'x' * 10**9; time.sleep(1000)", "MiB, more than limits.memory_mb=600"),
         ("return 'many'", "expected a dict of numbers, such as {{'sheep': 120}}, not 'many'"),
         ("return None", "not None"),
-        ("return {'a' * 65: 1}", "longer than 64 bytes"),
         ("print('to be seen'); 1 / 0", "model output: to be seen"),
     ],
 )
@@ -166,11 +165,13 @@ def test_nothing_is_left_when_the_engine_is_killed_in_compiled_code(
 ) -> None:
     """Which lets no other thread of Python run."""
     code = f"""
-from pathlib import Path
-from quorumlab.sim_core.models.external.process import ModelProcess
-how = "import re; open('pid', 'w').write(str(os.getpid())); re.match('(a*)*b', 'a' * 40)"
-request = {{"parameters": {{"how": how}}, "seed": 1, "steps": 3, "checkpoint_every": None, "resume": None}}
-list(ModelProcess({sys.executable!r}, "herd.py:Herd").ask(request, lambda: None))
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.config.overrides import choose_model, quoted
+from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.simulate import simulate
+how = "import re; open('{tmp_path}/pid', 'w').write(str(os.getpid())); re.match('(a*)*b', 'a' * 40)"
+plan = plan_runs(*compose_experiment([*choose_model("herd.py:Herd"), "parameters.how=" + quoted(how)]))
+list(simulate(plan.runs[0].spec))
 """
     engine = subprocess.Popen([sys.executable, "-c", code], cwd=tmp_path)
     file = tmp_path / "pid"

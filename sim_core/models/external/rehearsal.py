@@ -1,0 +1,87 @@
+"""The dry run of a user's model."""
+
+from __future__ import annotations
+
+import json
+import time
+from collections.abc import Callable
+from typing import Any
+
+from quorumlab.sim_core.models.external.parameters import call_of
+from quorumlab.sim_core.models.external.run import ExternalRun
+from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.simulation import ExecutionOptions, Progress, Rehearsal, Replicate
+
+TINY_SECONDS = 0.02
+"""Below this, a fork is a large part of a run."""
+
+
+def rehearse(
+    settings: ExternalSettings,
+    description: dict[str, Any],
+    seed: int,
+    after_step: Callable[[int], None],
+) -> Rehearsal:
+    """Execute runs with two seeds, and repeat one of them in a fresh interpreter."""
+
+    def run(seed: int, *, is_checked: bool) -> Progress:
+        options = ExecutionOptions(is_checked=is_checked)
+        started = ExternalRun(settings, Replicate(seed, 0), options)
+        return started.advance(settings.simulation.steps, after_step)[0]
+
+    began = time.perf_counter()
+    other = run(seed + 1, is_checked=False)
+    seconds = time.perf_counter() - began
+    one = run(seed, is_checked=True)
+    parameters = [
+        f"{name}={_format_value(value)}" for name, value in _shown(settings, description).items()
+    ]
+    metrics = [f"{k} undefined" if v is None else f"{k} {v:.4g}" for k, v in one.results.items()]
+    notes = [
+        ("model", name_of(settings.program)),
+        ("parameters", ", ".join(parameters) or "none"),
+        ("metrics", ", ".join(metrics)),
+        ("seed", _seed_note(one, other, call_of(settings, description).seed_parameter)),
+        ("one run", f"{seconds:.2g} s"),
+        *(("note", f"WARNING: {text}") for text in one.details.get("warnings", ())),
+    ]
+    would_pay = seconds < TINY_SECONDS or description.get("starts_slowly")
+    if would_pay and settings.isolation is None and "isolation" in description:
+        notes.append(("speed", "isolation=none is faster, if runs change no global state"))
+    return Rehearsal(seconds, other.state, tuple(notes))
+
+
+def _shown(settings: ExternalSettings, description: dict[str, Any]) -> dict[str, Any]:
+    """Return the parameters, with the defaults of objects that are built for the model."""
+    values: dict[str, Any] = dict(settings.parameters)
+    for name, nested in description.get("objects", {}).items():
+        if name in description.get("needed", ()) and isinstance(values.get(name), dict | None):
+            values[name] = nested["parameters"] | (values.get(name) or {})
+    return values
+
+
+def _seed_note(one: Progress, other: Progress, parameter: str | None) -> str:
+    how = f" (passed as {parameter})" if parameter else ""
+    if one.details.get("reproducible") is False:
+        return f"WARNING: two runs with the same seed differ{how}"
+    if _numbers(one) == _numbers(other):
+        return f"WARNING: another seed changes nothing, so all replicates may be identical{how}"
+    is_checked = "reproducible" in one.details
+    return ("two runs with the same seed agree" if is_checked else "not checked") + how
+
+
+def _numbers(run: Progress) -> object:
+    return run.results, {name: values.tobytes() for name, values in run.metrics.items()}
+
+
+def _format_value(value: Any) -> str:
+    """Format a value in command-line override syntax.
+
+    >>> _format_value({"noise": 0.1, "on": True, "names": ["a", None]})
+    '{noise: 0.1, on: true, names: [a, null]}'
+    """
+    if isinstance(value, dict):
+        return "{" + ", ".join(f"{key}: {_format_value(part)}" for key, part in value.items()) + "}"
+    if isinstance(value, list):
+        return "[" + ", ".join(map(_format_value, value)) + "]"
+    return value if isinstance(value, str) else json.dumps(value)

@@ -1,0 +1,78 @@
+"""Settings of a user's model."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import ClassVar, Literal
+
+from pydantic import Field, JsonValue
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.metrics import DeclaredMetrics
+from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.simulation import ModelSettings
+
+DEFAULT_STEPS = 100
+
+
+class CollectSection(Frozen):
+    """Where a model's results are, besides what it returns, collects or prints."""
+
+    attributes: list[str] = Field(default_factory=list)
+    """Attributes or methods of the model to read as metrics, such as `[served, queue.length]`."""
+    names: list[str] = Field(default_factory=list)
+    """Names for the values of a returned tuple. Defaults to those in the `return` statement."""
+    file: str | None = None
+    """A CSV or JSON file of results that each run writes. `*` and `**` match parts that vary."""
+
+
+class ExternalSettings(ModelSettings):
+    """Settings of a user's model."""
+
+    model: Literal["external"] = "external"
+    program: str = Field(min_length=1)
+    """`FILE.py:NAME` or `MODULE:NAME`: a function, or a class such as a Mesa model. Or a shell command with
+    `{parameters}`, or a program that implements the JSON lines protocol."""
+    python: str | None = None
+    """Python interpreter with the model's dependencies. Defaults to the active virtual environment."""
+    parameters: dict[str, JsonValue] = Field(default_factory=dict)
+    """Arguments passed to the model, apart from the seed."""
+    classes: dict[str, str] = Field(default_factory=dict)
+    """For an argument, the class or function that builds it from nested parameters: `NAME` in the
+    model's module, or `MODULE:NAME`. Defaults to the class of its annotation or default."""
+    seed_parameter: str | None = None
+    """The parameter that takes the seed, such as `config.run_number`. Usual names are detected."""
+    seed_type: Literal["int", "numpy", "random", "random_state"] | None = None
+    """Pass the seed as an integer, a NumPy `Generator`, a `random.Random` or a `RandomState`.
+    Defaults to the parameter's annotation, or an integer."""
+    check_seed: bool = True
+    """Whether one run is repeated in a fresh interpreter, to check that its seed decides its result."""
+    collect: CollectSection = CollectSection()
+    isolation: Literal["fork", "process", "none"] | None = None
+    """Where a run starts: in a fork of the imported model, in a new interpreter, or in the process of
+    earlier runs. Defaults to `fork`, or to `process` where forks are known to fail."""
+    checkpoints: bool = False
+    """Whether the model can save and restore its state. Detected for Python classes."""
+    code: str = Field("", json_schema_extra={"readOnly": True})
+    """Hash of the model's code and library versions. Filled in automatically."""
+
+
+class ExternalExperiment(ExternalSettings, ExperimentConfig):
+    """An experiment with a user's model."""
+
+    settings: ClassVar = ExternalSettings
+
+    metrics: DeclaredMetrics = Field(default_factory=dict)
+    """Direction, unit and wording of the model's metrics, by name: `{wait: lower}` or
+    `{wait: {better: lower, unit: min}}`. They never affect a run."""
+
+
+def name_of(program: str) -> str:
+    """Return a model's name without its directory.
+
+    >>> name_of("models/wolves.py:WolfSheep")
+    'wolves.py:WolfSheep'
+    """
+    parts = parts_of(program)
+    return program if parts is None else f"{Path(parts[0]).name}:{parts[1]}"

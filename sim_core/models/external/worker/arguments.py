@@ -1,0 +1,247 @@
+"""Describe a model's parameters, and turn the user's JSON values into its arguments."""
+
+from __future__ import annotations
+
+import copy
+import dataclasses
+import datetime as dt
+import enum
+import inspect
+import json
+import sys
+import types
+import typing
+from collections.abc import Mapping
+from inspect import Parameter
+from pathlib import PurePath
+from typing import Any
+
+from .hooks import is_from
+from .protocol import Unusable, Values
+from .source import source_of
+
+Parameters = dict[str, Parameter]
+EMPTY = Parameter.empty
+REPLACE = "_replace_"
+"""Key of a dictionary that replaces its default, and is not merged into it."""
+NUMBER_KEYS = "_number_keys_"
+"""Lists the keys of a dictionary that were not text before they became JSON."""
+MAX_DEPTH = 3
+SEED_TYPES = {"Generator": "numpy", "RandomState": "random_state", "Random": "random"}
+VALUE_MODULES = {"builtins", "typing", "collections", "inspect", "numpy", "pandas", "pathlib", "numbers", "decimal", "fractions", "datetime", "random", "os"}  # fmt: skip
+"""Their classes are values, which are not built from nested parameters."""
+
+
+def parameters_of(factory: Any) -> Parameters:
+    """Return the parameters of a function or class, with annotations evaluated."""
+    function = factory
+    is_ordinary = inspect.isclass(factory) and "__signature__" not in vars(factory)
+    if is_ordinary and inspect.isfunction(factory.__init__):  # not that of an inherited __new__
+        function = types.MethodType(factory.__init__, factory)
+    try:
+        found = inspect.signature(function).parameters.values()
+    except ValueError:  # compiled code
+        return {"keywords": Parameter("keywords", Parameter.VAR_KEYWORD)}
+    names = getattr(sys.modules.get(getattr(function, "__module__", "")), "__dict__", {})
+    parameters = {
+        each.name: each.replace(annotation=_evaluated(each.annotation, names))
+        for each in found
+        if each.kind is not each.VAR_POSITIONAL
+    }
+    for field in dataclasses.fields(factory) if dataclasses.is_dataclass(factory) else ():
+        if field.name in parameters and field.default_factory is not dataclasses.MISSING:
+            parameters[field.name] = parameters[field.name].replace(default=field)
+    return parameters
+
+
+def _evaluated(annotation: Any, names: Values) -> Any:
+    if not isinstance(annotation, (str, typing.ForwardRef)) and not typing.get_args(annotation):
+        return annotation
+    if isinstance(annotation, str):
+        annotation = annotation.removesuffix(" | None")  # which Python 3.9 cannot evaluate
+    try:
+        holder = types.SimpleNamespace(__annotations__={"value": annotation})
+        return typing.get_type_hints(holder, names)["value"]
+    except (
+        NameError,
+        TypeError,
+        SyntaxError,
+        AttributeError,
+    ):  # a name for type checkers, or prose
+        return EMPTY
+
+
+def inherited_by(factory: Any) -> list[str]:
+    """Return the parameters of base classes that a class leaves to its `**kwargs`."""
+    names: list[str] = []
+    source = ""
+    for base in getattr(factory, "__mro__", ()):
+        if base.__module__ in ("builtins", "mesa.model", "typing"):
+            break
+        parameters = parameters_of(base).values()
+        if source:
+            names += [each.name for each in parameters if each.name not in source]
+        if all(each.kind is not each.VAR_KEYWORD for each in parameters):
+            break
+        source += source_of(base.__init__)
+    return names
+
+
+def class_of(annotation: Any, default: Any) -> Any:
+    """Return the class of a default value, or else the only one that an annotation names."""
+    if default is not None and default is not EMPTY and not isinstance(default, dataclasses.Field):
+        return type(default)
+    if typing.get_origin(annotation) in (typing.Union, getattr(types, "UnionType", typing.Union)):
+        options = [each for each in typing.get_args(annotation) if each is not type(None)]
+        annotation = options[0] if len(options) == 1 else EMPTY
+    kind = typing.get_origin(annotation) or annotation
+    return kind if inspect.isclass(kind) else EMPTY
+
+
+def _is_object(kind: Any) -> bool:
+    is_value = kind.__module__.split(".")[0] in VALUE_MODULES
+    return not is_value and not issubclass(kind, (Mapping, enum.Enum, type))
+
+
+def is_plain(value: Any) -> bool:
+    """Return whether a value can be recorded as JSON."""
+    try:
+        json.dumps(value, allow_nan=False)
+    except (TypeError, ValueError):
+        return False
+    return not hasattr(value, "_fields")
+
+
+def describe(parameters: Parameters, depth: int = 0) -> Values:
+    """Return plain defaults, names without a default, other names, and the same of nested objects."""
+    found: Values = {"parameters": {}, "needed": [], "others": [], "objects": {}, "generators": {}}
+    for name, each in parameters.items():
+        if each.kind is each.VAR_KEYWORD:
+            found["takes_any"] = True
+            continue
+        kind = class_of(each.annotation, each.default)
+        if kind.__name__ in SEED_TYPES:
+            found["generators"][name] = SEED_TYPES[kind.__name__]
+        if _is_object(kind) and depth < MAX_DEPTH:
+            nested = found["objects"][name] = describe(parameters_of(kind), depth + 1)
+            nested["others"] += _settable(kind if each.default in (None, EMPTY) else each.default)
+            nested["is_optional"] = each.default is None
+        if each.default is EMPTY:
+            found["needed"].append(name)
+        elif is_plain(each.default):
+            found["parameters"][name] = each.default
+        else:
+            found["others"].append(name)
+    return found
+
+
+def _settable(holder: Any) -> list[str]:
+    """Return the attributes of a mere holder of settings: one without a constructor of its own."""
+    kind = holder if inspect.isclass(holder) else type(holder)
+    is_bare = kind.__init__ is object.__init__ and not issubclass(kind, tuple)
+    if not is_bare and kind.__name__ not in ("Namespace", "SimpleNamespace"):
+        return []
+    return [name for name in dir(holder) if not name.startswith("_")]
+
+
+def call(factory: Any, parameters: Parameters, given: Values, classes: Values) -> Any:
+    """Call a function or class with the given values. `classes` has makers of arguments by name."""
+    arguments = {}
+    for name, value in given.items():
+        each = parameters.get(name) or Parameter("any", Parameter.KEYWORD_ONLY)
+        if name in classes:
+            arguments[name] = _build(classes[name], EMPTY, value)
+        else:
+            arguments[name] = converted(value, each.default, each.annotation)
+    ordered = [each for each in parameters.values() if each.kind is each.POSITIONAL_ONLY]
+    positional = [arguments.pop(each.name, each.default) for each in ordered]
+    return factory(*positional, **arguments)
+
+
+def converted(value: Any, default: Any, annotation: Any = EMPTY) -> Any:
+    """Return a JSON value as the type that its default or annotation has.
+
+    >>> converted([[1, 2]], ((0, 0), (4, 4))), converted({"2": 0.9}, {1: 0.2, 2: 0.5})
+    (((1, 2),), {1: 0.2, 2: 0.9})
+    """
+    if isinstance(default, dataclasses.Field) and callable(default.default_factory):
+        default = default.default_factory()
+    kind = class_of(annotation, default)
+    if type(value) is dict:
+        return _build(kind, default, value) if _is_object(kind) else _mapping(value, default)
+    if type(value) is list:
+        return _sequence(value, kind, default, annotation)
+    if issubclass(kind, enum.Enum) and value is not None:
+        return kind[value] if value in kind.__members__ else kind(value)
+    if isinstance(value, str) and issubclass(kind, dt.date):
+        return kind.fromisoformat(value)
+    is_from_text = issubclass(kind, PurePath) or kind.__name__ in ("Decimal", "Fraction")
+    return kind(str(value)) if is_from_text and value is not None else value
+
+
+def _sequence(values: list[Any], kind: Any, default: Any, annotation: Any) -> Any:
+    containers = (list, tuple, set, frozenset)
+    examples = list(default) if isinstance(default, containers) else []
+    hints = set(typing.get_args(annotation)) - {..., type(None)}
+    hint = hints.pop() if len(hints) == 1 else EMPTY
+    if hint is not EMPTY and typing.get_origin(annotation) not in containers:  # Optional[...]
+        return _sequence(values, kind, default, hint)
+    example = examples[0] if len(set(map(type, examples))) == 1 else EMPTY
+    if example is not EMPTY and not isinstance(example, containers):
+        example, hint = EMPTY, type(example)  # an item takes the type, but no values
+    items = [converted(value, example, hint) for value in values]
+    if is_from(kind, "numpy"):
+        is_float = getattr(getattr(default, "dtype", None), "kind", "") == "f"
+        return sys.modules["numpy"].array(items, dtype=default.dtype if is_float else None)
+    if hasattr(kind, "_fields"):
+        return kind(*items)
+    return kind(items) if kind in containers else items
+
+
+def key_text(key: Any) -> str:
+    """Return a dictionary's key as JSON writes it."""
+    if isinstance(key, (str, int, float)) or key is None:
+        return str(next(iter(json.loads(json.dumps({key: 0})))))
+    return str(getattr(key, "name", key))
+
+
+def _mapping(given: Values, default: Any) -> Any:
+    known = default if isinstance(default, Mapping) else {}
+    keys = {text: json.loads(text) for text in given.get(NUMBER_KEYS, ())}
+    if known and all(type(key) is int for key in known):
+        keys.update({text: int(text) for text in given if text.lstrip("-").isdigit()})
+    keys.update({key.name: key for key in known if isinstance(key, enum.Enum)})
+    keys.update({key_text(key): key for key in known})
+    merged = copy.copy(known) if isinstance(known, dict) else dict(known)
+    if given.get(REPLACE):
+        merged.clear()
+    for text, value in given.items():
+        if text not in (REPLACE, NUMBER_KEYS):
+            key = keys.get(text, text)
+            merged[key] = converted(value, merged.get(key, EMPTY))
+    return merged
+
+
+def _build(kind: Any, default: Any, given: Values) -> Any:
+    """Return an object with the given values, and otherwise those of the default object."""
+    has_default = default is not None and default is not EMPTY
+    if inspect.isclass(kind) and _settable(default if has_default else kind):
+        holder = copy.copy(default) if has_default else kind()
+        for name, value in given.items():
+            setattr(holder, name, converted(value, getattr(holder, name, EMPTY)))
+        return holder
+    parameters = parameters_of(kind)
+    if not has_default:
+        return call(kind, parameters, given, {})
+    kept = {name: getattr(default, name) for name in parameters if hasattr(default, name)}
+    if _plain_state(kind(**kept)) != _plain_state(default):
+        raise Unusable(
+            f"cannot tell how the default {kind.__name__} was made, so it cannot be changed. To build a "
+            f"new one from your values alone, set classes.PARAMETER={kind.__name__}"
+        )
+    changed = {name: converted(value, kept.get(name, EMPTY)) for name, value in given.items()}
+    return kind(**{**kept, **changed})
+
+
+def _plain_state(holder: Any) -> Values:
+    return {k: v for k, v in getattr(holder, "__dict__", {}).items() if is_plain(v)}

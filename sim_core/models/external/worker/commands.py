@@ -1,0 +1,213 @@
+"""Models in any language: shell commands, and programs that answer requests themselves."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import shlex
+import string
+import subprocess
+import sys
+from collections import deque
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Any
+
+from .arguments import EMPTY, converted
+from .code import code_of_command
+from .protocol import MAX_LINE_BYTES, Unusable, Values
+from .report import Report
+from .text import MAX_BYTES, ResultFile, parse_printed
+
+CHUNK_BYTES = 2**13
+REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
+BRACES = "For a command that only prints or writes its results, put parameters in braces: {seed}"
+
+
+def fill(template: str, values: Values) -> tuple[str, dict[str, str]]:
+    """Return a shell command, and the variables that it needs.
+
+    A value with special characters travels in a variable, which the shell never reads as code.
+
+    >>> fill('sim {rate:.2f} "{city}"', {"rate": 0.5, "city": "New York"})
+    ('sim 0.50 "${QUORUMLAB_0}"', {'QUORUMLAB_0': 'New York'})
+    """
+    command = ""
+    variables: dict[str, str] = {}
+    for literal, field, form, _ in string.Formatter().parse(template):
+        command += literal
+        if field is None:
+            continue
+        text = _formatted(field, form, values)
+        if shlex.quote(text) != text:
+            name = f"QUORUMLAB_{len(variables)}"
+            variables[name] = text
+            text = {'"': "${%s}", "'": "'\"${%s}\"'"}.get(_open_quote(command), '"${%s}"') % name
+        command += text
+    return command, variables
+
+
+def _formatted(field: str, form: str | None, values: Values) -> str:
+    value: Any = values
+    try:
+        for part in field.split("."):
+            value = value[part]
+        return format(value, form or "") if form or isinstance(value, str) else json.dumps(value)
+    except (LookupError, TypeError, ValueError) as error:
+        raise Unusable(f"cannot fill in {{{field}}} from {value!r:.100}: {error}") from error
+
+
+def _open_quote(command: str) -> str:
+    """Return the quote or bracket that is open at the end of a shell command."""
+    opened, is_escaped = [""], False
+    for mark in re.findall(r"\$\(|.", command, re.DOTALL):
+        inside = opened[-1]
+        if is_escaped or (inside == "'" and mark != "'"):
+            is_escaped = False
+        elif mark == {"(": ")", "$(": ")"}.get(inside, inside):
+            opened.pop()
+        elif mark in ("$(", "`") or (inside != '"' and mark in "'\"("):
+            opened.append(mark)
+        else:
+            is_escaped = mark == "\\"
+    return opened[-1]
+
+
+class Command:
+    """A shell command with the names of parameters in braces."""
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+
+    def describe(self) -> Values:
+        """Return the command's parameters."""
+        names = {
+            name.split(".")[0] for _, name, _, _ in string.Formatter().parse(self.text) if name
+        }
+        return {"kind": "command", "needed": sorted(names), **code_of_command(self.text)}
+
+    def execute(self, request: Values) -> Iterator[Values]:
+        """Run the command and yield its metrics.
+
+        Raises:
+            Unusable: the command failed or reported no number.
+        """
+        values = converted(request["parameters"], EMPTY)
+        values[request["seed_parameter"] or "seed"] = request["seed"]
+        pattern, report = request["collect"]["file"], Report()
+        file = ResultFile(pattern) if pattern else None
+        printed = _run(*fill(self.text, values), report)
+        found = file.read(report) if file else parse_printed(printed, report)
+        metrics = report.flatten(found, has_series=True)
+        if not metrics:
+            raise Unusable(
+                'the command reported no number. Print a JSON object such as {"wait": 2.5} or lines such '
+                "as 'wait: 2.5', or name a CSV or JSON file that it writes: collect.file=results.csv"
+            )
+        yield report.done(metrics)
+
+
+def _run(command: str, variables: dict[str, str], report: Report) -> str:
+    """Run a command, pass on what it prints, and return the end of that."""
+    chunks: deque[bytes] = deque()
+    size = kept = 0
+    shell, environment = ["/bin/sh", "-c", command], {**os.environ, **variables}
+    with subprocess.Popen(shell, stdout=subprocess.PIPE, env=environment) as process:  # noqa: S603
+        assert process.stdout is not None
+        while chunk := os.read(process.stdout.fileno(), CHUNK_BYTES):
+            sys.stderr.buffer.write(chunk)
+            chunks.append(chunk)
+            size, kept = size + len(chunk), kept + len(chunk)
+            while kept > MAX_BYTES:
+                kept -= len(chunks.popleft())
+    if process.returncode != 0:
+        raise Unusable(f"exit code {process.returncode} from {command}")
+    text = b"".join(chunks).decode(errors="replace")
+    if kept == size:
+        return text
+    report.warn(f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.")
+    return text.partition("\n")[2]
+
+
+class Program:
+    """A program that implements the JSON lines protocol."""
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+        self.process: subprocess.Popen[bytes] | None = None
+
+    def describe(self) -> Values:
+        """Return the program's capabilities."""
+        found = {"kind": "program", "takes_any": True, "is_stepwise": True}
+        return {**found, **code_of_command(self.text)}
+
+    def execute(self, request: Values) -> Iterator[Values]:
+        """Yield the program's responses. Its process is reused, except with `isolation=process`.
+
+        Raises:
+            Unusable: the program exited early or sent an invalid response.
+        """
+        if request["isolation"] == "process":
+            self._stop()
+        report = Report()
+        try:
+            for line in self._ask({key: request[key] for key in REQUEST_KEYS}):
+                response = _response(line, request["steps"], report)
+                yield response
+                if "done" in response or "error" in response:
+                    return
+            raise Unusable(f"the program ended without an answer. {BRACES}")
+        except Unusable:
+            self._stop()
+            raise
+
+    def _ask(self, request: Values) -> Iterator[bytes]:
+        is_new, has_answered = self.process is None, False
+        if self.process is None:
+            pipe = subprocess.PIPE
+            self.process = subprocess.Popen(shlex.split(self.text), stdin=pipe, stdout=pipe)  # noqa: S603
+        assert self.process.stdin is not None
+        assert self.process.stdout is not None
+        with suppress(BrokenPipeError):
+            self.process.stdin.write(json.dumps(request).encode() + b"\n")
+            self.process.stdin.flush()
+        while line := self.process.stdout.readline(MAX_LINE_BYTES):
+            has_answered = True
+            yield line
+        if not is_new and not has_answered:  # it ended after its last run
+            self._stop()
+            yield from self._ask(request)
+
+    def _stop(self) -> None:
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait()
+        self.process = None
+
+
+def _response(line: bytes, steps: int, report: Report) -> Values:
+    """Return a program's line as a response of the worker."""
+    try:
+        found = json.loads(line)
+    except ValueError:
+        found = None
+    if not isinstance(found, dict) or found.keys().isdisjoint(("metrics", "checkpoint", "error")):
+        shown = line[:200].decode(errors="replace").strip()
+        raise Unusable(
+            f'expected an answer such as {{"done": true, "metrics": {{...}}}}, not {shown!r}. {BRACES}'
+        )
+    if "error" in found:
+        return {"error": str(found["error"])}
+    step = found.get("step", steps)
+    if step not in range(steps + 1):
+        raise Unusable(f"the program reported step {step!r:.20}, but steps go from 1 to {steps}")
+    if "checkpoint" in found:
+        return {"step": int(step), "checkpoint": found["checkpoint"]}
+    metrics = report.flatten(found["metrics"])
+    if not metrics:
+        raise Unusable(f'expected metrics such as {{"sheep": 120}}, not {found["metrics"]!r:.100}')
+    return {
+        "step": int(step),
+        **(report.done(metrics) if found.get("done") else {"metrics": metrics}),
+    }

@@ -1,0 +1,41 @@
+"""What the worker's modules share: messages, and the errors that they turn into."""
+
+from __future__ import annotations
+
+import os
+import traceback
+from pathlib import Path
+from typing import Any
+
+Values = dict[str, Any]
+STDLIB = str(Path(os.__file__).parent)
+WORKER = str(Path(__file__).parent)
+MAX_LINE_BYTES = 2**30
+"""Limit of one answer. Checkpoints are the longest."""
+MAX_ERROR = 2_000
+MAX_FRAMES = 20
+
+
+class Unusable(Exception):
+    """The model cannot be run like this. The message says what to do."""
+
+
+class NeedsWrapper(Unusable):
+    """The worker does not know how to run the model, or where its results are."""
+
+
+def is_own_file(file: str) -> bool:
+    """Return whether a file belongs to the model, not to Python, a library or the worker."""
+    is_library = any(part in file for part in ("site-packages", "dist-packages"))
+    return not is_library and not file.startswith((STDLIB, WORKER, "<"))
+
+
+def format_error(raised: BaseException) -> str:
+    """Format an exception with the traceback frames that belong to the model."""
+    if isinstance(raised, Unusable):
+        return str(raised)
+    error = raised.__cause__ if isinstance(raised.__cause__, StopIteration) else raised
+    text = f"{type(error).__name__}: {error}".rstrip(": ")[:MAX_ERROR]
+    frames = traceback.extract_tb(error.__traceback__)
+    own = [f for f in frames if not f.filename.startswith(("<frozen", STDLIB, WORKER))]
+    return "\n".join([text, *("  {}:{} in {}: {}".format(*frame) for frame in own[-MAX_FRAMES:])])

@@ -1,0 +1,174 @@
+"""A model that is written in Python, from its import to the last response of a run."""
+
+from __future__ import annotations
+
+import importlib
+import os
+import re
+import sys
+import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from .arguments import describe, parameters_of
+from .code import code_of_modules
+from .collectors import watch_collectors
+from .loading import ImportedTwice, ImportWatch, find, forget, load, locate, own_modules, parts_of
+from .protocol import WORKER, NeedsWrapper, Unusable, Values
+from .report import Report
+from .returned import metrics_of, unpacked
+from .seeds import Seeds, seed_as
+from .shapes import Finished, Function, shape_of
+from .stepping import Driver, run_steps
+from .text import ResultFile, read_printed
+
+NOT_FORKED = ("duckdb", "grpc", "jax", "jpype", "juliacall", "mpi4py", "polars", "tensorflow")
+"""Libraries whose threads a fork would lose."""
+STOPS = re.compile(r"\.running = (?!True)|(?:self|model)\.stop\(\)")
+PRINTED = 2
+"""Descriptor of the file that takes what the model prints."""
+WRAPPER = """{reason}.
+A few lines can tell quorumlab how to run it. Adapt these, save them as {file}, and use --model {file}:run
+
+    from {module} import {name}
+
+    def run({signature}):
+        model = {name}({arguments})
+        ...  # run it as you do by hand
+        return {{"wait": model.wait}}  # your results"""
+
+
+class PythonModel:
+    """A function or class, named as `FILE.py:NAME` or `MODULE:NAME`."""
+
+    def __init__(self, target: str) -> None:
+        self.target, self.folder = target, Path.cwd()
+        self.location, self.name = parts_of(target) or ("", "")
+        self.module_name = ""
+        self.shape: Function | None = None
+        self.seeds = Seeds()
+        watch_collectors()
+
+    def _load(self) -> Any:
+        self.module_name = self.module_name or locate(self.location)
+        return load(self.location, self.module_name)
+
+    def describe(self) -> Values:
+        """Import the model and return its parameters and capabilities.
+
+        What is under `known` comes back with each request, because a fresh interpreter needs it.
+        """
+        with ImportWatch() as watch:
+            module = self._load()
+        own, used = own_modules(self.module_name), self.seeds.used()
+        is_shared = not (used or watch.makers & own.keys() or watch.has_open_files())
+        with self._showing_wrapper():
+            self.shape = shape_of(module, self.name)
+        found = self.shape.describe()
+        files = filter(Path.is_file, map(Path, own.values()))
+        source = "\n".join(file.read_text("utf-8", "replace") for file in files)
+        can_fork = sys.platform != "darwin" and sys.modules.keys().isdisjoint(NOT_FORKED)
+        return {
+            **found,
+            "known": dict(found.get("known", {}), used=used, anew=[] if is_shared else list(own)),
+            "isolation": "fork" if can_fork else "process",
+            "starts_slowly": not (can_fork and is_shared) or "numba" in sys.modules,
+            "words": sorted(set(re.findall(r"\w+", source))),
+            "stops": bool(STOPS.search(source)),
+            **code_of_modules(),
+        }
+
+    def _prepare(self, request: Values) -> Function:
+        """Seed the generators, and import the model if this run cannot use an earlier import."""
+        self.seeds.start(request["seed"])
+        known = request["known"]
+        if self.shape is not None and (not known["anew"] or request["isolation"] == "none"):
+            return self.shape
+        os.chdir(self.folder)
+        for name in known["anew"]:
+            forget(name)
+        try:
+            module = self._load()
+        except Exception as error:
+            if self.shape is None:
+                raise
+            raise ImportedTwice from error
+        self.seeds.after_import(known["used"])
+        return shape_of(module, self.name)
+
+    def execute(self, request: Values) -> Iterator[Values]:
+        """Yield the metrics of each step and checkpoints, if the model has any, and its results."""
+        shape, collect = self._prepare(request), request["collect"]
+        file = ResultFile(collect["file"]) if collect["file"] else None
+        printed_from = os.fstat(PRINTED).st_size
+        classes = {name: self._find(place) for name, place in request["classes"].items()}
+        with self._showing_wrapper():
+            started = shape.start(_with_seed(request), dict(request, classes=classes))
+            if isinstance(started, Driver):
+                yield from run_steps(started, request)
+                report, metrics = started.report, started.final()
+                end = {"length": started.length, "is_running": started.running}
+            else:
+                report, end = Report(), {}
+                value = unpacked(started.value, collect["names"], shape.names)
+                metrics = metrics_of(
+                    value, started.model, collect["attributes"], shape.parameters, report
+                )
+            is_call = isinstance(started, Finished)
+            if file is not None:
+                metrics.update(report.flatten(file.read(report), has_series=is_call))
+            elif not metrics and is_call:
+                printed = read_printed(PRINTED, printed_from, report)
+                metrics = report.flatten(printed, has_series=True)
+                report.warn("The model returns no number, so metrics are read from what it prints.")
+            if not metrics:
+                raise NeedsWrapper(
+                    f"{self.name} reported no number. If its results are in attributes or in a file, "
+                    "set collect.attributes=[NAME,...] or collect.file=results.csv"
+                )
+        yield {**report.done(metrics), **end}
+
+    def _find(self, place: str) -> Any:
+        module, _, name = place.rpartition(":")
+        return find(importlib.import_module(module or self.module_name), name)
+
+    @contextmanager
+    def _showing_wrapper(self) -> Iterator[None]:
+        """Add a wrapper to errors that come from how the model is called, not from the model."""
+        try:
+            yield
+        except NeedsWrapper as error:
+            raise Unusable(self._wrapper(str(error))) from error
+        except TypeError as error:
+            raised_in = traceback.extract_tb(error.__traceback__)[-1].filename
+            if not raised_in.startswith(WORKER) or "argument" not in str(error):
+                raise
+            raise Unusable(self._wrapper(f"TypeError: {error}")) from error
+
+    def _wrapper(self, reason: str) -> str:
+        name, module = self.name.split(".")[0], sys.modules[self.module_name]
+        found = describe(parameters_of(getattr(module, name)))
+        needed, defaults = found["needed"], found["parameters"]
+        root = Path(sys.path[0])
+        return WRAPPER.format(
+            reason=reason,
+            file=os.path.relpath(root / "wrapper.py", self.folder),
+            module=self.module_name,
+            name=name,
+            signature=", ".join([*needed, *(f"{k}={v!r}" for k, v in defaults.items())]),
+            arguments=", ".join(f"{each}={each}" for each in (*needed, *defaults)),
+        )
+
+
+def _with_seed(request: Values) -> Values:
+    """Return the parameters with the seed at its place, which may be nested."""
+    given: Values = request["parameters"]
+    if request["seed_parameter"]:
+        *path, name = request["seed_parameter"].split(".")
+        place = given
+        for part in path:
+            place = place.setdefault(part, {})
+        place[name] = seed_as(request["seed_type"], request["seed"])
+    return given

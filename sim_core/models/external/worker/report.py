@@ -1,0 +1,171 @@
+"""Turn whatever a model reports into named numbers and series."""
+
+from __future__ import annotations
+
+import dataclasses
+import math
+from collections import deque
+from collections.abc import Iterator, Sequence
+from numbers import Real
+from typing import Any
+
+from .protocol import Unusable, Values
+
+MAX_DEPTH = 5
+MAX_NESTED = 200
+"""Entries of a nested mapping. A larger one is data, not a set of metrics."""
+MAX_SERIES = 1_000_000
+MAX_LISTED = 8
+
+
+def number_of(value: Any) -> float | None:
+    """Convert a Python, NumPy or PyTorch scalar to float. Return None for anything else."""
+    if isinstance(value, (float, int)):
+        return float(value)
+    kind = type(value).__name__
+    if value is None or kind in ("NAType", "MaskedConstant"):
+        return math.nan
+    if getattr(value, "shape", None) == () and kind not in ("datetime64", "timedelta64"):
+        value = value.item()
+    is_number = (isinstance(value, Real) and kind != "timedelta64") or kind == "Decimal"
+    return float(value) if is_number else None
+
+
+def listed(names: Sequence[str]) -> str:
+    """Join the first few names."""
+    return ", ".join(names[:MAX_LISTED]) + (" and others" if len(names) > MAX_LISTED else "")
+
+
+class Report:
+    """The metrics of a run, and what must be said about them.
+
+    >>> report = Report()
+    >>> report.flatten({"wait": {"mean": 2}, "queue": [1, 3], "city": "Rome"}, has_series=True)
+    {'wait.mean': 2.0, 'queue': 3.0}
+    >>> report.series, list(report.dropped)
+    ({'queue': [1.0, 3.0]}, ['city'])
+    """
+
+    def __init__(self) -> None:
+        self.series: dict[str, list[float]] = {}
+        self.dropped: set[str] = set()
+        self.warnings: list[str] = []
+        self.tables: dict[str, str] = {}
+        """CSV files to keep with the run, by name."""
+
+    def warn(self, text: str) -> None:
+        """Say something beside the results, once."""
+        if text not in self.warnings:
+            self.warnings.append(text)
+
+    def flatten(self, value: Any, *, has_series: bool = False) -> Values:
+        """Return the numbers in a value by name. A series is kept, and gives its last value.
+
+        Raises:
+            Unusable: two values have the same name.
+        """
+        metrics = {}
+        for path, found in _leaves(value, ()) if value is not None else ():
+            name = ".".join(path) or "result"
+            if name in metrics:
+                raise Unusable(f"the model reports two metrics named {name!r}: rename one")
+            if isinstance(found, float):
+                metrics[name] = found
+            elif found is not None and has_series:
+                self.series[name] = found or [math.nan]
+                metrics[name] = self.series[name][-1]
+            else:
+                self.dropped.add(name)
+        return metrics
+
+    def done(self, metrics: Values) -> Values:
+        """Return the last response of a run."""
+        if dropped := sorted(self.dropped - metrics.keys()):
+            self.warn(f"Not kept, because they are not numbers or too many: {listed(dropped)}.")
+        if long := [name for name, values in self.series.items() if len(values) > 1]:
+            self.warn(
+                f"The name of a series stands for its last value: {listed(long)}. "
+                f"For all its values, ask for mean({long[-1]}) or max({long[-1]})."
+            )
+        extras = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
+        return {"done": True, "metrics": metrics, **extras}
+
+
+def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
+    """Yield each part's path with a number, a list of numbers, or None if it is neither."""
+    number = number_of(value)
+    if number is not None or len(path) > MAX_DEPTH:
+        yield path, number
+        return
+    fields = fields_of(value)
+    if fields is None:
+        items = _items(value)
+        if items is None or len(items) > MAX_SERIES:
+            yield path, None
+            return
+        numbers = [number_of(item) for item in items]
+        if None not in numbers:
+            yield path, numbers
+            return
+        fields = _columns(items)
+    if fields is None or (path and len(fields) > MAX_NESTED):
+        yield path, None
+        return
+    for key, part in fields:
+        name = ".".join(map(str, key)) if isinstance(key, tuple) else str(key)
+        yield from _leaves(part, (*path, name))
+
+
+def fields_of(value: Any) -> list[tuple[Any, Any]] | None:
+    """Return the named parts of a mapping, record or table, or None for other values."""
+    kind = type(value)
+    if hasattr(kind, "iloc") and value.ndim == 1:  # pandas: labels are names, other indexes order
+        is_labelled = len(value) and all(map(is_label, value.index)) and value.index.is_unique
+        return list(value.items()) if is_labelled else None
+    if hasattr(kind, "iloc") and len(value) == 1:
+        return [(name, column.iloc[0]) for name, column in value.items()]
+    if hasattr(kind, "items"):
+        return list(value.items())
+    if dataclasses.is_dataclass(kind):
+        return [(field.name, getattr(value, field.name)) for field in dataclasses.fields(kind)]
+    if hasattr(kind, "_fields"):
+        return list(zip(value._fields, value))
+    for method in ("model_dump", "to_pydict", "to_dict"):
+        if hasattr(kind, method):
+            return fields_of(getattr(value, method)())
+    return None
+
+
+def is_label(key: Any) -> bool:
+    """Return whether the key of a row is a name, and not a number or date."""
+    return isinstance(key, str) and (
+        key.endswith("%") or sum(map(str.isalpha, key)) > 2 * key[:1].isdigit()
+    )
+
+
+def _items(value: Any) -> list[Any] | None:
+    is_array = len(getattr(value, "shape", None) or ()) == 1
+    return list(value) if is_array or isinstance(value, (list, tuple, deque, range)) else None
+
+
+def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
+    rows = []
+    for record in records:
+        fields = fields_of(record)
+        if fields is None:
+            return None
+        rows.append(dict(fields))
+    names = dict.fromkeys(name for row in rows for name in row)
+    return [(name, [row.get(name) for row in rows]) for name in names]
+
+
+def summarise(values: Sequence[Any]) -> Values | str:
+    """Return mean, minimum and maximum of the agents that have a value, or text if it is no number."""
+    numbers = []
+    for number in map(number_of, values):
+        if number is None:
+            return "not a number"
+        if not math.isnan(number):
+            numbers.append(number)
+    numbers = numbers or [math.nan]
+    return {"mean": sum(numbers) / len(numbers), "min": min(numbers), "max": max(numbers)}

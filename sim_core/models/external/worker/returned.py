@@ -1,0 +1,81 @@
+"""Find the results of a model that runs in one call."""
+
+from __future__ import annotations
+
+import inspect
+import itertools
+from collections.abc import Collection, Sequence
+from typing import Any
+
+from .attributes import all_attributes, named_attributes
+from .collectors import collectors_of, newest
+from .hooks import is_from
+from .protocol import NeedsWrapper, Unusable, Values
+from .report import MAX_SERIES, Report
+from .stepping import FROM_ATTRIBUTES
+
+
+def unpacked(value: Any, given: Sequence[str], in_source: Sequence[str]) -> Any:
+    """Return a tuple as a mapping, a generator as a list, and AgentPy's output as its results.
+
+    Raises:
+        Unusable: the number of names is wrong, or the value is a SimPy process.
+    """
+    if inspect.isgenerator(value):
+        items = list(itertools.islice(value, 1))
+        if items and is_from(type(items[0]), "simpy"):
+            raise NeedsWrapper("the model is a SimPy process, which an environment must run")
+        return items + list(itertools.islice(value, MAX_SERIES))
+    if is_from(type(value), "agentpy") and isinstance(value, dict):
+        tables = [*value.get("variables", {}).values(), value.get("reporters", {})]
+        return {name: part for table in tables for name, part in table.items() if name != "seed"}
+    if given:
+        parts = (
+            list(value)
+            if isinstance(value, (tuple, list)) or getattr(value, "ndim", 0)
+            else [value]
+        )
+        if len(parts) != len(given):
+            raise Unusable(
+                f"collect.names has {len(given)} names, but the model returned {len(parts)} values"
+            )
+        return dict(zip(given, parts))
+    if type(value) is tuple or (type(value) is list and in_source and all(in_source)):
+        names = in_source if len(in_source) == len(value) else [""] * len(value)
+        return {names[index] or f"result.{index}": part for index, part in enumerate(value)}
+    return value
+
+
+def metrics_of(
+    value: Any, model: Any, attributes: Sequence[str], parameters: Collection[str], report: Report
+) -> Values:
+    """Return the numbers in a returned value or, if it has none, in the object that was run."""
+    holder = value if model is None else model
+    metrics = report.flatten(named_attributes(holder, attributes), has_series=True)
+    metrics.update(report.flatten(value, has_series=True))
+    for each in (value, model):
+        if not metrics and hasattr(each, "__dict__"):
+            metrics = report.flatten(_held_by(each, parameters, report), has_series=True)
+    if hasattr(value, "__dict__"):
+        report.dropped.discard("result")
+    return metrics
+
+
+def _held_by(model: Any, parameters: Collection[str], report: Report) -> Any:
+    if is_from(type(model), "mesa"):
+        clocks = [(model, "steps"), (model, "time"), (getattr(model, "schedule", None), "steps")]
+        if not any(getattr(owner, name, 0) for owner, name in clocks):
+            report.warn(
+                "The Mesa model has taken no step. To have it stepped, name its class in --model."
+            )
+    if callable(getattr(model, "metrics", None)):
+        return model.metrics()
+    collected = {
+        name: {**newest(each), **each.model_vars} for name, each in collectors_of(model).items()
+    }
+    if collected:
+        return collected if len(collected) > 1 else collected.popitem()[1]
+    found = all_attributes(model, parameters, report, has_series=True)
+    if found:
+        report.warn(FROM_ATTRIBUTES)
+    return found

@@ -1,0 +1,163 @@
+"""Answer requests, each run in a process of its own.
+
+The watcher starts the server, which imports the model and forks once for each run.
+"""
+
+from __future__ import annotations
+
+import atexit
+import gc
+import io
+import json
+import os
+import resource
+import select
+import signal
+import sys
+import tempfile
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import IO, NoReturn, Union
+
+from .commands import Command, Program
+from .loading import ImportedTwice, parts_of
+from .protocol import WORKER, Values, format_error
+from .python_model import PythonModel
+
+Model = Union[PythonModel, Command, Program]
+ANSWERED = 117
+"""Exit code of a run's process that has answered. A model may itself exit with 0."""
+ONCE = "--once"
+RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
+
+
+def main(target: str, mode: str = "") -> None:
+    """Answer requests until stdin ends. An empty request asks for the model's description."""
+    if mode != ONCE:
+        start_watcher()
+    responses, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), "rb")
+    os.dup2(2, 1)
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    model = model_of(target)
+    for line in requests:
+        request = json.loads(line)
+        if mode == ONCE:
+            answer_and_exit(model, request, responses)
+        if not request or not isinstance(model, PythonModel) or request["isolation"] == "none":
+            send(responses, answer(model, request, responses))
+        else:
+            isolate(model, request, responses)
+
+
+def model_of(target: str) -> Model:
+    """Return the model that a target names, without loading it."""
+    if parts_of(target) is not None:
+        return PythonModel(target)
+    return Command(target) if "{" in target else Program(target)
+
+
+def isolate(model: PythonModel, request: Values, responses: IO[bytes]) -> None:
+    """Answer in a child process. If that dies, die in the same way, for the engine to report."""
+    gc.freeze()  # or the child's first collection would copy all memory
+    child = os.fork()
+    if child == 0:
+        if request["isolation"] == "fork":
+            atexit._clear()  # noqa: SLF001 - these handlers clean up what later runs need
+            with suppress(ImportedTwice):
+                answer_and_exit(model, request, responses)
+        become_fresh_interpreter(model, request, responses)
+    status = os.waitpid(child, 0)[1]
+    if os.waitstatus_to_exitcode(status) != ANSWERED:
+        exit_like(status)
+
+
+def become_fresh_interpreter(model: PythonModel, request: Values, responses: IO[bytes]) -> NoReturn:
+    """Replace this process by a new worker that answers one request."""
+    with tempfile.TemporaryFile() as file:
+        send(file, request)
+        file.seek(0)
+        os.dup2(file.fileno(), 0)
+        os.dup2(responses.fileno(), 1)
+        os.chdir(model.folder)  # the import may have left it
+        command = [sys.executable, "-u", f"{WORKER}/__main__.py", model.target, ONCE]
+        os.execv(sys.executable, command)  # noqa: S606 # nosec B606
+
+
+def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoReturn:
+    """Answer, and do those parts of Python's slow shutdown that complete the run's files."""
+    last = answer(model, request, responses)
+    atexit._run_exitfuncs()  # noqa: SLF001
+    files = {io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom}
+    for file in [each for each in gc.get_objects() if type(each) in files]:
+        with suppress(ValueError, BrokenPipeError):  # closed
+            file.flush()
+    if "multiprocessing" in sys.modules:
+        for process in sys.modules["multiprocessing"].active_children():
+            process.terminate()
+    send(responses, last)
+    os._exit(ANSWERED)
+
+
+def answer(model: Model, request: Values, responses: IO[bytes]) -> Values:
+    """Send all responses to a request but the last, and return that."""
+    used, last = cpu_seconds(), {}
+    try:
+        for last in responses_to(model, request):
+            if "done" not in last and "error" not in last:
+                send(responses, last)
+    except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
+        return {"error": format_error(error)}
+    rss_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / RSS_PER_MIB
+    return dict(last, cpu_seconds=cpu_seconds() - used, rss_mb=rss_mb)
+
+
+def responses_to(model: Model, request: Values) -> Iterator[Values]:
+    """Yield the responses of a run, or the description."""
+    if request:
+        yield from model.execute(request)
+    else:
+        yield dict(model.describe(), done=True)
+
+
+def send(stream: IO[bytes], message: Values) -> None:
+    """Write one line of JSON. NaN and infinities are written as Python reads them."""
+    stream.write(json.dumps(message).encode() + b"\n")
+    stream.flush()
+
+
+def cpu_seconds() -> float:
+    """Return the CPU time of this process and its finished children."""
+    usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
+    return sum(usage.ru_utime + usage.ru_stime for usage in usages)
+
+
+def start_watcher() -> None:
+    """Go on in a child. The parent exits like it, or kills the process group when stdin is closed.
+
+    This needs a separate process, because compiled code can hold the GIL and block a thread.
+    """
+    child = os.fork()
+    if child == 0:
+        return
+
+    def exit_if_ended(*_: object) -> None:
+        ended, status = os.waitpid(child, os.WNOHANG)
+        if ended:
+            exit_like(status)
+
+    os.close(1)
+    signal.signal(signal.SIGCHLD, exit_if_ended)
+    exit_if_ended()
+    closed = select.poll()
+    closed.register(0, select.POLLHUP)
+    closed.poll()
+    os.killpg(0, signal.SIGKILL)
+
+
+def exit_like(status: int) -> NoReturn:
+    """End with the exit code or signal of a child."""
+    if os.WIFSIGNALED(status):
+        with suppress(OSError):  # SIGKILL cannot be set
+            signal.signal(os.WTERMSIG(status), signal.SIG_DFL)
+        os.kill(os.getpid(), os.WTERMSIG(status))
+    os._exit(os.WEXITSTATUS(status))

@@ -1,0 +1,179 @@
+"""Advance a model step by step, as its library does."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any
+
+from .attributes import all_attributes, named_attributes
+from .collectors import Collector, collectors_of, undisturbed
+from .hooks import is_from
+from .protocol import NeedsWrapper, Values
+from .report import Report, summarise
+
+FROM_ATTRIBUTES = (
+    "The model reports no metrics, so its numeric attributes are used. "
+    "Choose among them with collect.attributes=[NAME,...]."
+)
+ONLY_AGENTS = (
+    "The only metric is the number of agents. Add a DataCollector to the model, "
+    "or name its results with collect.attributes=[NAME,...]."
+)
+
+
+class Driver:
+    """A model with `step()`, and all that is known about its run so far."""
+
+    def __init__(
+        self,
+        model: Any,
+        attributes: Sequence[str],
+        parameters: Collection[str] = (),
+        simulator: Any = None,
+    ) -> None:
+        self.model, self.attributes, self.parameters = model, attributes, set(parameters)
+        held = [*getattr(model, "__dict__", {}).values(), simulator]
+        self.simulator = next((each for each in held if _drives(each, model)), None)
+        self.report = Report()
+        self.length = 0
+        """Steps that the model has taken."""
+        self.collectors: list[Collector] = []
+        self.reported: Values | None = None
+        """What `metrics()` and the named attributes gave after the last step."""
+
+    @property
+    def running(self) -> bool:
+        """Whether the model wants to go on."""
+        return bool(getattr(self.model, "running", True))
+
+    def step(self) -> Values:
+        """Take one step and return its metrics."""
+        for collector in (
+            self.collectors if self.length and self.collectors else self._find_collectors()
+        ):
+            collector.before_step()
+        if self.simulator is not None:
+            self.simulator.run_for(1)
+        elif hasattr(self.model, "run_for") and is_from(type(self.model), "mesa"):
+            self.model.run_for(1)
+        else:
+            self.model.step()
+        self.length += 1
+        self.reported = self._reported()
+        return self._metrics({each.name: each.after_step() for each in self._find_collectors()})
+
+    def final(self) -> Values:
+        """Return the metrics at the end of the run."""
+        if self.reported is None:
+            self.reported = self._reported()
+        metrics = self._metrics({each.name: each.final() for each in self._find_collectors()})
+        if metrics.keys() == {"agents"} and not self.reported and not self._has_model_numbers():
+            self.report.warn(ONLY_AGENTS)
+        return metrics
+
+    def _find_collectors(self) -> list[Collector]:
+        if not callable(getattr(self.model, "metrics", None)):
+            known = {id(each.collector): each for each in self.collectors}
+            self.collectors = [
+                known.get(id(found)) or Collector(name, found, self.model, self.report)
+                for name, found in collectors_of(self.model).items()
+            ]
+        return self.collectors
+
+    def _reported(self) -> Values:
+        own, values = getattr(self.model, "metrics", None), {}
+        if callable(own):
+            returned = own()
+            values = self.report.flatten(returned)
+            if not values:
+                raise NeedsWrapper(
+                    f"metrics(): expected a dict of numbers, such as {{'sheep': 120}}, not {returned!r:.100}"
+                )
+        elif isinstance(own, Mapping) and not self.collectors:
+            values = self.report.flatten(own)
+        return {**self.report.flatten(named_attributes(self.model, self.attributes)), **values}
+
+    def _has_model_numbers(self) -> bool:
+        names = (name for each in self.collectors for name in each.collector.model_vars)
+        return any(name not in self.report.dropped for name in names)
+
+    def _metrics(self, collected: dict[str, Values]) -> Values:
+        metrics, taken = dict(self.reported or {}), set[str]()
+        for each in self.collectors:
+            names = {*each.collector.model_vars, *getattr(each.collector, "agent_reporters", ())}
+            values = collected[each.name]
+            metrics.update(self.report.flatten({each.name: values} if names & taken else values))
+            taken |= names
+        if self.reported or self._has_model_numbers():
+            return metrics
+        if not taken - self.report.dropped and not metrics:
+            with undisturbed(self.model):
+                found = all_attributes(self.model, self.parameters, self.report, has_series=False)
+            metrics = self.report.flatten(found)
+            if metrics:
+                self.report.warn(FROM_ATTRIBUTES)
+        if hasattr(getattr(self.model, "agents", None), "__len__"):
+            metrics["agents"] = float(len(self.model.agents))
+        return metrics
+
+
+def _drives(simulator: Any, model: Any) -> bool:
+    return hasattr(type(simulator), "run_for") and getattr(simulator, "model", None) is model
+
+
+class AgentPyDriver(Driver):
+    """An AgentPy model after `sim_setup()`. This takes the same steps as its `run()`."""
+
+    def step(self) -> Values:
+        """Take one step and return what was recorded in it."""
+        self.model.sim_step()
+        self.length += 1
+        return self._recorded(since=self.model.t)
+
+    def final(self) -> Values:
+        """Return what the model reports at its end, and the last records."""
+        self.model.end()
+        reported = self.report.flatten(reporters_of(self.model))
+        return {**reported, **self._recorded(since=0), **reported}
+
+    def _recorded(self, since: int) -> Values:
+        values = named_attributes(self.model, self.attributes)
+        for kind, logs in self.model._logs.items():  # noqa: SLF001
+            columns: dict[str, dict[int, list[Any]]] = {}
+            for log in logs.values():
+                for name in (name for name in log if name != "t"):
+                    for time, value in zip(reversed(log["t"]), reversed(log[name])):
+                        if time < since:
+                            break
+                        if value is not None:
+                            columns.setdefault(name, {}).setdefault(time, []).append(value)
+                            break
+            for name, by_time in columns.items():
+                newest = by_time[max(by_time)]
+                if kind == self.model.type:
+                    values[name] = newest[0]
+                else:
+                    values[f"{kind}.{name}"] = summarise(newest)
+        return self.report.flatten(values)
+
+
+def reporters_of(model: Any) -> Values:
+    """Return what an AgentPy model has reported, without the seed that AgentPy adds."""
+    return {name: value for name, value in model.reporters.items() if name != "seed"}
+
+
+def run_steps(driver: Driver, request: Values) -> Iterator[Values]:
+    """Yield the metrics of each step until the model stops, and checkpoints up to the horizon."""
+    first, every, resume = 0, request["checkpoint_every"], request["resume"]
+    if resume is not None:
+        first, driver.length = resume["step"], resume.get("length", resume["step"])
+        driver.model.load(base64.b64decode(resume["state"]))
+    for step in range(first + 1, request["steps"] + 1):
+        if driver.length == step - 1 and driver.running:
+            yield {"step": step, "metrics": driver.step()}
+        elif not every:
+            break
+        if every and (step % every == 0 or step == request["steps"]):
+            state = base64.b64encode(driver.model.save()).decode("ascii")
+            yield {"step": step, "checkpoint": state, "length": driver.length}

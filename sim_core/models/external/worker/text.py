@@ -1,0 +1,155 @@
+"""Read results from what a model prints, or from a file that it writes."""
+
+from __future__ import annotations
+
+import csv
+import glob
+import io
+import json
+import os
+import re
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from .protocol import Unusable, Values
+from .report import MAX_NESTED, Report, is_label
+
+MAX_BYTES = 16 * 2**20
+"""Most that is read of printed text or of a result file."""
+MAX_LINE = 1_000
+NUMBER = r"[-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?|nan)"
+PAIR = re.compile(r"[-*\s]*([^\W\d][^:=]*)[:=]\s*(\S.*)")
+VALUE = re.compile(rf"[$€£]?({NUMBER})(?:\s*%|\.|s)?(?:\s+([^\d:=]*))?", re.IGNORECASE)
+BETWEEN_PAIRS = re.compile(
+    r"(?:[,;|]\s+|\t)(?=[^\W\d][^:=,]*[:=])|(?<=\d),?\s*\b(?=[^\W\d]\w*[:=])"
+)
+DECORATION = re.compile(r"\x1b\[[\d;]*m|^(?:\[[^\]]*\])+(?: -)? ")
+"""Colours, and the prefixes of Hydra's log and R's print."""
+MISSING = ("", "NA", "N/A", "null", "None")
+
+
+def read_printed(descriptor: int, start: int, report: Report) -> Values:
+    """Return the values in an open file of printed text, from a position on."""
+    size = os.fstat(descriptor).st_size
+    first = max(start if start <= size else 0, size - MAX_BYTES)
+    text = os.pread(descriptor, size - first, first).decode(errors="replace")
+    if first != start:
+        report.warn(f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.")
+        text = text.partition("\n")[2]
+    return parse_printed(text, report)
+
+
+def parse_printed(text: str, report: Report) -> Values:
+    r"""Return the JSON object that ends a text, or else its last object and `name: value` lines.
+
+    >>> parse_printed("Starting\nMean wait: 2.5 min\nday=1, ill=3\nday=2, ill=4", Report())
+    {'Mean wait': 2.5, 'day': [1.0, 2.0], 'ill': [3.0, 4.0]}
+    """
+    text, found, end = text.strip(), {}, 0
+    for start in [
+        match.end() - 1 for match in re.finditer(r'^[ \t]*\{(?=\s*")', text, re.MULTILINE)
+    ]:
+        if start >= end:
+            with suppress(ValueError):
+                found, end = json.JSONDecoder().raw_decode(text, start)
+    if end == len(text):
+        return found
+    series: dict[str, list[float | None]] = {}
+    units: dict[str, set[str]] = {}
+    for line in text.splitlines():
+        for part in BETWEEN_PAIRS.split(DECORATION.sub("", line)) if len(line) < MAX_LINE else ():
+            if pair := PAIR.fullmatch(part.strip()):
+                name, value = pair[1].strip(), VALUE.fullmatch(pair[2])
+                series.setdefault(name, []).append(float(value[1]) if value else None)
+                units.setdefault(name, set()).add((value[2] or "").rstrip("s.") if value else "")
+    for name, values in series.items():
+        if set(values) == {None} or len(units[name] - {""}) > 1:
+            report.dropped.add(name)
+        else:
+            found[name] = values if len(values) > 1 else values[0]
+    if not found and re.fullmatch(NUMBER, text, re.IGNORECASE):
+        return {"result": float(text)}
+    return found
+
+
+class ResultFile:
+    """The file that `collect.file` names. Make this before the run, to tell new files from old."""
+
+    def __init__(self, pattern: str) -> None:
+        self.pattern, self.folder = pattern, Path.cwd()
+        self.before = self._matches()
+
+    def _matches(self) -> set[tuple[str, int]]:
+        pattern = str(Path(glob.escape(str(self.folder)), self.pattern))
+        paths = glob.glob(pattern, recursive=True)  # noqa: PTH207 - it may be absolute
+        return {(path, Path(path).stat().st_mtime_ns) for path in paths}
+
+    def read(self, report: Report) -> Any:
+        """Return the values in the file.
+
+        Raises:
+            Unusable: the run has not written exactly one such file, or it cannot be read.
+        """
+        written = [Path(path) for path, _ in self._matches() - self.before]
+        key = f"collect.file={self.pattern}"
+        if len(written) != 1:
+            raise Unusable(
+                f"{key}: the run wrote {len(written) or 'no'} such files. Name one, starting from "
+                "the project's folder; * and ** match names and folders that vary"
+            )
+        (path,) = written
+        if path.stat().st_size > MAX_BYTES:
+            raise Unusable(f"{key} is larger than {MAX_BYTES >> 20} MiB: write a summary")
+        try:
+            return parse_file(path.read_bytes(), path.suffix.lower(), report)
+        except (ValueError, csv.Error) as error:
+            raise Unusable(f"{key} cannot be read: {error}") from error
+
+
+def parse_file(content: bytes, suffix: str, report: Report) -> Any:
+    """Return the values in a JSON, CSV or text file."""
+    try:
+        text = content.decode(json.detect_encoding(content))
+    except UnicodeDecodeError:
+        text = content.decode("cp1252")
+    if suffix == ".json":
+        return json.loads(text)
+    if suffix == ".jsonl":
+        return [json.loads(line) for line in text.splitlines() if line.strip()]
+    return _table(text) if suffix in (".csv", ".tsv") else parse_printed(text, report)
+
+
+def _table(text: str) -> Values:
+    """Return the columns of a CSV file. If the first one has names, it names the rows."""
+    text = re.sub(r"\A(?:\s*# .*\n)*\s*?(?=[\S\t])", "", text)
+    delimiter = max("\t;,", key=re.sub(r'"[^"]*"', "", text.partition("\n")[0]).count)
+    reader = csv.reader(io.StringIO(text, newline=""), delimiter=delimiter, skipinitialspace=True)
+    lines = [[cell.strip() for cell in row] for row in reader if "".join(row).strip()]
+    if not lines or any(len(row) != len(lines[0]) for row in lines):
+        raise ValueError("it is empty, or its rows differ in length")
+    header, rows = lines[0], [[_cell(cell, delimiter) for cell in row] for row in lines]
+    labels = [row[0] for row in rows[1:]]
+    has_labels = all(map(is_label, labels)) and len(set(labels)) == len(labels) <= MAX_NESTED
+    if has_labels and len(header) == 2 and is_label(header[0]) and isinstance(rows[0][1], float):
+        return {row[0]: row[1] for row in rows}
+    if (
+        all(isinstance(cell, float) for cell in rows[0])
+        or len(set(header)) < len(header)
+        or not labels
+    ):
+        raise ValueError("it needs a first row of different names, and rows of values")
+    columns = dict(zip(header, map(list, zip(*rows[1:]))))
+    if has_labels and len(labels) > 1:
+        named = {name: dict(zip(labels, columns[name])) for name in header[1:]}
+        return named[header[1]] if len(named) == 1 else named
+    return {name: values for name, values in columns.items() if name}
+
+
+def _cell(text: str, delimiter: str) -> Any:
+    if text in MISSING:
+        return None
+    number = text.replace(",", ".") if delimiter == ";" else text
+    if re.fullmatch(NUMBER, number, re.IGNORECASE):
+        return float(number)
+    return {"true": 1.0, "false": 0.0}.get(text.lower(), text)
