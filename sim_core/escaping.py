@@ -21,7 +21,7 @@ MAX_FILE_NAME = 100
 MAX_MLFLOW_NAME = 230
 """MLflow allows 250 characters. Prefixes and endings need the rest."""
 MARKDOWN = re.compile(
-    r"[\\`*\[\]|~#&$]|<(?! )|^>|(?<![^\W_])_|_(?![^\W_])|^[-+](?!\d)|:(?=//|\w+:)"
+    r"[\\`*\[\]|~#&$]|<(?! )|^>|(?<![^\W_])_|_(?![^\W_])|^[-+](?!\d)|:(?=[^\s\d])"
 )
 EXPONENT = re.compile(r"[-+]?\d[\d_]*(\.[\d_]*)?[eE][-+]?\d+$")
 FORMULA = re.compile(r"'*\s*[=+\-@]|'*[\t\r]")
@@ -47,7 +47,7 @@ def for_markdown(text: str) -> str:
     >>> print(for_markdown("*time* [s] of wait_max"))
     \*time\* \[s\] of wait_max
     """
-    return MARKDOWN.sub(r"\\\g<0>", printable(text))
+    return MARKDOWN.sub(r"\\\g<0>", printable(text.replace("\n", " ")))
 
 
 def for_file(name: str, others: Iterable[str] = ()) -> str:

@@ -23,12 +23,13 @@ from quorumlab.dashboard.queries import experiments, open_ledger, run_table
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.processes import MLFLOW, PREFECT, address_of, password_of
 from quorumlab.sim_core.errors import DashboardStale, QuorumlabError
+from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.workspace import Workspace
 
 Answer = TypeVar("Answer")
 Arguments = TypeVarTuple("Arguments")
-MARKUP = "\\`*_{}[]<>#|~$:"
+
 MAX_REASON = 400
 RECENT_SECONDS = 60.0
 """Period over which tiles show a change."""
@@ -52,7 +53,7 @@ def query(
     try:
         answer: Answer = _cached_query(place.folder, _version(place), name, arguments, function)
     except (QuorumlabError, DBAPIError, OSError) as error:
-        reason = escape_markdown(" ".join(str(error).split())[:MAX_REASON])
+        reason = for_markdown(" ".join(str(error).split())[:MAX_REASON])
     else:
         answers[name] = arguments, answer, time.time()
         if call in failed:  # also remove the warnings in parts that do not refresh themselves
@@ -106,7 +107,7 @@ def links(folder: Path) -> tuple[str | None, str | None]:
         prefect, mlflow = address_of(folder, PREFECT), address_of(folder, MLFLOW)
         login = (password_of(folder) or "").partition(":")[::2]
     except QuorumlabError as error:
-        st.warning(escape_markdown(str(error)))
+        st.warning(for_markdown(str(error)))
         return None, None
     form = "deployments"
     if prefect:
@@ -175,7 +176,7 @@ def tile(title: str, value: float | str, note: str = "", *, form: str = "{:,.0f}
         value = form.format(value)
     with st.container(border=True, width=150, height="stretch", gap=None):
         st.metric(title, value, change if re.search("[1-9]", change or "") else None, "off")
-        st.caption(escape_markdown(note))
+        st.caption(for_markdown(note))
 
 
 def show_chart(
@@ -183,7 +184,7 @@ def show_chart(
 ) -> None:
     """Show a chart, with its description below it and for screen readers."""
     st.altair_chart(figure, key=key, alt=caption)
-    st.caption(escape_markdown(caption))
+    st.caption(for_markdown(caption))
 
 
 def show_lines(
@@ -219,12 +220,7 @@ def show_table(table: pd.DataFrame, caption: str, *, key: str, **columns: Any) -
 def show_issue(severity: str, what: str, advice: str) -> None:
     """Show a problem and what to do about it."""
     show = {"critical": st.error, "high": st.error, "medium": st.warning}.get(severity, st.info)
-    show(f"**{severity}**: {escape_markdown(what)}  \n{escape_markdown(advice)}")
-
-
-def escape_markdown(text: str) -> str:
-    """Escape Markdown in a text."""
-    return "".join(f"\\{letter}" if letter in MARKUP else letter for letter in text)
+    show(f"**{severity}**: {for_markdown(what)}  \n{for_markdown(advice)}")
 
 
 def clock(seconds: float) -> str:

@@ -8,6 +8,7 @@ import streamlit as st
 from quorumlab.dashboard import components as ui
 from quorumlab.flows.commands.benchmark import FOLDER, history, trend
 from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.escaping import for_markdown
 
 
 def show() -> None:
@@ -16,7 +17,7 @@ def show() -> None:
     try:
         reports = history(ui.workspace().folder)
     except QuorumlabError as error:
-        st.error(ui.escape_markdown(str(error)), icon=":material/error:")
+        st.error(for_markdown(str(error)), icon=":material/error:")
         return
     if not reports:
         st.info(

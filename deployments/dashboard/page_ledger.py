@@ -9,6 +9,7 @@ import streamlit as st
 from sqlalchemy import select
 
 from quorumlab.dashboard import components as ui
+from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
@@ -33,7 +34,7 @@ def show() -> None:
     if st.button("Verify the hash chain", help="Recompute all hashes from the rows of the ledger"):
         broken = ui.query(broken_block, run["id"])
         if broken:
-            st.error(ui.escape_markdown(broken))
+            st.error(for_markdown(broken))
         elif broken is not None:
             st.success(f"All {run['steps']:,} blocks verified.")
     if run["model"] != "network":
@@ -56,7 +57,7 @@ def show() -> None:
     events = history(row, answers)
     truth = "an attack" if row.is_true else "benign traffic"
     caption = f"Proposal {chosen} by node {row.proposer} describes {truth}. It is {row.outcome}."
-    st.caption(ui.escape_markdown(caption))
+    st.caption(for_markdown(caption))
     if run["detail"] not in ("votes", "all"):
         st.caption("Votes are kept with ledger.detail=votes.")
     ui.show_table(events, caption, key="event_table")

@@ -19,6 +19,7 @@ from quorumlab.dashboard.queries import (
     step_metric_names,
 )
 from quorumlab.sim_core.analysis.curves import CARRIED
+from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 
 RATE, RATE_SAMPLES = "steps_per_minute", 10
@@ -100,7 +101,7 @@ def _curves(name: str, metric: str) -> None:
     if table is None:
         return
     if table.empty:
-        st.info(f"{ui.escape_markdown(metric)} has no value yet.", icon=":material/info:")
+        st.info(f"{for_markdown(metric)} has no value yet.", icon=":material/info:")
         return
     last = table.groupby("point", sort=False).tail(1)
     newest = "; ".join(f"{row.point}: {row.mean:.3g}" for row in last.head(6).itertuples())

@@ -21,6 +21,7 @@ from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import open_ledger
 from quorumlab.flows.commands.inspect import spec_of
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, RUNS
 from quorumlab.sim_core.network.adversaries import joined_nodes
@@ -107,7 +108,7 @@ def show() -> None:
     try:
         replay = _replay(run["run"], name)
     except UserError as error:
-        st.info(ui.escape_markdown(str(error)))
+        st.info(for_markdown(str(error)))
         return
     last = int(run["steps"]) - 1
     with st.container(horizontal=True, vertical_alignment="bottom"):
