@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +15,7 @@ from quorumlab.sim_core.network.traffic.datasets import (
     DATASETS,
     LABELS,
     Dataset,
+    data_folder,
     known_labels,
     sha256_of,
 )
@@ -47,7 +47,7 @@ def fetch(name: str, to: Path | None, source: str | None, console: Console) -> N
     fetch_dataset(dataset, root, source or GITHUB, console)
     console.print(f"[green]{name} is complete[/] in {escape(str(root / dataset.folder))}")
     console.print(f"Cite: {escape(dataset.citation)}")
-    if data_folder(None).absolute() != root.absolute() or "QUORUMLAB_DATA" not in os.environ:
+    if data_folder().absolute() != root.absolute():
         console.print(f"export QUORUMLAB_DATA={escape(str(root.absolute()))}", soft_wrap=True)
 
 
@@ -65,11 +65,6 @@ def check(name: str, folder: Path | None, console: Console) -> bool:
     if not is_fine:
         console.print(f"To fix it: quorumlab data fetch {name}")
     return is_fine
-
-
-def data_folder(given: Path | None) -> Path:
-    """Return the folder of all data sets: as given, QUORUMLAB_DATA, or ./data."""
-    return (given or Path(os.environ.get("QUORUMLAB_DATA") or "data")).expanduser()
 
 
 def file_states(dataset: Dataset, root: Path) -> dict[str, str]:

@@ -88,7 +88,7 @@ files:
 
   traffic/catalogue.yaml: 130525456566f872c5b50f14d5a81e3b
 
-  traffic/datasets.py: d9184e61b9f5f1d567ddab1a73bb0852
+  traffic/datasets.py: f7e3250d206e9274a230ed2040cd6ec1
 
   traffic/features.py: 0b8a03819946d68bb4ea890f03c5b444
 

@@ -90,34 +90,33 @@ NAB = Dataset(
 DATASETS = {dataset.name: dataset for dataset in (NSL_KDD, SMTP, NAB)}
 
 
+def data_folder(given: Path | None = None) -> Path:
+    """Return the folder of all data sets: as given, QUORUMLAB_DATA, or ./data."""
+    return (given or Path(os.environ.get("QUORUMLAB_DATA") or "data")).expanduser()
+
+
 def find_files(dataset: Dataset, path: str | None, files: Sequence[str]) -> tuple[Path, ...]:
-    """Return the paths of a data set's files in `path`, or else in QUORUMLAB_DATA.
+    """Return the paths of a data set's files in `path`, or else in `data_folder`.
 
     For a single-file data set, `path` may be the file itself.
 
     Raises:
-        DataError: no folder is set, or a file is missing.
+        DataError: a file is missing.
     """
-    root = os.environ.get("QUORUMLAB_DATA")
     wanted = " and ".join(dict.fromkeys(files))
     fetch = f"download with: quorumlab data fetch {dataset.name}"
     if path is not None:
         folder = Path(path).expanduser()
         if folder.is_file() and len(dataset.files) == 1:
             return (folder,)
-    elif root:
-        folder = Path(root).expanduser() / dataset.folder
     else:
-        raise DataError(
-            f"traffic={dataset.name} needs the folder with {wanted}: set traffic.path=FOLDER, or "
-            f"QUORUMLAB_DATA to the folder that contains {dataset.folder} ({fetch})"
-        )
+        folder = data_folder() / dataset.folder
     paths = tuple(folder / name for name in files)
     for found in paths:
         if not found.is_file():
             raise DataError(
-                f"data file not found: {found.absolute()}. Set traffic.path to the folder with "
-                f"{wanted} ({fetch})"
+                f"data file not found: {found.absolute()}. For the folder with {wanted}, set "
+                f"traffic.path=FOLDER, or QUORUMLAB_DATA to the folder that contains {dataset.folder} ({fetch})"
             )
     return paths
 
