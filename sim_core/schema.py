@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from typing import Annotated, Any, TypeVar
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
@@ -10,6 +10,11 @@ Share = Annotated[float, Field(ge=0, le=1)]
 PositiveShare = Annotated[float, Field(gt=0, le=1)]
 Positive = Annotated[float, Field(gt=0)]
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
+
+_ADDED = "added after a release"
+_Value = TypeVar("_Value")
+Added = Annotated[_Value, _ADDED]
+"""Marks a setting that a release did not have. Its default must behave as that release did."""
 
 
 def _as_texts(given: object) -> object:
@@ -27,3 +32,34 @@ class Frozen(BaseModel):
     model_config = ConfigDict(
         frozen=True, extra="forbid", allow_inf_nan=False, use_attribute_docstrings=True
     )
+
+
+def is_added(settings: BaseModel, name: str) -> bool:
+    """Return whether the settings have a field of this name that is marked as `Added`."""
+    field = type(settings).model_fields.get(name)
+    return field is not None and _ADDED in field.metadata
+
+
+def dump_for_key(settings: BaseModel, **options: Any) -> dict[str, Any]:
+    """Return settings as JSON values, without `Added` ones at their default, so that old keys stay.
+
+    `options` are those of `model_dump`.
+
+    >>> class Walk(Frozen):
+    ...     steps: int = 10
+    ...     drift: Added[float] = 0.0
+    >>> dump_for_key(Walk()), dump_for_key(Walk(drift=0.5))
+    ({'steps': 10}, {'steps': 10, 'drift': 0.5})
+    """
+    values = settings.model_dump(mode="json", **options)
+    _drop_added_defaults(settings, values)
+    return values
+
+
+def _drop_added_defaults(settings: BaseModel, values: dict[str, Any]) -> None:
+    for name, field in type(settings).model_fields.items():
+        value = getattr(settings, name)
+        if _ADDED in field.metadata and value == field.default:
+            values.pop(name, None)
+        elif isinstance(values.get(name), dict) and isinstance(value, BaseModel):
+            _drop_added_defaults(value, values[name])

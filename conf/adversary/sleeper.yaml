@@ -2,3 +2,4 @@
 kind: sleeper
 share: 0.2
 wake_reputation: 0.8 # mean reputation at which it starts to collude
+count: null # a number of nodes in place of the share

@@ -2,3 +2,4 @@
 kind: sybil
 share: 0.2
 join_step: 30
+count: null # a number of nodes in place of the share

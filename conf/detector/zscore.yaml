@@ -9,3 +9,4 @@ threshold:
   mode: calibrated # or fixed, quantile
   value: 3.0 # for mode=fixed
   share: 0.01 # for mode=calibrated and mode=quantile
+robust: false

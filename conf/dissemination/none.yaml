@@ -1,2 +1,3 @@
 # Isolated baseline: each node decides on its own signatures and shares nothing.
 kind: none
+lifetime: 100

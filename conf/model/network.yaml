@@ -23,12 +23,16 @@ signature:
   min_support: 3
   cooldown_steps: 10
   match_radius: 2.0
+  min_scale: 0.5
 
 voting:
   mode: detector
   competence: 0.8
   max_benign_coverage: 0.05
   unseen: judge
+  unseen_neighbours: 3
+  unseen_radius: 4.0
+  min_history: 8
 
 response:
   blacklist_capacity: 16
@@ -39,6 +43,7 @@ churn:
 
 metrics:
   from_step: 0
+  auroc_every: 10
 
 # A change of policy during a run, see docs/guides/sweep.md. Null sections are unchanged.
 # consensus and adversary are config groups: consensus@intervention.consensus=bft

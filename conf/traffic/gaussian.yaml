@@ -5,3 +5,4 @@ warmup_flows: 256
 campaigns: []
 drift: 0.0
 day_amplitude: 0.0
+day_steps: 1440

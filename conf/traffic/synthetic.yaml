@@ -8,3 +8,4 @@ campaigns: # three waves, each on half of the nodes and in 30 % of their flows
   - {family: exfiltration, start: 55, duration: 40, node_share: 0.5, flow_share: 0.3, intensity: 1.0}
 drift: 0.0 # standard deviations per 1,000 steps, in a random direction per node
 day_amplitude: 0.0 # daily cycle (1,440 steps) of bytes and packets, in standard deviations
+day_steps: 1440

@@ -54,8 +54,8 @@ def upgrade_settings(stored: Mapping[str, Any]) -> Values:
 
     Of a search for several metrics, the first one remains.
 
-    >>> upgrade_settings({"cost": {"missed": 3, "blocked": None}, "checkpoint": {"keep": 2}})
-    {'checkpoint': {}, 'comparison': {'cost': {'missed': 3}}}
+    >>> upgrade_settings({"cost": {"missed": 3, "blocked": None}, "experiment": {"fork": True}})
+    {'experiment': {}, 'comparison': {'cost': {'missed': 3}}}
     """
     return _upgraded(stored)[0]
 
@@ -90,7 +90,8 @@ def allow_old_key(override: str) -> str:
 
 
 def _upgraded(settings: Mapping[str, Any]) -> tuple[Values, list[str]]:
-    is_network = settings.get("model", "network") == "network"
+    # The settings of a point do not name their model.
+    is_network = "experiment" in settings and settings.get("model", "network") == "network"
     values = deepcopy(dict(settings))
     own = {} if is_network else {n: values.pop(n) for n in REMOVED_SECTIONS if n in values}
     notes = [*_rename(values), *_join_direction(values), *_remove(values)]

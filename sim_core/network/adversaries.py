@@ -16,6 +16,7 @@ from quorumlab.sim_core.network.settings.protocol import (
     SignatureConfig,
     SleeperAdversary,
     SybilAdversary,
+    malicious_count,
 )
 from quorumlab.sim_core.plugins import load
 
@@ -85,8 +86,8 @@ class RandomVoter(Adversary):
     def ballots(
         self, opinion: Ballots, *, own: Mask, by_malicious: Mask, uniforms: Doubles
     ) -> Ballots:
-        """Return accept or reject, each with the same probability."""
-        return np.where(uniforms < 0.5, ACCEPT, REJECT)
+        """Return accept with the configured probability, otherwise reject."""
+        return np.where(uniforms < self._config.accept_probability, ACCEPT, REJECT)
 
 
 class Flipper(Adversary):
@@ -163,7 +164,7 @@ def choose_malicious(config: NetworkConfig, streams: Streams) -> Mask:
     """
     n_nodes = config.simulation.nodes
     malicious = np.zeros(n_nodes, dtype=np.bool_)
-    n_malicious = round(getattr(config.adversary, "share", 0) * n_nodes)
+    n_malicious = malicious_count(config.adversary, n_nodes)
     order = streams.uniforms("adversary", n_nodes)[:, 0]
     malicious[np.argsort(order, kind="stable")[:n_malicious]] = True
     return malicious

@@ -47,14 +47,8 @@ CHUNK_FLOATS = 1 << 18
 CENTRAL_WARMUP_NODES = 1_024
 """Maximum number of nodes whose warm-up flows fit the central detector."""
 PAIRS_AT_ONCE = 4_096
-MIN_SCALE = 0.5
-"""Minimum scale of a signature's feature, in standard deviations of benign traffic. Without it, a
-few equal flows would give a signature that matches nothing else."""
-MIN_HISTORY = 8
-"""A node with fewer recent flows abstains. This is a quarter of its buffer."""
-MIN_NEIGHBOURS, NEIGHBOUR_RADIUS = 3, 4.0
-"""A centroid counts as seen if this many recent flows are within this radius (twice the default
-match radius)."""
+SHARED_WARMUP_NODES = 64
+"""Maximum number of nodes whose warm-up flows prepare a shared detector."""
 
 
 @dataclass
@@ -185,7 +179,9 @@ class NodePartition:
         self._histogram, self._step_histogram = histogram, np.zeros_like(histogram)
         n_flows, n_features = config.simulation.flows_per_node, len(self.traffic.feature_names)
         self.detectors = [make_detector(config.detector, s) for s in streams]
-        if not self.detectors[0].is_random:
+        if getattr(config.detector, "shared", False):
+            self._prepare_detectors()
+        elif not getattr(self.detectors[0], "is_random", True):
             self.detectors = self.detectors[:1]
         self._chunks = self._plan_chunks(CHUNK_FLOATS // (n_flows * n_features))
         size = max(stop - start for start, stop in self._chunks)
@@ -264,15 +260,15 @@ class NodePartition:
         covered, near = np.zeros((2, len(row)), dtype=np.int64)
         kernels.count_neighbours(
             nodes.recent, nodes.recent_count, node, row, centroid, scale,
-            self.config.signature.match_radius, NEIGHBOUR_RADIUS, covered, near,
+            self.config.signature.match_radius, settings.unseen_radius, covered, near,
         )  # fmt: skip
         filled = np.minimum(nodes.recent_count[node], RECENT_FLOWS)
         accept = score > nodes.threshold[node]
         accept &= covered <= settings.max_benign_coverage * filled
         ballot = np.where(accept, Ballot.ACCEPT, Ballot.REJECT)
-        ballot = np.where(filled < MIN_HISTORY, Ballot.ABSTAIN, ballot)
+        ballot = np.where(filled < settings.min_history, Ballot.ABSTAIN, ballot)
         if settings.unseen == "abstain":
-            ballot = np.where(near < MIN_NEIGHBOURS, Ballot.ABSTAIN, ballot)
+            ballot = np.where(near < settings.unseen_neighbours, Ballot.ABSTAIN, ballot)
         return ballot
 
     def _by_detector(self, node: Ints) -> Iterator[tuple[Detector, DetectorState, Mask, Ints]]:
@@ -384,7 +380,7 @@ class NodePartition:
         drafts.node[:] = rows + flows.first
         kernels.draft_signatures(
             rows, support, x, flows.y, score, threshold, self.traffic.protocols[flows.origin],
-            MIN_SCALE, drafts.n_support, drafts.centroid, drafts.scale,
+            self.config.signature.min_scale, drafts.n_support, drafts.centroid, drafts.scale,
             drafts.confidence, drafts.is_true, drafts.family, drafts.protocol,
         )  # fmt: skip
         return drafts
@@ -417,6 +413,13 @@ class NodePartition:
             for detector, state, selected, rows in self._by_detector(received.node):
                 matches = known.centroid[row[selected]], known.scale[row[selected]]
                 detector.forget(state, rows, *matches, inputs.received_radius)
+
+    def _prepare_detectors(self) -> None:
+        """Give each replicate's detector the warm-up of the first nodes, in every partition."""
+        n_common = min(SHARED_WARMUP_NODES, self.n_nodes)
+        for replicate, detector in enumerate(self.detectors):
+            first = replicate * self.n_nodes
+            detector.prepare(self.traffic.warmup(first, first + n_common))
 
     def _initial_nodes(self) -> Nodes:
         """Return the state after warm-up, built chunk by chunk."""

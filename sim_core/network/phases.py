@@ -33,8 +33,6 @@ PENDING, CONFIRMED, EXPIRED = map(int, (Outcome.PENDING, Outcome.CONFIRMED, Outc
 NO_BALLOT, ACCEPT, REJECT = map(int, (Ballot.NONE, Ballot.ACCEPT, Ballot.REJECT))
 """Plain integers, because enums are slow in compiled code and array comparisons."""
 _REGISTERED = 4
-AUROC_STEPS = 10
-"""Interval of the per-step AUROC, which needs a histogram of all scores."""
 
 
 def step_inputs(config: NetworkConfig, state: State, received_radius: float) -> StepInputs:
@@ -53,7 +51,7 @@ def step_inputs(config: NetworkConfig, state: State, received_radius: float) -> 
         signatures=state.signatures,
         received=state.received,
         received_radius=received_radius,
-        wants_histogram=state.step % AUROC_STEPS == 0,
+        wants_histogram=state.step % config.metrics.auroc_every == 0,
         counts_histogram=state.step >= config.metrics.from_step,
     )
 

@@ -161,12 +161,13 @@ def _edge(content: str, n_nodes: int, where: str) -> tuple[int, int]:
 class LatticeTopology(Topology):
     """Nodes on a torus with a Moore neighbourhood. Moving nodes can share a cell.
 
-    The torus is the smallest near-square one with a cell for each node.
+    The torus is the smallest one of its width with a cell for each node.
     """
 
     def __init__(self, config: NetworkConfig, streams: Streams) -> None:
         super().__init__(config, streams)
-        columns = math.isqrt(self.n_nodes - 1) + 1
+        lattice: Any = config.topology
+        columns = lattice.width or math.isqrt(self.n_nodes - 1) + 1
         self.size = -(-self.n_nodes // columns), columns
         self._last: tuple[Cells, Neighbours] | None = None
 

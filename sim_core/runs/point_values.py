@@ -31,7 +31,7 @@ def differing_settings(configs: Sequence[Mapping[str, Any]]) -> tuple[dict[str, 
         partly = len(present) < len(flat)
         if len(set(present)) > 1 or (partly and not chosen):
             differing.append(key)
-        elif partly and key.endswith("share") and set(present) != {"null"}:
+        elif partly and key.endswith(("share", "adversary.count")) and set(present) != {"null"}:
             differing.append(key)  # a share is informative even if only some points have it
     return tuple({key: values[key] for key in differing if key in values} for values in flat)
 

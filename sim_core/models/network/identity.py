@@ -18,6 +18,7 @@ from quorumlab.sim_core.models.network.pin import file_hashes, read_pin
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic import data_files
 from quorumlab.sim_core.plugins import ENTRY_POINTS, PLUGINS, load, offers, package_of, plugins_in
+from quorumlab.sim_core.schema import dump_for_key
 
 FOLDER = Path(__file__).parents[2] / "network"
 
@@ -41,7 +42,7 @@ def identity(config: NetworkConfig) -> dict[str, Any]:
     The horizon is omitted, because a longer run extends a shorter one. Data paths are replaced by
     content hashes, and the code hashes of plug-ins are added.
     """
-    relevant = config.model_dump(mode="json", include=set(NetworkConfig.model_fields))
+    relevant = dump_for_key(config, include=set(NetworkConfig.model_fields))
     del relevant["simulation"]["steps"]
     for group, key in (
         ("traffic", "path"),

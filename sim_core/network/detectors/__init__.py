@@ -9,7 +9,7 @@ from quorumlab.sim_core.network.detectors.base import Detector
 from quorumlab.sim_core.network.detectors.ecod import Ecod
 from quorumlab.sim_core.network.detectors.half_space_trees import HalfSpaceTrees
 from quorumlab.sim_core.network.detectors.hbos import Hbos
-from quorumlab.sim_core.network.detectors.isolation_forest import IsolationForest
+from quorumlab.sim_core.network.detectors.isolation_forest import make_forest
 from quorumlab.sim_core.network.detectors.mahalanobis import Mahalanobis
 from quorumlab.sim_core.network.detectors.moments import Cusum, Ewma, ZScore
 from quorumlab.sim_core.network.random_streams import Streams
@@ -20,7 +20,7 @@ DETECTORS: dict[str, Callable[[Any, Streams], Detector]] = {
     "zscore": ZScore,
     "mahalanobis": Mahalanobis,
     "half_space_trees": HalfSpaceTrees,
-    "isolation_forest": IsolationForest,
+    "isolation_forest": make_forest,
     "ecod": Ecod,
     "hbos": Hbos,
     "ewma": Ewma,

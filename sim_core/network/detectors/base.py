@@ -30,6 +30,12 @@ class Detector:
     def __init__(self, config: Any, streams: Streams) -> None:
         self._config, self._streams = config, streams
 
+    def prepare(self, common: Floats) -> None:
+        """Take the benign flows `[m, n_warmup, n_features]` that all nodes start from.
+
+        It is called first, also after a resume, if the settings have `shared: true`.
+        """
+
     def init(self, n_nodes: int, warmup: Floats, *, first: int = 0) -> DetectorState:
         """Return the nodes' initial state, fitted on benign flows.
 

@@ -23,8 +23,6 @@ from quorumlab.sim_core.network.detectors.base import (
 )
 from quorumlab.sim_core.network.random_streams import Streams
 
-SIZE_LIMIT = 0.1
-"""Share of the window below which a descent stops, as in River."""
 _COUNTED = "low", "span", "reference", "latest", "total", "count"
 
 
@@ -67,7 +65,7 @@ class HalfSpaceTrees(Detector):
     def _score(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> None:
         names, trees = ("low", "span", "reference", "total"), self._ensure_trees(flows.shape[1])
         arrays = [*(state[name] for name in names), *trees]
-        _score(flows, rows, SIZE_LIMIT, score, *arrays)
+        _score(flows, rows, self._config.size_limit, score, *arrays)
 
     def _count(self, state: DetectorState, x: Floats, mask: Mask, window: int) -> None:
         arrays = [*(state[name] for name in _COUNTED), *self._ensure_trees(x.shape[2])]

@@ -29,8 +29,8 @@ from quorumlab.sim_core.network.detectors.window import drop_flows, initial_wind
 from quorumlab.sim_core.network.philox import philox4x32
 from quorumlab.sim_core.network.random_streams import Streams
 
-MAX_SAMPLES = 256
-"""Maximum sample size per tree. Larger samples do not help (Liu, Ting and Zhou 2008)."""
+SHARED_NODE = 0xFFFF_FFFF
+"""Stands for the node in the random numbers of a shared forest."""
 
 
 class IsolationForest(Detector):
@@ -39,7 +39,7 @@ class IsolationForest(Detector):
     def __init__(self, config: Any, streams: Streams) -> None:
         """Start with an empty cache. Forests are built on first use."""
         super().__init__(config, streams)
-        self._samples = min(MAX_SAMPLES, config.window)
+        self._samples = min(config.samples, config.window)
         inner = 2 ** tree_height(self._samples) - 1
         self._forests = (  # indexed by node; see `score_flows`
             np.zeros(0, dtype=np.int64),
@@ -110,6 +110,40 @@ class IsolationForest(Detector):
             for array in (*self._forests, self._fit):
                 array.resize((n_nodes, *array.shape[1:]), refcheck=False)
             self._fit[capacity:] = -1
+
+
+class SharedForest(Detector):
+    """One forest for all nodes, grown once from their common warm-up."""
+
+    def prepare(self, common: Floats) -> None:
+        """Grow the forest."""
+        flows = np.ascontiguousarray(common.reshape(-1, common.shape[2]))
+        size, n_trees = min(len(flows), self._config.samples), self._config.trees
+        inner = 2 ** tree_height(size) - 1
+        trees = (
+            np.zeros((1, n_trees, inner), dtype=np.int16),
+            np.zeros((1, n_trees, inner), dtype=np.float32),
+            np.zeros((1, n_trees, inner + 1), dtype=np.float32),
+        )
+        if size > 1:
+            key = self._streams.key("detector")
+            grow_forest(flows, size, SHARED_NODE, 0, *key, *(t[0] for t in trees))
+        self._forest = (np.array([size]), *trees)
+
+    def init(self, n_nodes: int, warmup: Floats, *, first: int = 0) -> DetectorState:
+        """Return the nodes' numbers: they have no other state."""
+        return {"node": np.arange(first, first + n_nodes)}
+
+    def learn(self, state: DetectorState, x: Floats, mask: Mask) -> None:
+        """Learn nothing."""
+
+    def _score(self, state: DetectorState, flows: Floats, rows: Ints, score: Floats) -> None:
+        score_flows(flows, np.zeros_like(rows), *self._forest, score)
+
+
+def make_forest(config: Any, streams: Streams) -> Detector:
+    """Return a detector with a forest for each node, or with one for all."""
+    return (SharedForest if config.shared else IsolationForest)(config, streams)
 
 
 EULER = 0.5772156649015329

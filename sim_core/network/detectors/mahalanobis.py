@@ -21,9 +21,6 @@ from quorumlab.sim_core.network.detectors.base import (
 )
 from quorumlab.sim_core.network.detectors.moments import LANES, MIN_VARIANCE
 
-RIDGE = 1e-3
-"""Added to the correlation matrix's diagonal to keep it invertible with collinear features."""
-
 
 class Mahalanobis(Detector):
     """Squared Mahalanobis distance divided by the number of features."""
@@ -52,7 +49,7 @@ class Mahalanobis(Detector):
 
     def _update(self, state: DetectorState, x: Floats, mask: Mask, *, rate: float) -> None:
         arrays = state["mean"], state["covariance"], state["factor"]
-        _learn(flows_innermost(x), mask, *arrays, rate, RIDGE)
+        _learn(flows_innermost(x), mask, *arrays, rate, self._config.ridge)
 
 
 @njit(cache=True, nogil=True)

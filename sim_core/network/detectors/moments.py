@@ -28,6 +28,8 @@ from quorumlab.sim_core.network.detectors.base import (
 
 MIN_VARIANCE = 1e-6
 """In squared standard deviations of benign traffic: keeps a constant feature from dividing by 0."""
+ROBUST_WIDTH = 3.0
+"""Standard deviations to which `robust` clips what is learned."""
 LANES = 16
 """Number of partial sums, so that sums over flows vectorise in a fixed order."""
 AGGREGATES = ("mean_square", "max", "upper_tail")
@@ -41,8 +43,12 @@ class ZScore(Detector):
 
     def learn(self, state: DetectorState, x: Floats, mask: Mask) -> None:
         """Update the moments with the masked flows. Nodes without any are unchanged."""
-        rate = self._config.learning_rate
-        _learn(flows_innermost(x), mask, state["mean"], state["variance"], rate)
+        flows, mean, variance = flows_innermost(x), state["mean"], state["variance"]
+        if getattr(self._config, "robust", False):  # control charts have no such setting
+            reach = ROBUST_WIDTH * np.sqrt(variance)
+            low, high = np.array([mean - reach, mean + reach], dtype=np.float32)[..., None]
+            flows = np.clip(flows, low, high)
+        _learn(flows, mask, mean, variance, self._config.learning_rate)
 
     def _start(self, warmup: Floats) -> DetectorState:
         """Return mean and variance `[n_rows, n_features]` of the warm-up, or 0 and 1 if they are known."""

@@ -24,8 +24,6 @@ HELD, INFORMED = 0, 1
 """Indices into axis 1 of `Proposals.known`: the node has the proposal, or its decision."""
 SENT, DELIVERED, LOST, PROPOSAL_COPIES, DECISION_COPIES, N_COUNTS = range(6)
 """Column indices of `Deliveries.counts`."""
-MAX_DECISION_STEPS = 100
-"""Maximum number of steps that a decision spreads, even if some nodes stay down."""
 
 
 @dataclass(frozen=True)
@@ -113,12 +111,12 @@ class Dissemination:
         """Phase 8: return the mask of proposals to keep `[n]`.
 
         Pending ones stay; a decision stays until all nodes that have joined are informed, and for
-        `MAX_DECISION_STEPS` at most.
+        `lifetime` steps at most.
         """
         proposals = state.proposals
         joined = joined.reshape(self.n_replicates, -1)[proposals.number >> RUN_BITS]
         is_spreading = (joined & ~proposals.known[:, INFORMED]).any(axis=1)
-        is_spreading &= state.step - proposals.decided < MAX_DECISION_STEPS
+        is_spreading &= state.step - proposals.decided < self.config.dissemination.lifetime
         return is_spreading | (proposals.decided < 0)
 
     def _exchange(self, state: State, exchange: Exchange) -> Mask:
@@ -182,4 +180,4 @@ class Isolated(Dissemination):
         """Phase 8: keep pending proposals, and decisions that the proposer has not yet applied."""
         proposals, age = state.proposals, state.step - state.proposals.decided
         is_applied = (age > 0) & (state.up & joined)[proposals.proposer]
-        return (proposals.decided < 0) | ~(is_applied | (age >= MAX_DECISION_STEPS))
+        return (proposals.decided < 0) | ~(is_applied | (age >= self.config.dissemination.lifetime))

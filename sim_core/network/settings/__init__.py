@@ -27,9 +27,10 @@ from quorumlab.sim_core.network.settings.protocol import (
     NoAdversary,
     SignatureConfig,
     VotingConfig,
+    malicious_count,
 )
 from quorumlab.sim_core.network.settings.traffic import SyntheticTraffic, TrafficConfig
-from quorumlab.sim_core.schema import Frozen, PositiveShare, Share
+from quorumlab.sim_core.schema import Added, Frozen, PositiveShare, Share
 from quorumlab.sim_core.simulation import ModelSettings, StepsSection
 
 __all__ = ["AdversaryBase", "DetectorBase", "InterventionConfig", "NetworkConfig"]
@@ -69,6 +70,8 @@ class MetricsConfig(Frozen):
 
     from_step: int = Field(0, ge=0)
     """First step included in a run's metrics."""
+    auroc_every: Added[int] = Field(10, ge=1)
+    """Interval of the per-step AUROC, which needs a histogram of all scores."""
 
 
 class NetworkConfig(ModelSettings):
@@ -125,6 +128,18 @@ class NetworkConfig(ModelSettings):
                     f"topology.{name} is {wanted}, but a node of simulation.nodes={n_nodes} has "
                     f"only {n_nodes - 1} others"
                 )
+        return self
+
+    @model_validator(mode="after")
+    def _check_malicious_count(self) -> NetworkConfig:
+        n_nodes = self.simulation.nodes
+        sections = {
+            "adversary": self.adversary,
+            "intervention.adversary": self.intervention.adversary,
+        }
+        for key, adversary in sections.items():
+            if (count := malicious_count(adversary, n_nodes)) > n_nodes:
+                raise ValueError(f"{key}.count={count} is more than simulation.nodes={n_nodes}")
         return self
 
     @model_validator(mode="after")

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from quorumlab.sim_core.schema import Frozen, Share
+from quorumlab.sim_core.schema import Added, Frozen, Share
 
 
 class CompleteTopology(Frozen):
@@ -27,6 +27,8 @@ class LatticeTopology(Frozen):
     """Cells of a torus; neighbours are the nodes in the same cell and the 8 around it (Moore)."""
 
     kind: Literal["lattice"] = "lattice"
+    width: Added[int | None] = Field(None, ge=3, le=1_000_000)
+    """Cells in a row. Defaults to the square root of the number of nodes, rounded up."""
     walk_rate: Share = 0.0
     """Probability that a node moves to one of the 8 adjacent cells, per step."""
 
@@ -77,13 +79,20 @@ TopologyConfig = Annotated[
 ]
 
 
-class LedgerDissemination(Frozen):
+class DisseminationBase(Frozen):
+    """Common settings of dissemination."""
+
+    lifetime: Added[int] = Field(100, ge=1, le=1_000_000)
+    """Maximum number of steps that a decision spreads, even if some nodes stay down."""
+
+
+class LedgerDissemination(DisseminationBase):
     """All nodes read the shared ledger in the next step."""
 
     kind: Literal["ledger"] = "ledger"
 
 
-class MessageDissemination(Frozen):
+class MessageDissemination(DisseminationBase):
     """Common settings of message-based dissemination."""
 
     latency: int = Field(0, ge=0, le=1_000)
@@ -125,13 +134,13 @@ class FloodDissemination(MessageDissemination):
     kind: Literal["flood"] = "flood"
 
 
-class NoDissemination(Frozen):
+class NoDissemination(DisseminationBase):
     """Isolated baseline: each node decides on its own signatures and shares nothing."""
 
     kind: Literal["none"] = "none"
 
 
-class CentralisedDissemination(Frozen):
+class CentralisedDissemination(DisseminationBase):
     """Centralised baseline: one trusted detector sees all traffic and decides alone."""
 
     kind: Literal["centralised"] = "centralised"

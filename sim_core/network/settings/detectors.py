@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from pydantic import Discriminator, Field, SerializeAsAny
 
 from quorumlab.sim_core.plugins import or_plugin
-from quorumlab.sim_core.schema import Frozen, Positive, PositiveShare
+from quorumlab.sim_core.schema import Added, Frozen, Positive, PositiveShare
 
 
 class Threshold(Frozen):
@@ -52,12 +52,16 @@ class ZScoreDetector(KnownMoments):
     aggregate: Literal["mean_square", "max", "upper_tail"] = "mean_square"
     """Score of a flow: mean of z squared, the largest absolute z, or -log(1 - Phi(z)) of the largest z,
     which only detects values above the mean."""
+    robust: Added[bool] = False
+    """Learn from values clipped to 3 standard deviations."""
 
 
 class MahalanobisDetector(MomentsBase):
     """Mahalanobis distance on an exponentially weighted correlation matrix."""
 
     kind: Literal["mahalanobis"] = "mahalanobis"
+    ridge: Added[Positive] = 1e-3
+    """Added to the correlation matrix's diagonal to keep it invertible with collinear features."""
 
 
 class HalfSpaceTreesDetector(DetectorBase):
@@ -68,7 +72,9 @@ class HalfSpaceTreesDetector(DetectorBase):
     """Trees per node."""
     height: int = Field(8, ge=1, le=15)
     """Height of a tree."""
-    window: int = Field(250, ge=8, le=100_000)
+    size_limit: Added[float] = Field(0.1, ge=0, le=1)
+    """Share of the window below which a descent stops."""
+    window: int = Field(250, ge=1, le=1_000_000)
     """Size of the reference window of recently learned flows."""
 
 
@@ -78,7 +84,11 @@ class IsolationForestDetector(DetectorBase):
     kind: Literal["isolation_forest"] = "isolation_forest"
     trees: int = Field(100, ge=1, le=1_000)
     """Trees per node."""
-    window: int = Field(512, ge=8, le=100_000)
+    samples: Added[int] = Field(256, ge=2, le=4_096)
+    """Maximum number of flows that a tree is grown from."""
+    shared: Added[bool] = False
+    """Use one forest for all nodes, grown from the warm-up of 64 nodes and never refitted."""
+    window: int = Field(512, ge=2, le=1_000_000)
     """Size of the reference window of recently learned flows."""
     refit_every: int = Field(50, ge=1)
     """Learning steps between refits of a node's forest. Refits are staggered across nodes."""

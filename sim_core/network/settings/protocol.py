@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Discriminator, Field, SerializeAsAny
 
 from quorumlab.sim_core.plugins import or_plugin
-from quorumlab.sim_core.schema import Frozen, Positive, Share
+from quorumlab.sim_core.schema import Added, Frozen, Positive, Share, is_added
 
 
 class ConsensusBase(Frozen):
@@ -76,6 +76,17 @@ class AdversaryBase(Frozen):
 
     share: Share = 0.2
     """Share of nodes that are malicious."""
+    count: Added[int | None] = Field(None, ge=0)
+    """Number of malicious nodes. If set, it replaces `share`."""
+
+
+def malicious_count(adversary: Frozen | None, n_nodes: int) -> int:
+    """Return how many nodes are malicious. A `count` that a plug-in declares itself has no part in it."""
+    if not isinstance(adversary, AdversaryBase):
+        return 0
+    if adversary.count is not None and is_added(adversary, "count"):
+        return adversary.count
+    return round(adversary.share * n_nodes)
 
 
 class SilentAdversary(AdversaryBase):
@@ -85,9 +96,11 @@ class SilentAdversary(AdversaryBase):
 
 
 class RandomVoterAdversary(AdversaryBase):
-    """Accepts or rejects at random, each half of the time."""
+    """Accepts or rejects at random."""
 
     kind: Literal["random_voter"] = "random_voter"
+    accept_probability: Added[Share] = 0.5
+    """Probability that it accepts."""
 
 
 class FlipperAdversary(AdversaryBase):
@@ -149,6 +162,9 @@ class SignatureConfig(Frozen):
     """Minimum steps between two proposals from one node."""
     match_radius: Positive = 2.0
     """A flow matches if its scaled root mean square distance to the centroid is at most this."""
+    min_scale: Added[Positive] = 0.5
+    """Minimum scale of a feature. Without it, a few equal flows would give a signature that matches
+    nothing else."""
 
 
 class VotingConfig(Frozen):
@@ -162,7 +178,13 @@ class VotingConfig(Frozen):
     max_benign_coverage: Share = 0.05
     """A node rejects signatures that match more than this share of its recent flows."""
     unseen: Literal["judge", "abstain"] = "judge"
-    """Whether a node votes (`judge`) or abstains when fewer than 3 recent flows are near the centroid."""
+    """Whether a node votes (`judge`) or abstains when too few recent flows are near the centroid."""
+    unseen_neighbours: Added[int] = Field(3, ge=1, le=32)
+    """Recent flows that must be near a centroid for it to count as seen."""
+    unseen_radius: Added[Positive] = 4.0
+    """Largest scaled root mean square distance that counts as near."""
+    min_history: Added[int] = Field(8, ge=0, le=32)
+    """A node with fewer recent flows abstains."""
 
 
 SECTIONS = ("consensus", "adversary", "voting", "signature")

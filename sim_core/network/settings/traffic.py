@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 from pydantic import Discriminator, Field, SerializeAsAny, model_validator
 
 from quorumlab.sim_core.plugins import or_plugin
-from quorumlab.sim_core.schema import Frozen, Positive, PositiveShare, Share, Texts
+from quorumlab.sim_core.schema import Added, Frozen, Positive, PositiveShare, Share, Texts
 
 ATTACK_FAMILIES = ("port_scan", "ddos", "brute_force", "exfiltration", "beacon", "worm")
 AttackFamily = Literal["port_scan", "ddos", "brute_force", "exfiltration", "beacon", "worm"]
@@ -48,7 +48,9 @@ class CampaignTraffic(Frozen):
     drift: float = Field(0.0, ge=0)
     """Drift of each node's traffic: standard deviations of every feature in 1,000 steps, up or down."""
     day_amplitude: float = Field(0.0, ge=0)
-    """Amplitude of the day cycle (1,440 steps) of the volume features, in standard deviations."""
+    """Amplitude of the day cycle of the volume features, in standard deviations."""
+    day_steps: Added[int] = Field(1_440, ge=2)
+    """Length of a day."""
 
 
 class SyntheticTraffic(CampaignTraffic):

@@ -29,8 +29,6 @@ from quorumlab.sim_core.network.traffic.profiles import gaussian_profiles, servi
 
 ATTACKERS_PER_CAMPAIGN = 16
 ATTACKERS, CLIENTS, NODES = (int(IPv4Address(a)) for a in ("203.0.113.0", "198.18.0.0", "10.0.0.0"))
-DAY_STEPS = 1_440
-"""Length of a day: a step is a minute."""
 PURPOSES: tuple[Purpose, ...] = "warmup", "traffic"
 _PICK, _ATTACK, _NORMALS = 0, 1, 2
 """Use of a flow's random words: its service, whether it is an attack, then its features."""
@@ -165,7 +163,9 @@ class Synthetic:
         if settings.drift == 0 and settings.day_amplitude == 0:
             return None
         drifted = self._traits_of(first, last).direction * (settings.drift * step / 1_000)
-        day = settings.day_amplitude * np.sin(2 * np.pi * (step % DAY_STEPS) / DAY_STEPS)
+        day = settings.day_amplitude * np.sin(
+            2 * np.pi * (step % settings.day_steps) / settings.day_steps
+        )
         shift: Floats = (drifted + self._profiles.is_volume * day).astype(np.float32)
         return shift
 
