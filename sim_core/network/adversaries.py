@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from quorumlab.sim_core.compat.plugins import current_adversary
 from quorumlab.sim_core.network.arrays import Doubles, Floats, Mask
 from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
@@ -153,7 +154,9 @@ ADVERSARIES: dict[str, Callable[[Any], Adversary]] = {
 def make_adversary(config: NetworkConfig) -> Adversary:
     """Return the strategy that `config.adversary.kind` names."""
     kind = config.adversary.kind
-    return (ADVERSARIES.get(kind) or load("adversary", kind).make)(config.adversary)
+    make = ADVERSARIES.get(kind) or load("adversary", kind).make
+    adversary: Adversary = current_adversary(make(config.adversary))
+    return adversary
 
 
 def choose_malicious(config: NetworkConfig, streams: Streams) -> Mask:

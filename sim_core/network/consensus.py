@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any
@@ -47,6 +47,11 @@ class Tally(Table):
     """All eligible voters."""
     outstanding: Ints
     """Eligible voters that have neither voted nor abstained."""
+
+    @classmethod
+    def join(cls, parts: Sequence[Tally]) -> Tally:
+        """Return the rows of one or more tallies, in order."""
+        return parts[0].append(*parts[1:])
 
 
 def majority(config: ConsensusBase, accept: Ints, base: Ints) -> Mask:

@@ -73,10 +73,11 @@ class Streams:
         word, _ = stream_key(self.root, self.replicate, purpose, 0)
         return np.uint32(word & 0xFFFFFFFF), np.uint32(word >> 32)
 
-    def generator(self, purpose: Purpose, *, block: int = 0) -> np.random.Generator:
+    def generator(self, purpose: Purpose, *, block: int = 0, step: int = 0) -> np.random.Generator:
         """Return a new generator at the start of its stream, for draws of varying length."""
         key = np.array(stream_key(self.root, self.replicate, purpose, block), dtype=np.uint64)
-        return np.random.Generator(np.random.Philox(key=key))
+        counter = np.array([0, 0, 0, step], dtype=np.uint64)
+        return np.random.Generator(np.random.Philox(key=key, counter=counter))
 
     def words(
         self, purpose: Purpose, n_nodes: int, width: int = 1, *, first: int = 0, step: int = 0

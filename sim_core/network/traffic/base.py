@@ -28,6 +28,11 @@ class Flows:
     first: int = 0
     """Number of the node of row 0."""
 
+    @property
+    def by_feature(self) -> NDArray[np.float32]:
+        """The features as a contiguous array `[n_nodes, n_features, n_flows]`."""
+        return np.ascontiguousarray(self.x.transpose(0, 2, 1))
+
     @classmethod
     def empty(cls, n_nodes: int, n_flows: int, n_features: int) -> Flows:
         """Allocate an uninitialised buffer of flows, in feature-major memory order."""

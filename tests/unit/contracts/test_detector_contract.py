@@ -31,7 +31,17 @@ def normal(seed: int, *shape: int) -> Any:
 
 
 def detector_of(settings: Any) -> Detector:
-    return make_detector(settings, Streams(root=3, replicate=0))
+    """Return a detector. A shared one is prepared once the number of features is known."""
+    detector = make_detector(settings, Streams(root=3, replicate=0))
+    if getattr(settings, "shared", False):
+        score = detector.score
+
+        def prepared(state, x, rows=None):
+            detector.prepare(normal(9, 2, 100, x.shape[2]))
+            return score(state, x, rows)
+
+        detector.score = prepared
+    return detector
 
 
 def bits_of(state: Any, node: Any = slice(None)) -> Any:

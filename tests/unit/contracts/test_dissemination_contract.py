@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-from quorumlab.sim_core.network.dissemination import DISSEMINATIONS, base
+from quorumlab.sim_core.network.dissemination import DISSEMINATIONS
 from tests.network_tools import Wire, network_config
 
 N_NODES = 20
@@ -45,11 +45,8 @@ def test_everyone_is_informed_once_and_all_proposals_are_retired(
 
 
 @every_way
-def test_decisions_travel_for_their_lifetime_and_pending_proposals_stay(
-    way: dict[str, Any], monkeypatch: pytest.MonkeyPatch
-):
-    monkeypatch.setattr(base, "MAX_DECISION_STEPS", 5)
-    wire = Wire(network_config(N_NODES, way=way))
+def test_decisions_travel_for_their_lifetime_and_pending_proposals_stay(way: dict[str, Any]):
+    wire = Wire(network_config(N_NODES, way=way | {"lifetime": 5}))
     wire.publish([0, 1])
     wire.travel()
     wire.decide([1])
