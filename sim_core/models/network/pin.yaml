@@ -10,33 +10,33 @@ files:
 
   __init__.py: 459917876f8ea8b37a098c69bd8d9de1
 
-  adversaries.py: 78560bf55b2db788ef769878fe000f84
+  adversaries.py: 4bd70aaff5ca156624d16e3326e60e1d
 
   arrays.py: b4bf6821faecae9ed0604521ff1e6da0
 
-  consensus.py: d46d949649b5f1df5aea330936d25b16
+  consensus.py: 72c4b30d2d93eb2311c3c50c3abd022b
 
-  detectors/__init__.py: 6fd219420e14f58cc6cc01109da9118f
+  detectors/__init__.py: 2b99d58b8344a586de2cb937cd3c7263
 
-  detectors/base.py: 50f4c05819cc56682b3e79e194bd70d0
+  detectors/base.py: 438a634be9999b1052c0f6face501035
 
   detectors/ecod.py: dd145d11b541211117b20b13cfbe5b63
 
-  detectors/half_space_trees.py: 721a1586f0170b5c9b100a6a7c6f9f1a
+  detectors/half_space_trees.py: 75c8b7c370b36e7e9af6e4cadd7a23e9
 
   detectors/hbos.py: 04f259359e7ae564a0291e384978f3bc
 
-  detectors/isolation_forest.py: f545a2843997fbe7484fb1e13125aa08
+  detectors/isolation_forest.py: 57890a05dc77c1368a25797751b5a58a
 
-  detectors/mahalanobis.py: f80e0502f79d2ec8441b044daff7ad5e
+  detectors/mahalanobis.py: da7db3972a789bc8fcb459b08b4d19dd
 
-  detectors/moments.py: 3da8dc1767c1d841b1b3f6b3a251c47a
+  detectors/moments.py: 549ef060eb6d585ebe7224278517c96d
 
   detectors/window.py: 143bab4b54b80cc1ebb67f4f7dd210cb
 
   dissemination/__init__.py: a719f19647eac91ed8576a2135c73bb6
 
-  dissemination/base.py: 328b9ef6d776376be6d8742da82b8112
+  dissemination/base.py: 99b8a966863df59e3fd32b58aa6f5244
 
   dissemination/gossip.py: 6aae77b92d01aaa7115c58c54e70919d
 
@@ -48,27 +48,27 @@ files:
 
   network.py: 98ee438a21795c25512b88432b75e74f
 
-  node_partition.py: e99e2bdc2608099a2007b66b2b1fc683
+  node_partition.py: a8329f67c0ffc819272cabdb812a9416
 
   partitioning.py: 711ca62f1a7ade1523f79d95446272c0
 
-  phases.py: edb5930703a1fc96e7c243534c302063
+  phases.py: cc051144c7ea183aa83e1a4e9df31ed1
 
   philox.py: 01ee894affe9827bf916e43a6713560a
 
   proposing.py: 2f1d5ff1fdf46fac98627f8207128ee5
 
-  random_streams.py: 79a4cf31b8249764b6de645912427bd1
+  random_streams.py: 7b18ada4ccda73ccb706caaabfa79e41
 
-  settings/__init__.py: f1c06734c8fda3282a53af58a4298494
+  settings/__init__.py: bac563553b6d35d9cdf06fba4bc06d48
 
-  settings/communication.py: 53afdb1e012777f180fb11134e0eb483
+  settings/communication.py: ff4a53f8f67438dfcbc62f22bd558b24
 
-  settings/detectors.py: 68a15fad781ddb7b7c315c6998bf3ee7
+  settings/detectors.py: e1da88305dc43fc6ffc79b11ab12af94
 
-  settings/protocol.py: e37781d2607537152d365b23e80f7a87
+  settings/protocol.py: 2139ee37fd950afa74dc637f75a526ce
 
-  settings/traffic.py: cc1d6d1bde870b9684f29ec8947e4ba2
+  settings/traffic.py: f2b83bcecc9f8872724a5c222bda37e5
 
   signatures.py: e54986c20eefb6a31d186202ea347fcd
 
@@ -78,11 +78,11 @@ files:
 
   state_layout.py: 6f1b48a8f51b150716671cb0f475a3da
 
-  topology.py: 2d1b6f428347d240c223f829b569a387
+  topology.py: 933f309a1131dc8a6df10d505bde6a76
 
   traffic/__init__.py: 0ba3736df7854743e52b08acb17a9113
 
-  traffic/base.py: a63a69ed71c6c2bf49c6d986d19a1704
+  traffic/base.py: eb336b64f1bcfd7480941081181c557f
 
   traffic/catalogue.py: c469b9f1e0852ae471c7dfa43077e316
 
@@ -112,7 +112,7 @@ files:
 
   traffic/split.py: 9467529204e714bb59a4c441a6148f66
 
-  traffic/synthetic.py: fab4db1b33cc0d749b09b75537153048
+  traffic/synthetic.py: 065af4b9661e2ef86b0431222d244a5a
 
   traffic/tables.py: cd3199f1723a1e4768b2e31cfc512b53
 
