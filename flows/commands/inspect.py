@@ -16,17 +16,18 @@ from rich.table import Table
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import CheckpointMismatch, UserError
+from quorumlab.sim_core.escaping import for_terminal
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
 from quorumlab.sim_core.ledger.experiments import planned_run
 from quorumlab.sim_core.ledger.retention import damage
-from quorumlab.sim_core.ledger.row_checks import label_of, stored_points
+from quorumlab.sim_core.ledger.row_checks import label_of, model_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run, verify_runs
 from quorumlab.sim_core.messages import once_in_full
-from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.model_registry import ABSENT, stored_model
 from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
@@ -141,6 +142,9 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
             broken.append(f"{place}: {found.message}")
         n_steps = sum(row.steps for row in rows.values())
         console.print(f"{len(rows)} chains recomputed over {n_steps:,} blocks")
+        for model in sorted({r.config["model"] for r in rows.values() if model_of(r) is ABSENT}):
+            note = f"the model {model} is not installed: rules of its own, if any, are not checked"
+            console.print(for_terminal(note))
         for name in chosen:
             runs = finished_runs(ledger, name)
             with console.status("validating") as status:

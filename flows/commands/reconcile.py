@@ -17,7 +17,12 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
-from quorumlab.flows.commands.run import launch_experiment, show_report, stored_experiment
+from quorumlab.flows.commands.run import (
+    launch_experiment,
+    show_report,
+    stored_config,
+    stored_experiment,
+)
 from quorumlab.flows.config.overrides import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
@@ -220,7 +225,7 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
 
 
 def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
-    config, _ = stored_experiment(folder, name)
+    config = stored_config(folder, name)
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:
         tracking = TrackingConfig(kind="mlflow_server", uri=to, replicates=tracking.replicates)

@@ -24,7 +24,7 @@ from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed, RunTimeout
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.growth import check_growth, has_results
-from quorumlab.sim_core.ledger.row_checks import stored_points
+from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
 from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.model_registry import load_model
@@ -129,15 +129,17 @@ def resume_experiment(workspace: Path, name: str, console: Console | None = None
         UserError: there is no such experiment, or it cannot continue.
         RunFailed: a run failed or is invalid.
     """
-    config, points = stored_experiment(workspace, name)
+    config = stored_config(workspace, name)
     with opened(workspace) as (_, ledger):
         has_ended = find_experiment(ledger, name).state in ENDED
         rows = ledger.runs_of(name)
     may_ask_for_more = config.experiment.until is not None or bool(config.optimise.factors)
     has_detail = all(row.detail == config.ledger.detail for row in rows)
     is_over = has_ended or (has_detail and not may_ask_for_more)
-    is_complete = is_over and all(row.has_result for row in rows)
-    launch_experiment(config, points, execute=not is_complete, console=console)
+    if is_over and all(row.has_result for row in rows):
+        expect_finished(show_report(name, config, console))
+    else:
+        launch_experiment(*stored_experiment(workspace, name), console=console)
 
 
 def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tuple[Plan, bool]:
@@ -248,17 +250,27 @@ def stored_experiment(workspace: Path, name: str) -> tuple[ExperimentConfig, lis
     """Return configuration and points of an experiment in the ledger.
 
     Raises:
+        UserError: there is no such experiment, or a plug-in that it needs is gone.
+    """
+    with opened(workspace) as (_, ledger):
+        points = stored_points(find_experiment(ledger, name))[1]
+    return stored_config(workspace, name), points
+
+
+def stored_config(workspace: Path, name: str) -> ExperimentConfig:
+    """Return the configuration with which to report an experiment in the ledger.
+
+    Raises:
         UserError: there is no such experiment.
     """
     with opened(workspace) as (place, ledger):
-        found = find_experiment(ledger, name)
-    config, points = stored_points(found)
+        config = readable_config(find_experiment(ledger, name))
     section = config.experiment.model_copy(update={"name": name})
     changes: dict[str, object] = {"experiment": section, "workspace": place.folder}
     settings = read_ledger_settings(place)
     if "postgresql" in (settings.kind, config.ledger.kind):  # the server may have moved since
         changes["ledger"] = settings.model_copy(update={"detail": config.ledger.detail})
-    return config.model_copy(update=changes), points
+    return config.model_copy(update=changes)
 
 
 def _warm_up(config: ExperimentConfig, plan: Plan) -> None:

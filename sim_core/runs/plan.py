@@ -12,6 +12,7 @@ from typing import Annotated, Any
 
 from pydantic import Field
 
+from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
@@ -84,7 +85,8 @@ def plan_runs(
     _check_run_limit(len(points), config)
     labels = tuple(point.label for point in points)
     if config.comparison.baseline is not None:
-        expect_known("point", [config.comparison.baseline], labels, "comparison.baseline")
+        baseline = current_label(config.comparison.baseline, labels)
+        expect_known("point", [baseline], labels, "comparison.baseline")
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
     rule = section.model_dump(mode="json", include={"until", "replicates"})
     key = experiment_key(configs, section.seed, rule)
