@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from functools import cache
+from os.path import relpath
 from pathlib import Path
 
 import yaml
@@ -14,6 +15,8 @@ from quorumlab.sim_core.hashing import code_hash
 from quorumlab.sim_core.schema import Frozen
 
 PIN_FILE = Path(__file__).with_name("pin.yaml")
+SHARED_RULES = "delimited.py"
+"""It lies outside `network/`, but decides how traffic is read."""
 
 
 class Pin(Frozen):
@@ -38,7 +41,7 @@ def read_pin() -> Pin:
 def file_hashes(folder: Path) -> dict[str, str]:
     """Return the hash of each file's code. Caches and the files of editors do not count."""
     return {
-        path.relative_to(folder).as_posix(): code_hash(path)[:32]
-        for path in sorted(folder.rglob("[!.]*[!~]"))
+        relpath(path, folder): code_hash(path)[:32]
+        for path in sorted([*folder.rglob("[!.]*[!~]"), folder.parent / SHARED_RULES])
         if path.is_file() and "__pycache__" not in path.parts
     }

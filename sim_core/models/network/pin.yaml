@@ -8,6 +8,8 @@ baseline: 938a4b053de957dece4b76230fc7acbf7c2c59a0efd78ab5551bdbf3e4ec2b20
 
 files:
 
+  ../delimited.py: 4e280372f69a52e3e179f3d9c79d4dc9
+
   __init__.py: 459917876f8ea8b37a098c69bd8d9de1
 
   adversaries.py: 4bd70aaff5ca156624d16e3326e60e1d
@@ -102,7 +104,7 @@ files:
 
   traffic/replay.py: 05be1f84d6f5311d226e74c8ad038e83
 
-  traffic/rows.py: ce3549c372446c0dbbe917f87c6ca5d3
+  traffic/rows.py: 246eb3eef0066866ef1c1aea45fd8778
 
   traffic/scaling.py: de715443ed295bee999683265c9d540b
 
@@ -114,7 +116,7 @@ files:
 
   traffic/synthetic.py: 065af4b9661e2ef86b0431222d244a5a
 
-  traffic/tables.py: cd3199f1723a1e4768b2e31cfc512b53
+  traffic/tables.py: 3b82e4f7d5daabd4b60b9d748f20ae90
 
   traffic/user_table.py: 2ab12ab4a33019eec2386fa5a5a0c8ac
 

@@ -115,10 +115,18 @@ def rows_of(
     if columns.node is not None:
         owner, distinct = table.categories(columns.node)
         gaps[columns.node] = owner == (distinct.index("") if "" in distinct else -1)
+    zeroed: dict[str, Mask] = {}
     if missing == "zero":
-        for name in features.keys() & gaps.keys():
+        zeroed = {name: gaps.pop(name) for name in features if name in gaps}
+        for name in zeroed:
             np.nan_to_num(features[name], copy=False)
-            del gaps[name]
+    if (size := columns.bytes_transferred) is not None and size not in gaps:
+        zeroed.setdefault(size, np.isnan(table.numbers(size)))
+    notes += [
+        f"{gap.sum():,} of {gap.size:,} values of {name} are not numbers and became 0"
+        for name, gap in zeroed.items()
+        if gap.any()
+    ]
     is_complete = _complete_rows(table, gaps, missing)
     if (n_dropped := int((~is_complete).sum())) > 0:
         counts = ", ".join(f"{name} {int(gap.sum()):,}" for name, gap in gaps.items() if gap.any())

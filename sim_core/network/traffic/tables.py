@@ -24,6 +24,13 @@ from typing import Any, BinaryIO
 import numpy as np
 from numpy.typing import NDArray
 
+from quorumlab.sim_core.delimited import (
+    FALLBACK_ENCODING,
+    SEPARATORS,
+    grouped_number,
+    is_filled,
+    thousands_separator,
+)
 from quorumlab.sim_core.errors import DataError
 
 NUMBERS = "TINYINT SMALLINT INTEGER BIGINT HUGEINT UTINYINT USMALLINT UINTEGER UBIGINT BIGNUM FLOAT DOUBLE BOOLEAN"
@@ -31,8 +38,8 @@ TIMES = ("DATE", "TIME", "TIMESTAMP")
 MAX_REJECTED = 0.01
 """Maximum share of malformed lines that may be skipped."""
 ALWAYS_TOLERATED_LINES = 3
-SPACES = " \u00a0\u202f"
-"""Space characters accepted as thousands separators."""
+SHORT_DATE = r"^\s*(\d{1,2})[-/. \\](\d{1,2})[-/. \\](\d{1,4})"
+"""Pattern of a date that does not start with a full year."""
 MAX_DECODED = 2**33
 """Maximum size of a text file after conversion to UTF-8, in bytes."""
 HEAD_BYTES = 65_536
@@ -126,14 +133,14 @@ class Table:
         Numbers are unchanged. Dates without a time zone are UTC. Missing values are NaN.
 
         Raises:
-            DataError: most cells are neither numbers nor dates.
+            DataError: most cells are neither numbers nor dates, or the dates are ambiguous.
         """
         self.require(name)
         if self.is_numeric(name):
             return self.numbers(name), False
         column = _quoted(name)
         is_time = self.types[name].startswith("TIMESTAMP")
-        moment = column if is_time else f"TRY_CAST(CAST({column} AS VARCHAR) AS TIMESTAMP)"
+        moment = column if is_time else f"TRY_CAST({self._year_first(name)} AS TIMESTAMP)"
         found = np.ma.filled(self._column(f"CAST(epoch_ms({moment}) AS DOUBLE)"), np.nan)
         if 2 * np.isnan(found).sum() > self.n_rows:
             example = self._scalar(f"any_value(CAST({column} AS VARCHAR))")
@@ -141,6 +148,27 @@ class Table:
                 f"{self.path}, column {name}: {example!r} is not a date (ISO 8601) or number"
             )
         return found, True
+
+    def _year_first(self, name: str) -> str:
+        """Return SQL for the dates of a column as text in the order year, month, day.
+
+        DuckDB would take any first number for the year.
+        """
+        text = f"CAST({_quoted(name)} AS VARCHAR)"
+        example = self._scalar(f"first({text}) FILTER (regexp_matches({text}, '{SHORT_DATE}'))")
+        if example is None:
+            return text
+        parts = [f"TRY_CAST(regexp_extract({text}, '{SHORT_DATE}', {k}) AS INT)" for k in (1, 2, 3)]
+        is_day_first, is_month_first = (self._scalar(f"max({part}) > 12") for part in parts[:2])
+        if is_day_first == is_month_first or self._scalar(f"min({parts[2]}) < 1000"):
+            raise DataError(
+                f"{self.path}, column {name}: the order of year, month and day in {example!r} is "
+                "ambiguous. Save the dates as YYYY-MM-DD (ISO 8601)"
+            )
+        order = "day/month/year" if is_day_first else "month/day/year"
+        self.notes.append(f"dates in {name} are read as {order}")
+        iso = r"\3-\2-\1" if is_day_first else r"\3-\1-\2"
+        return f"regexp_replace({text}, '{SHORT_DATE}', '{iso}')"
 
     def require(self, name: str) -> None:
         """Raise a DataError with the nearest match if there is no such column."""
@@ -154,8 +182,8 @@ class Table:
         column = _quoted(name)
         if self.types[name] != "VARCHAR":
             return column if self.types[name] == "DOUBLE" else f"TRY_CAST({column} AS DOUBLE)"
-        text, group = f"trim({column})", f"[{',' if self.decimal == '.' else '.'}{SPACES}]"
-        grouped = rf"^[+-]?\d{{1,3}}({group}\d{{3}})+([{self.decimal}]\d+)?$"
+        text, group = f"trim({column})", thousands_separator(self.decimal)
+        grouped = f"^{grouped_number(self.decimal)}$"
         plain = (
             f"CASE WHEN regexp_matches({text}, '{grouped}') "
             f"THEN regexp_replace({text}, '{group}', '', 'g') ELSE {text} END"
@@ -471,12 +499,10 @@ def _lines_before(head: bytes) -> int:
     """
     text = re.sub(r'"[^"]*"', "x", head.decode(errors="replace"))
     lines, starts = text.splitlines(), []
-    for delimiter in ",;\t|":
+    for delimiter in SEPARATORS:
         ((width, n),) = Counter(line.count(delimiter) for line in lines).most_common(1) or [(0, 0)]
         rows = (k for k, line in enumerate(lines) if line.count(delimiter) == width)
-        whole = (
-            k for k in rows if 2 * sum(map(bool, map(str.strip, lines[k].split(delimiter)))) > width
-        )
+        whole = (k for k in rows if is_filled(lines[k].split(delimiter)))
         if width and 2 * n > len(lines):
             starts.append(next(whole, 0))
     return min(starts, default=0)
@@ -503,7 +529,9 @@ def _zeek_names(head: bytes) -> list[str] | None:
 def _decoded(path: Path, copy: Path) -> Path:
     """Convert a Windows-1252 file to a UTF-8 copy."""
     with _opened(path) as source, copy.open("w", encoding="utf-8", newline="") as target:
-        for part in codecs.iterdecode(iter(lambda: source.read(2**20), b""), "cp1252", "replace"):
+        for part in codecs.iterdecode(
+            iter(lambda: source.read(2**20), b""), FALLBACK_ENCODING, "replace"
+        ):
             target.write(part)
             if target.tell() > MAX_DECODED:
                 raise DataError(
