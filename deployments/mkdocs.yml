@@ -108,6 +108,7 @@ nav:
       - guides/plugins.md
       - guides/resume-and-verify.md
       - guides/services.md
+      - guides/mlflow.md
       - guides/monitoring.md
       - guides/deploy.md
       - guides/troubleshooting.md

@@ -23,7 +23,7 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed, RunTimeout
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.growth import check_growth, has_results
+from quorumlab.sim_core.ledger.growth import check_growth, has_results, why_start_over
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
 from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
 from quorumlab.sim_core.messages import listed
@@ -157,7 +157,11 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
     if Workspace(config.workspace.expanduser().absolute()).has_ledger:
         with opened(config.workspace) as (_, ledger):
             existing = ledger.experiment(plan.name)
-            if existing is not None and has_results(ledger, existing):
+            if (
+                existing is not None
+                and has_results(ledger, existing)
+                and not why_start_over(ledger, existing, plan, config)
+            ):
                 check_growth(existing, plan, config)
             finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)

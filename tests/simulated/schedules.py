@@ -103,7 +103,7 @@ class Simulator:
             simulate: {
                 "queue": self.threads,
                 "time": clock,
-                "open_executor": lambda *_: nullcontext(Workers(self.machine)),
+                "open_executor": lambda *_, **__: nullcontext(Workers(self.machine)),
             },
             experiment: {"write_results": lambda *_: Files(), "make_way": lambda *_: None},
             session: storage | {"present": locks.present},
