@@ -96,7 +96,7 @@ class Progress:
     """Output of one replicate over a range of steps."""
 
     results: Metrics
-    """Metrics of the run so far, as if it ended here."""
+    """Metrics of the run so far, as if it ended here. Empty if only its end can tell."""
     state: Arrays | None = None
     """State needed to resume. With None, an interrupted run restarts from step 0."""
     metrics: Mapping[str, NDArray[np.float64]] = field(default_factory=dict)
@@ -117,7 +117,7 @@ class Progress:
     files: Mapping[str, bytes] = field(default_factory=dict)
     """Files to keep with a run that has reached its horizon, by relative path."""
     step: int | None = None
-    """The step reached, if a model that times its own checkpoints has stopped before `to_step`."""
+    """The step reached, if a model that times its own checkpoints has not stopped at `to_step`."""
 
 
 class Simulation(Protocol):
@@ -222,6 +222,10 @@ class Model(ABC):
         """
         return values
 
+    def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
+        """Return stored settings with what an older release did not store, before they are resumed."""
+        return values
+
     def identity(self, settings: Any) -> dict[str, Any]:
         """Return the settings that determine ledger entries, as plain values, without the horizon.
 
@@ -299,6 +303,10 @@ class Model(ABC):
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
         """Return the digest of one kind's entries of one step."""
         return digest_records(kind, n, records)
+
+    def as_of(self, version: str) -> Model:
+        """Return the model whose `digest` hashed the stored runs of a version."""
+        return self
 
     def expectations(self) -> Rules | None:
         """Return model-specific validation rules for the ledger."""

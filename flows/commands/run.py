@@ -35,6 +35,7 @@ from quorumlab.sim_core.runs.checkpoints import Checkpoint, encode
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.runs.simulate import peak_rss_mb
 from quorumlab.sim_core.simulation import Rehearsal
+from quorumlab.sim_core.versions.moment import one_moment
 from quorumlab.sim_core.workspace import (
     Workspace,
     open_workspace,
@@ -142,6 +143,19 @@ def resume_experiment(workspace: Path, name: str, console: Console | None = None
         launch_experiment(*stored_experiment(workspace, name), console=console)
 
 
+def _renewed(config: ExperimentConfig, points: list[Point]) -> tuple[ExperimentConfig, list[Point]]:
+    """Return a stored experiment with the settings that its model needs today."""
+    model, stored = load_model(config.model), config.model_dump(mode="json")
+    with one_moment(config.workspace):
+        if (base := model.renewed(stored)) == stored:
+            return config, points
+        each = {point.label: model.renewed(stored | point.settings) for point in points}
+    return config.with_settings(base), [
+        Point(label=label, settings={k: v for k, v in values.items() if v != base[k]})
+        for label, values in each.items()
+    ]
+
+
 def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tuple[Plan, bool]:
     """Check for user errors before anything is written.
 
@@ -166,8 +180,9 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
             finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
     if not is_complete:
-        for run_config in plan.configs:
-            load_model(run_config.model).check(run_config)
+        with one_moment(config.workspace):
+            for run_config in plan.configs:
+                load_model(run_config.model).check(run_config)
         if config.validation.expectations:
             from quorumlab.tasks.expectations import own_expectations
 

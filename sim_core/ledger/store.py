@@ -266,7 +266,9 @@ class Ledger(ExperimentTables):
             for row, (_, s, _) in zip(summaries, written, strict=True)
         ]
         connection.execute(ADVANCE_RUN, progress)
-        connection.execute(self._insert(SUMMARIES).on_conflict_do_nothing(), summaries)
+        ends = zip(summaries, written, strict=True)
+        if known := [row for row, (_, segment, _) in ends if segment.metrics or segment.is_last]:
+            connection.execute(self._insert(SUMMARIES).on_conflict_do_nothing(), known)
 
     def fail(self, claim: Claim, error: str) -> None:
         """Mark a run failed, with the reason; what it has committed stays.

@@ -146,7 +146,7 @@ def _chain(
     run: Columns, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
 ) -> Mismatches:
     """Yield a break for each digest or hash that differs from its recomputed value."""
-    model = model_of(run)
+    model = model_of(run).as_of(run["model_version"])
     wanted = model.kept(run["detail"])
     kept = [
         (index, kind, model.digest(kind.name, 0, b""))
