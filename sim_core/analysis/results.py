@@ -19,6 +19,7 @@ from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.escaping import as_text, fits_one_column
+from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COLUMNS, COST, PREFIX, RESOURCES, under_own_names
 from quorumlab.sim_core.model_registry import stored_model
@@ -83,9 +84,11 @@ def run_records(
 ) -> list[RunRecord]:
     """Return the runs of an experiment in order of point and replicate.
 
-    They have the expressions that its settings name, and those among `metrics`.
+    They have the expressions that its settings name, those among `metrics`, and `length` if a
+    run stopped early.
     """
-    from quorumlab.sim_core.analysis.series import with_expressions  # needs `quorumlab[all]`
+    # Imported here, because it needs `quorumlab[all]`.
+    from quorumlab.sim_core.analysis.series import with_expressions, with_hidden_peaks
 
     experiment, rows = ledger.experiment(name), ledger.runs_of(name)
     if experiment is None or not rows:
@@ -93,7 +96,8 @@ def run_records(
     weights = validated(ComparisonConfig, experiment.config.get("comparison", {})).cost
     settings = named_metrics(experiment.config)
     parts = settings.pop("comparison.cost")
-    named = tuple(directed(chain(*settings.values(), metrics)))
+    has_stopped = any(row.details.get(LENGTH, row.horizon) < row.horizon for row in rows)
+    named = tuple(directed(chain(*settings.values(), metrics, [LENGTH] if has_stopped else [])))
     meanings = Meanings(_declared(experiment, rows[0]), named, has_cost=bool(weights))
     counts = ledger.row_counts([row.id for row in rows])
     records = []
@@ -128,6 +132,8 @@ def run_records(
             )
         )
     records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
+    if not any(metric.is_main for metric in meanings.declared.values()):
+        records = with_hidden_peaks(ledger, records)
     return _with_infinities([_with_cost(r, weights) for r in records] if weights else records)
 
 

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import (
     RUNS_AT_ONCE,
@@ -127,6 +128,29 @@ def _evaluate(
         elif np.count_nonzero(~np.isnan(values)) == 1:
             caveats.append(f"{text} comes from a single value, not from a series,")
     return found, caveats
+
+
+def with_hidden_peaks(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord]:
+    """Return runs with a warning for each metric that ends alike everywhere but peaks differently.
+
+    The first replicates of the first points show that well enough.
+    """
+    ended, meanings = [record for record in records if record.metrics], meanings_of(records)
+    sample = [record for record in ended if record.replicate == 0][:RUNS_AT_ONCE]
+    shown = meanings.main(metric_names(sample))
+    alike = [name for name in shown if len({record.metrics.get(name) for record in ended}) == 1]
+    if len(sample) < 2 or not alike or any(map(parse_expression, meanings.named)):
+        return list(records)
+    found = [series for _, series in series_of(ledger, sample, alike)]
+    warnings = []
+    for name in alike:
+        values = (Expression("max", name).evaluate(series.get(name, [])) for series in found)
+        if len(peaks := {value for value in values if value is not None}) > 1:
+            warnings.append(
+                f"{name} ends at the same value in all runs, but peaks at {min(peaks):g} in one and "
+                f"at {max(peaks):g} in another. Compare with --metric {shlex.quote(f'max({name})')}"
+            )
+    return [record.with_warnings(warnings) for record in records]
 
 
 def expect_named(
