@@ -2,13 +2,13 @@
 # file's own keys come before all groups. Units, ranges and meanings: docs/reference/configuration.md
 defaults:
   - _self_
-  - model: network # the model to simulate
   - design: none # how points are sampled
   - ledger: sqlite # where results are stored
   - validation: strict # how invalid runs are handled
   - tracking: mlflow_local # where results are published
   - executor: auto # where runs are executed
   - orchestrator: prefect # whether the experiment runs as a Prefect flow
+  - model: network # the model to simulate
   - optional profile: null # preset for a type of machine
   - optional profile/ledger@ledger: ${profile}_${ledger} # the preset's database settings
 

@@ -17,7 +17,7 @@ from prefect.settings import get_current_settings
 from prefect.utilities.annotations import opaque
 from pydantic import BeforeValidator, GetJsonSchemaHandler
 
-from quorumlab.flows.config.overrides import refuse_unregistered
+from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment, workspace_folder
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.services.heartbeats import heartbeats
@@ -150,7 +150,7 @@ def experiment(
                 f"workspace={shortened(str(asked), 200)}: a deployed flow uses the workspace of its worker, "
                 f"{own}. Leave it out, or set QUORUMLAB_WORKSPACE for the worker"
             )
-        refuse_unregistered(config, points)
+        refuse_untrusted(config, points)
         config = config.model_copy(update={"executor": preferring_ray(config.executor)})
     _run(config, points, execute=execute)
 

@@ -19,7 +19,7 @@ import numpy as np
 import yaml
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import CONF
+from quorumlab.flows.config.search_path import CONF
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.cases import merged

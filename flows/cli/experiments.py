@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import argparse
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -13,6 +14,7 @@ from typer import Argument, Option
 from typer.core import TyperCommand
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
+from quorumlab.flows.config.search_path import CONF, groups, searching
 
 PASSED_TO_HYDRA = (
     "--hydra-help",
@@ -36,6 +38,21 @@ PythonOption = Annotated[
     Path | None,
     Option(help="Python interpreter or environment for your model. Default: the active one."),
 ]
+ConfigNameOption = Annotated[
+    str,
+    Option(
+        "--config-name",
+        "-cn",
+        help="Hydra config to use.",
+        callback=lambda name: name.removesuffix(".yaml"),
+    ),
+]
+ConfigPathOption = Annotated[
+    Path | None, Option("--config-path", "-cp", help="Folder of configs to use instead of ./conf.")
+]
+ConfigDirOption = Annotated[
+    Path | None, Option("--config-dir", "-cd", help="Additional folder of configs.")
+]
 
 
 class RunCommand(TyperCommand):
@@ -44,12 +61,13 @@ class RunCommand(TyperCommand):
     def format_help(self, ctx: Any, formatter: Any) -> None:
         """Print the usual help, then the choices of each group."""
         super().format_help(ctx, formatter)
-        from quorumlab.flows.config.overrides import CONF, choices_of
+        from quorumlab.flows.config.overrides import choices_of
 
         grid = Table.grid(padding=(0, 2, 0, 0))
         grid.add_column(style="bold cyan")
-        for group in sorted({path.parent.name for path in CONF.glob("*/*.yaml")}):
-            grid.add_row(f"{'+' * (group == 'study')}{group}=", ", ".join(choices_of(group)))
+        for group in groups():
+            is_added = group == "study" or not (CONF / group).is_dir()
+            grid.add_row(f"{'+' * is_added}{group}=", ", ".join(choices_of(group)))
         Console(highlight=False).print(
             Panel(grid, title="Choices", title_align="left", border_style="dim")
         )
@@ -75,9 +93,9 @@ def run(
     ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
-    config_name: Annotated[
-        str, Option("--config-name", "-cn", help="Hydra config to use.")
-    ] = "config",
+    config_name: ConfigNameOption = "config",
+    config_path: ConfigPathOption = None,
+    config_dir: ConfigDirOption = None,
 ) -> None:
     """Run an experiment, or a sweep with -m [bold]KEY=A,B[/].
 
@@ -92,11 +110,10 @@ def run(
     """
     from quorumlab.flows.config.overrides import choose_model
 
+    context.with_resource(searching(config_path, config_dir))
     overrides = [*choose_model(model, python), *context.args]
     if any(word.split("=")[0] in PASSED_TO_HYDRA for word in overrides):
-        from quorumlab.flows.config.hydra_config import hand_to_hydra
-
-        hand_to_hydra(overrides, config_name)
+        _show_configuration(overrides, config_name, multirun=multirun)
         return
     from quorumlab.flows.config.compose import compose_experiment
 
@@ -111,6 +128,26 @@ def run(
         launch_experiment(config, points)
 
 
+def _show_configuration(arguments: list[str], config_name: str, *, multirun: bool) -> None:
+    """Answer `--cfg job`, and leave Hydra's other options to Hydra."""
+    from omegaconf import OmegaConf
+
+    from quorumlab.flows.config.compose import job_values
+    from quorumlab.flows.config.hydra_config import hand_to_hydra
+
+    parser = argparse.ArgumentParser("quorumlab run", add_help=False, allow_abbrev=False)
+    parser.add_argument("--cfg", "-c")
+    parser.add_argument("--resolve", action="store_true")
+    options, overrides = parser.parse_known_args(arguments)
+    if options.cfg == "job" and not any(word.startswith("-") for word in overrides):
+        print(
+            OmegaConf.to_yaml(job_values(overrides, config_name=config_name, multirun=multirun)),
+            end="",
+        )
+    else:
+        hand_to_hydra(arguments, config_name)
+
+
 @app.command(
     rich_help_panel=PANEL,
     context_settings={"allow_extra_args": True, "ignore_unknown_options": True},
@@ -123,9 +160,9 @@ def optimise(
     ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
-    config_name: Annotated[
-        str, Option("--config-name", "-cn", help="Hydra config to use.")
-    ] = "config",
+    config_name: ConfigNameOption = "config",
+    config_path: ConfigPathOption = None,
+    config_dir: ConfigDirOption = None,
 ) -> None:
     """Search for the settings that give the best result.
 
@@ -135,6 +172,7 @@ def optimise(
     from quorumlab.flows.commands.optimise import optimise as run_optimisation
     from quorumlab.flows.config.overrides import choose_model
 
+    context.with_resource(searching(config_path, config_dir))
     overrides = [*choose_model(model, python), *context.args]
     run_optimisation(overrides, config_name=config_name, as_json=as_json)
 

@@ -23,7 +23,7 @@ from quorumlab.flows.commands.run import (
     stored_config,
     stored_experiment,
 )
-from quorumlab.flows.config.overrides import refuse_unregistered
+from quorumlab.flows.config.registered import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
 from quorumlab.flows.services.processes import use_services

@@ -12,7 +12,8 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from quorumlab.flows.config.overrides import CONF, choices_of
+from quorumlab.flows.config.overrides import choices_of
+from quorumlab.flows.config.search_path import groups
 from quorumlab.sim_core.analysis.designs import make_design
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import Factor, NoDesign
@@ -113,7 +114,7 @@ class PointMaker:
 
 def is_group(key: str) -> bool:
     """Return whether a key is that of a group of choices, such as `adversary`."""
-    return "." not in key and key.isidentifier() and (CONF / key).is_dir()
+    return key.isidentifier() and key in groups()
 
 
 def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:

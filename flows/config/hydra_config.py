@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import difflib
 import os
 import re
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from copy import deepcopy
+from dataclasses import dataclass
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
@@ -17,30 +17,27 @@ import hydra
 from hydra.core.config_store import ConfigStore
 from hydra.core.global_hydra import GlobalHydra
 from hydra.core.override_parser.overrides_parser import OverridesParser
-from hydra.errors import HydraException
-from omegaconf import OmegaConf
-from omegaconf.errors import OmegaConfBaseException
+from hydra.errors import MissingConfigException
+from omegaconf import MISSING, OmegaConf
 from pydantic import BaseModel, ValidationError
 
 from quorumlab.flows.config.design_points import value_at
-from quorumlab.flows.config.overrides import CONF, check_overrides, quoted
+from quorumlab.flows.config.hydra_errors import explained, owners_of
+from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
+from quorumlab.flows.config.project_files import leaves, project_files
+from quorumlab.flows.config.search_path import CONF, files_of, own_folders
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import describe_validation, shortened, shown
-from quorumlab.sim_core.model_registry import MODELS, experiment_config, load_model, model_names
+from quorumlab.sim_core.messages import describe_validation, shown
+from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
 from quorumlab.sim_core.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.versions.moment import one_moment
 
 Values = dict[str, Any]
 PLAIN = re.compile(r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+)=[\w.-]+")
 """An override of one number or word in a section."""
-PARAMETER = re.compile(r"\+*parameters\.")
-MAX_MESSAGE = 400
-"""Characters of Hydra's own message that are shown."""
-NOT_UNDERSTOOD = re.compile(
-    r"LexerNoViableAltException: (.*?)\s*\^|no viable alternative at input '(.*?)'(?: See|$)"
-    r"|(?:mismatched|extraneous) input '(.*?)' expecting"
-)
-"""Hydra's messages for an override that it cannot read."""
+OPEN_SECTION = re.compile(r"\+*(parameters|classes|metrics|comparison\.cost)(\.|=\{)")
+_times: dict[object, str] = {}
+"""Values of `${now:...}`, which all points of an experiment share."""
 _seen: list[object] = []
 """Names and times of the files in `conf/` that cached compositions come from."""
 
@@ -51,60 +48,125 @@ def initialized(
 ) -> Iterator[tuple[list[str], dict[str, Path]]]:
     """Let Hydra read `conf/` in a block. Yield the checked overrides, and the workspace among them.
 
-    Earlier compositions are forgotten if a file has changed.
+    Earlier compositions are forgotten if a file has changed, or if there are files of the user's.
 
     Raises:
         ConfigurationError: an override is refused, or the schema refuses what the block composes.
     """
     checked = check_overrides(overrides, config_name)
     files = [(str(path), path.stat().st_mtime_ns) for path in sorted(CONF.rglob("*.yaml"))]
-    if files != _seen:
+    _times.clear()
+    if files != _seen or own_folders():
+        owners_of.cache_clear()
         _compose.cache_clear()
-        _seen[:] = files
+        _seen[:] = [*files, *own_folders()]
     callers = GlobalHydra.instance().hydra  # a script or notebook may use Hydra itself
     GlobalHydra.instance().clear()
     try:
         with (
+            project_files(checked[0]),
             hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"),
             one_moment(checked[1].get("workspace")),
         ):
-            yield checked
-    except ValidationError as error:
-        raise ConfigurationError(describe_validation(error)) from error
+            try:
+                yield checked
+            except ValidationError as error:
+                raise ConfigurationError(describe_validation(error)) from error
     finally:
         GlobalHydra.instance().hydra = callers
 
 
-def composed(config_name: str, overrides: Sequence[str]) -> Values:
-    """Return the result of `hydra.compose` as plain values.
+@dataclass(frozen=True)
+class Composition:
+    """What Hydra has merged, with interpolations unresolved."""
 
-    Reading and merging files takes a fifth of a second. The points of a sweep mostly differ in
-    plain values, which are set on a copy of the cached composition.
+    values: Values
+    hydra: Values
+    """Hydra's own settings."""
+
+
+def composed(config_name: str, overrides: Sequence[str]) -> Values:
+    """Return the result of `hydra.compose` as plain, resolved values.
 
     Raises:
         HydraException: as `hydra.compose` does.
         OmegaConfBaseException: as `hydra.compose` does.
+        ConfigurationError: a value is missing, or reads the environment.
+    """
+    composition = unresolved(config_name, overrides)
+    texts = {key: text for key, text in leaves(composition.values) if isinstance(text, str)}
+    for key, text in texts.items():
+        if text == MISSING:
+            raise ConfigurationError(f"{key}: this needs a value. Pass {key}=VALUE")
+        if reason := not_data(f"{key}={text}"):
+            raise ConfigurationError(f"{key}: {reason}")
+    if not any("${" in text for text in texts.values()):
+        return composition.values
+    # `${hydra:KEY}` needs a running Hydra job, so it becomes a plain reference.
+    values = _replaced(composition.values, "${hydra:", "${hydra.")
+    points = {
+        key: values.pop(key) for key in ("points",) if key in values
+    }  # resolved in each point
+    needs_hydra = any("${hydra:" in text for text in texts.values())
+    config = OmegaConf.create({**values, "hydra": composition.hydra if needs_hydra else None})
+    OmegaConf.get_cache(config)["now"] = _times
+    resolved = {key: config[key] for key in values}
+    return {
+        key: OmegaConf.to_container(part, resolve=True) if OmegaConf.is_config(part) else part
+        for key, part in resolved.items()
+    } | {key: composition.values[key] for key in points}
+
+
+def _replaced(value: Any, old: str, new: str) -> Any:
+    if isinstance(value, dict):
+        return {key: _replaced(part, old, new) for key, part in value.items()}
+    if isinstance(value, list):
+        return [_replaced(part, old, new) for part in value]
+    return value.replace(old, new) if isinstance(value, str) else value
+
+
+def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
+    """Return what Hydra merges of files and overrides.
+
+    That takes a fifth of a second. The points of a sweep mostly differ in plain values, which are set on
+    a copy of the cached composition. So are keys with letters that Hydra's grammar lacks.
+
+    Raises:
+        HydraException: as `hydra.compose` does.
     """
     overrides = adding_parameters(overrides)
+    foreign = [w for w in overrides if w.startswith("++") and not w.partition("=")[0].isascii()]
+    overrides = [word for word in overrides if word not in foreign]
     others = tuple(word for word in overrides if not PLAIN.fullmatch(word))
     keys = [word.partition("=")[0] for word in overrides]
-    if len(set(keys)) == len(keys) and "{" not in "".join(others):
-        values, has_references = _compose(config_name, others)
-        found = deepcopy(values)
-        if not has_references and all(
-            _set(found, word) for word in overrides if word not in others
-        ):
-            return found
-    return deepcopy(_compose(config_name, tuple(overrides))[0])  # or Hydra says what is wrong
+    is_set = len(set(keys)) == len(keys) and "{" not in "".join(others)
+    if is_set:
+        found = _compose(config_name, others)
+        values = deepcopy(found.values)
+        is_set = "${hydra:" not in repr(values) and all(
+            _set(values, word) for word in overrides if word not in others
+        )
+    if not is_set:
+        found = _compose(config_name, tuple(overrides))  # or Hydra says what is wrong
+        values = deepcopy(found.values)
+    for word in foreign:
+        *sections, name = word.lstrip("+").partition("=")[0].split(".")
+        place = values
+        for section in sections:
+            if not isinstance(place.get(section), dict):
+                place[section] = {}
+            place = place[section]
+        place[name] = _value_of(word)
+    return Composition(values, found.hydra)
 
 
 def adding_parameters(overrides: Sequence[str]) -> list[str]:
-    """Return overrides that may name parameters which only the user's model knows.
+    """Return overrides that may name parameters and metrics which only the user's model knows.
 
     >>> adding_parameters(["parameters.wolves=10", "model=external"])
     ['++parameters.wolves=10', 'model=external']
     """
-    return [f"++{w.lstrip('+')}" if PARAMETER.match(w) else w for w in overrides]
+    return [f"++{w.lstrip('+')}" if OPEN_SECTION.match(w) else w for w in overrides]
 
 
 def _set(values: Values, override: str) -> bool:
@@ -113,101 +175,38 @@ def _set(values: Values, override: str) -> bool:
     place, is_new = value_at(values, section), override.startswith("++")
     if not isinstance(place, dict) or isinstance(place.get(name, None if is_new else {}), dict):
         return False
-    place[name] = OverridesParser.create().parse_override(override).value()
+    place[name] = _value_of(override)
     return True
 
 
-@lru_cache(maxsize=256)
-def _compose(config_name: str, overrides: tuple[str, ...]) -> tuple[Values, bool]:
-    """Return a composition, and whether some of its values are references to others."""
-    config = hydra.compose(config_name=config_name, overrides=list(overrides))
-    values = OmegaConf.to_container(config, resolve=True)
-    assert isinstance(values, dict)
-    return {str(k): v for k, v in values.items()}, "${" in OmegaConf.to_yaml(config)
-
-
-@contextmanager
-def explained(overrides: Sequence[str]) -> Iterator[None]:
-    """Turn errors of Hydra and OmegaConf in a block into one that names the override.
-
-    Raises:
-        ConfigurationError: Hydra cannot make a configuration of it.
-    """
-    try:
-        yield
-    except (HydraException, OmegaConfBaseException) as error:
-        is_own = any(word.startswith("program=") for word in overrides)
-        advice = " (parameters of your model are parameters.NAME=VALUE)" if is_own else ""
-        raise ConfigurationError(f"{_describe_hydra(error)}{advice}") from error
-    except (ArithmeticError, LookupError, OSError, RecursionError, TypeError, ValueError) as error:
-        reason = getattr(error, "strerror", None) or str(error)
-        given = ", ".join(shown(override) for override in overrides[:5])
+def _value_of(override: str) -> Any:
+    key, _, text = override.partition("=")
+    parsed = OverridesParser.create().parse_override(override if key.isascii() else f"key={text}")
+    if parsed.is_sweep_override():
         raise ConfigurationError(
-            f"cannot be understood: {given}: {shortened(reason, MAX_MESSAGE)}"
-        ) from error
-
-
-def _describe_hydra(error: Exception) -> str:
-    """Return Hydra's message without its advice to developers, and with the key that was probably meant."""
-    text = " ".join(str(error).split()).replace("++parameters.", "parameters.")
-    if (unknown := re.search(r"Could not override '([^']+)'", text)) is not None:
-        key, hint = unknown[1], "quorumlab run --cfg job shows all keys"
-        if key == "study":
-            hint = "did you mean +study=NAME?"
-        elif owners := owners_of(key):
-            hint = f"only {', '.join(owners)} has it"
-        elif near := _nearest(key):
-            hint = f"did you mean {near!r}?"
-        return f"unknown key {shown(key)}; {hint}"
-    if (given := NOT_UNDERSTOOD.search(text)) is not None:
-        return (
-            f"cannot be understood: {shown(given[1] or given[2] or given[3])}: put a value with "
-            "special characters or spaces in quotes, as in 'KEY=\"VALUE\"'"
+            f"{shown(override.lstrip('+'))}: add -m to sweep over these values"
         )
-    advice = r"\s*(Set the environment variable HYDRA_FULL_ERROR|Config search path).*"
-    return shortened(re.sub(advice, "", text).removeprefix("In 'config': "), MAX_MESSAGE)
+    return parsed.value()
 
 
-@lru_cache
-def owners_of(key: str) -> list[str]:
-    """Return the choices of a group that have a key.
-
-    >>> owners_of("adversary.join_step"), owners_of("adversary.shar")
-    (['adversary=sybil'], [])
-    """
-    group, _, name = key.partition(".")
-    files = sorted((CONF / group).glob("*.yaml")) if re.fullmatch(r"\w+\.\w.*", key) else []
-    absent = object()
-    found = [
-        f for f in files if OmegaConf.select(OmegaConf.load(f), name, default=absent) is not absent
-    ]
-    return [f"{group}={file.stem}" for file in found]
-
-
-def _nearest(key: str) -> str | None:
-    """Return the key that was probably meant: the same one in another section, or a similar one.
-
-    >>> _nearest("simulation.node"), _nearest("experiment.nodes"), _nearest("x")
-    ('simulation.nodes', 'simulation.nodes', None)
-    """
-    known = [known for known in known_keys() if known != key]  # it may be one of another model
-    same = [k for k in known if k.rpartition(".")[2] == key.rpartition(".")[2]]
-    return next(iter(same or difflib.get_close_matches(key, known, n=1, cutoff=0.8)), None)
-
-
-def known_keys() -> list[str]:
-    """Return every key of the default model that users can set, with dots."""
-
-    def walk(value: Any, prefix: str) -> list[str]:
-        keys = []
-        for key, part in value.items():
-            keys.append(f"{prefix}{key}")
-            if isinstance(part, dict):
-                keys += walk(part, f"{prefix}{key}.")
-        return keys
-
-    internal = {"experiment": {"title"}, "optimise": {"choices"}}  # the command fills them in
-    return walk(experiment_config({}).model_dump(mode="json", exclude=internal), "")
+@lru_cache(maxsize=256)
+def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
+    try:
+        config = hydra.compose(config_name, list(overrides), return_hydra_config=True)
+    except MissingConfigException as error:
+        group, _, name = str(error.missing_cfg_file).partition("/")
+        if name not in (
+            model_names() if group == "model" else offers(group) if group in ENTRY_POINTS else ()
+        ):
+            raise
+        provide_plugins([f"{group}={name}"])  # a file has chosen it
+        return _compose(config_name, overrides)
+    values: Any = OmegaConf.to_container(config)
+    settings = values.pop("hydra")
+    for group in ("hydra/launcher", "hydra/sweeper"):
+        if settings["runtime"]["choices"].get(group) != "basic":
+            raise ConfigurationError(f"{group}: {hydra_advice(group)}")
+    return Composition({str(key): value for key, value in values.items()}, settings)
 
 
 def provide_plugins(overrides: Iterable[str]) -> None:
@@ -219,13 +218,15 @@ def provide_plugins(overrides: Iterable[str]) -> None:
     for override in overrides:
         key, _, value = override.lstrip("+~").partition("=")
         group = key.partition("@")[0]
+        if group != "model" and group not in ENTRY_POINTS:
+            continue
         for name in (part.strip(" '\"") for part in value.split(",")):
-            if (CONF / group / f"{name}.yaml").is_file():
+            if name in files_of(group):
                 continue
             if group == "model":
                 settings = defaults_of(load_model(name).experiment.settings)
                 _store(group, name, settings, package="_global_")
-            elif group in ENTRY_POINTS and name in offers(group):
+            elif name in offers(group):
                 _store(group, name, defaults_of(load(group, name).config))
 
 
@@ -249,7 +250,7 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
     overrides = sorted(others, key=lambda word: word.startswith("-") or not set(word) & set("=~"))
     for group in ENTRY_POINTS:
         for kind in offers(group):  # listed without importing the plug-in
-            if not (CONF / group / f"{kind}.yaml").is_file():
+            if kind not in files_of(group):
                 _store(group, kind, {"kind": kind})
     for name in set(model_names()) - set(MODELS):
         _store("model", name, {"model": name}, package="_global_")
@@ -261,5 +262,5 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
         del config
 
     os.environ["HYDRA_FULL_ERROR"] = "1"  # raise errors instead of printing them
-    with explained(overrides):
+    with project_files(), explained(overrides):
         show()

@@ -9,28 +9,30 @@ import os
 import re
 import shlex
 import shutil
+import unicodedata
 from collections.abc import Iterable
 from itertools import accumulate
 from pathlib import Path
 from typing import Any
 
-from omegaconf import OmegaConf
-
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.flows.config.models import interpreter
+from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.plugins import ENTRY_POINTS, offers
-from quorumlab.sim_core.runs.plan import Point
 
-CONF = Path(__file__).resolve().parents[2] / "conf"
 MAX_CHARACTERS = 20_000
 MAX_NESTING = 20
 """Maximum depth of brackets and keys. The schema needs five."""
 CONFIG_NAME = re.compile(r"[A-Za-z0-9_-]+(/[A-Za-z0-9_-]+)*")
 INTERPOLATION = re.compile(r"\$\\*\{")
 """Hydra removes backslashes before OmegaConf looks for interpolations."""
+ENVIRONMENT = re.compile(r"\$\\*\{\s*(oc\.)?env\s*\\*:")
+NUMERIC_NAME = re.compile(r"(\+*(?:experiment\.name|comparison\.baseline)=)(\d[\w.-]*)")
+IS_MODEL = re.compile(r"(?m)^(program:|# *@package +_global_)")
+"""Tells our files in `conf/model` from those of another Hydra application."""
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
 WORKSPACE = re.compile(r"\+*workspace=(['\"]?)(.*)\1", re.DOTALL)
 BARE_PATHS = re.compile(r"(\+*[\w.]*path=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)")
@@ -56,7 +58,8 @@ def check_overrides(
         raise ConfigurationError(
             f"--config-name {shown(config_name)}: expected the name of a file in conf/ without its extension"
         )
-    others, field = [], {}
+    others: list[str] = []
+    field: dict[str, Path] = {}
     named = os.environ.get("QUORUMLAB_WORKSPACE")
     for override in [*([f"workspace={named}"] if named else []), *overrides]:  # the last one counts
         match = WORKSPACE.fullmatch(str(override))
@@ -64,11 +67,19 @@ def check_overrides(
             others.append(override)
             continue
         path = match[2]
+        if "${" in path:  # Hydra resolves it
+            others.append(f"workspace={quoted(path)}")
+            field.clear()
+            continue
         if len(path) > MAX_CHARACTERS or CONTROL.search(path) or INTERPOLATION.search(path):
             reason = "expected a path without control characters and variables"
             raise ConfigurationError(f"{shown(override)}: {reason}")
         field["workspace"] = Path(path)
     refuse_hostile(others)
+    others = [
+        f"{name[1]}'{name[2]}'" if (name := NUMERIC_NAME.fullmatch(word)) else word
+        for word in others
+    ]
     return list(map(quote_paths, others)), field
 
 
@@ -101,7 +112,8 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
         ConfigurationError: its file does not exist.
     """
     if model is None or model in choices_of("model"):
-        return [] if model is None else [f"model={model}"]
+        chosen = [] if model is None else [f"model={model}"]
+        return [*chosen, f"python={quoted(str(interpreter(python)))}"] if python else chosen
     parts = parts_of(model)
     if parts is None and "{" not in model and shutil.which(shlex.split(model)[0]) is None:
         raise ConfigurationError(
@@ -119,29 +131,7 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
     chosen = ["model=external", f"program={quoted(model)}"]
     if python is None:
         return chosen
-    found = python / "bin" / "python" if python.is_dir() else Path(shutil.which(python) or python)
-    return [*chosen, f"python={quoted(str(found.absolute()))}"]
-
-
-def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) -> None:
-    """Check that an operator has registered the program of an experiment in `conf/model`, if it has one.
-
-    Raises:
-        ConfigurationError: the program is not registered.
-    """
-    registered: list[Any] = [OmegaConf.load(path) for path in (CONF / "model").glob("*.yaml")]
-    known = [(each.get("program"), each.get("python")) for each in registered]
-    if named := {"program", "python", "code"} & config.optimise.factors.keys():
-        raise ConfigurationError(
-            f"optimise.factors: {min(named)} is chosen on the command line only"
-        )
-    for settings in (config.model_dump(), *(config.model_dump() | p.settings for p in points)):
-        program = settings.get("program"), settings.get("python")
-        if program != (None, None) and program not in known:
-            raise ConfigurationError(
-                f"program={shown(program[0])} is not registered in conf/model: only the command line can "
-                "run it"
-            )
+    return [*chosen, f"python={quoted(str(interpreter(python)))}"]
 
 
 def refuse_hostile(overrides: Iterable[Any], *, source: str = "") -> None:
@@ -163,28 +153,73 @@ def _objection(override: Any) -> str | None:
         return "expected a string KEY=VALUE"
     if len(override) > MAX_CHARACTERS or CONTROL.search(override):
         return f"expected at most {MAX_CHARACTERS:,} characters, and no control characters"
-    if INTERPOLATION.search(override) or "_target_" in override:
-        return "interpolations and _target_ are not accepted; configuration is data"
+    if reason := not_data(override):
+        return reason
     key, _, value = override.partition("=")
     depths = accumulate((letter in "[{(") - (letter in "]})") for letter in value)
     if max(depths, default=0) > MAX_NESTING or key.count(".") > MAX_NESTING:
         return f"nested more than {MAX_NESTING} deep"
     group = key.lstrip("+~").partition("@")[0].strip()
-    if re.match(r"hydra\b", group):
-        return "hydra.* settings are not supported. Remove this override"
-    if not group or not (CONF / group).is_dir() or re.search(r"[({]", value):
+    if re.match(r"hydra\b", group) and not re.match(r"hydra\.(mode|sweeper\.params)\b", group):
+        return hydra_advice(group)
+    if not CONFIG_NAME.fullmatch(group) or not files_of(group) or re.search(r"[({]", value):
         return None
     for name in re.split(r"[\[\], '\"]+", value):
         known = choices_of(group, below=name.rpartition("/")[0])
-        if name not in ("", "null", *known):
+        if name not in ("", "null", *known, *files_of(group)):
             return f"could not find {name!r} in conf/{group}, which has: {' '.join(known)}"
     return None
 
 
+def not_data(text: str) -> str | None:
+    """Return why a key or value is refused even from the operator; None if it is accepted."""
+    if ENVIRONMENT.search(text):
+        return (
+            "oc.env is not accepted, since configurations are published. Pass KEY=$VARIABLE instead"
+        )
+    if re.search(r"\b_target_\b", text):
+        return "_target_ is not accepted; configuration is data. Name your model in `program`"
+    return None
+
+
+def hydra_advice(key: str) -> str:
+    """Return what takes the place of one of Hydra's own settings."""
+    advice = {
+        "launcher": "runs are parallel without a launcher: use executor.num_cpus=N on this machine, and "
+        "executor=ray_cluster on several or under SLURM",
+        "sweeper": "instead of a sweeper, use quorumlab optimise to search, or design=sobol to sample",
+        "run": "use workspace=FOLDER and experiment.name=NAME to say where results go",
+        "searchpath": "use --config-dir FOLDER",
+    }
+    advice["sweep"] = advice["run"]
+    section = re.split(r"[./]", f"{key}.")[1]
+    return advice.get(section, "this setting of Hydra has no effect here. Remove it")
+
+
+def as_name(text: str) -> str:
+    """Return a text in the letters that names and labels allow.
+
+    >>> as_name("β_0"), as_name("año 2.0")
+    ('beta_0', 'ano-2-0')
+    """
+    letters = (
+        unicodedata.name(letter).split()[-1].lower()
+        if "GREEK" in unicodedata.name(letter, "")
+        else letter
+        for letter in unicodedata.normalize("NFKD", text)
+        if not unicodedata.combining(letter)
+    )
+    return re.sub(r"[^A-Za-z0-9_-]+", "-", "".join(letters)).lstrip("-_").rstrip("-") or "x"
+
+
 def choices_of(group: str, below: str = "") -> list[str]:
     """Return the choices of a group: files in `conf/`, or in a folder below it, and plug-ins."""
-    files = (CONF / group).glob(f"{below}/*.yaml" if CONFIG_NAME.fullmatch(below) else "*.yaml")
-    names = (path.relative_to(CONF / group).with_suffix("").as_posix() for path in files)
+    prefix = f"{below}/" if CONFIG_NAME.fullmatch(below) else ""
+    names = [
+        prefix + name
+        for name, file in files_of(f"{group}/{prefix}").items()
+        if group != "model" or IS_MODEL.search(file.read_text(errors="replace"))
+    ]
     installed = (
         model_names() if group == "model" else offers(group) if group in ENTRY_POINTS else ()
     )

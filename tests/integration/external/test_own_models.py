@@ -15,7 +15,8 @@ import psutil
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model, refuse_unregistered
+from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.config.registered import refuse_unregistered
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.model import seed_of
 from quorumlab.sim_core.runs.batch import RunError, simulate_jobs

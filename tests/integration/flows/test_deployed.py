@@ -16,7 +16,7 @@ from prefect.utilities.importtools import import_object
 from sqlalchemy import text
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import CONF
+from quorumlab.flows.config.search_path import CONF
 from quorumlab.flows.maintenance import benchmark, canary, reconcile
 from quorumlab.flows.sweep import compare, sweep
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from quorumlab.flows.cli.application import app
-from quorumlab.flows.config.hydra_config import known_keys
+from quorumlab.flows.config.hydra_errors import known_keys
 from quorumlab.sim_core.errors import Interrupted, ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.tables import (
     BLOCKS,

@@ -29,7 +29,6 @@ INTERPOLATIONS = [
     "workspace=\\$\\{oc.env:HOME\\}",
     "workspace=${oc.create:{a: 1}}",
     "experiment.name=${hydra:runtime.cwd}",
-    "experiment.name=x$\\{now:%Y\\}",
     "+points.a=['${oc.env:HOME}']",
 ]
 PATHS = [

@@ -11,7 +11,7 @@ from omegaconf import OmegaConf
 
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.hydra_config import composed
-from quorumlab.flows.config.overrides import CONF
+from quorumlab.flows.config.search_path import CONF
 
 ACCEPTED = [
     [],

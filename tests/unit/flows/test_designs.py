@@ -55,7 +55,7 @@ def test_sampled_points_have_their_values_in_the_plan() -> None:
         ("{executor.num_cpus: [1, 2]}", "executor.num_cpus"),
         ("{adversary: {low: 0, high: 1}}", "adversary"),
         ("{adversary: [flipper, flopper]}", "flopper"),
-        ("{adversary: ['${oc.env:HOME}']}", "interpolations"),
+        ("{adversary: ['${oc.env:HOME}']}", "oc.env"),
     ],
 )
 def test_impossible_factor_is_refused_and_named(factors: str, named: str) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import CONF
+from quorumlab.flows.config.search_path import CONF
 from quorumlab.sim_core.runs.plan import plan_runs
 
 

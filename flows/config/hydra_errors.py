@@ -1,0 +1,123 @@
+"""Errors of Hydra and OmegaConf, in the words of the user."""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import lru_cache
+from pathlib import Path
+from typing import Any
+
+from hydra.errors import HydraException
+from omegaconf import OmegaConf
+from omegaconf.errors import OmegaConfBaseException
+from yaml import YAMLError  # type: ignore[import-untyped]
+
+from quorumlab.flows.config.overrides import hydra_advice
+from quorumlab.flows.config.project_files import leaves
+from quorumlab.flows.config.search_path import files_of
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import shortened, shown
+from quorumlab.sim_core.model_registry import experiment_config
+
+MAX_MESSAGE = 400
+"""Characters of Hydra's own message that are shown."""
+NOT_UNDERSTOOD = re.compile(
+    r"LexerNoViableAltException: (.*?)\s*\^|no viable alternative at input '(.*?)'(?: See|$)"
+    r"|(?:mismatched|extraneous) input '(.*?)' expecting"
+)
+"""Hydra's messages for an override that it cannot read."""
+
+
+@contextmanager
+def explained(overrides: Sequence[str]) -> Iterator[None]:
+    """Turn errors of Hydra and OmegaConf in a block into one that names the override.
+
+    Raises:
+        ConfigurationError: Hydra cannot make a configuration of it.
+    """
+    try:
+        yield
+    except (HydraException, OmegaConfBaseException) as error:
+        is_own = any(word.startswith("program=") for word in overrides)
+        advice = " (parameters of your model are parameters.NAME=VALUE)" if is_own else ""
+        raise ConfigurationError(f"{_describe_hydra(error)}{advice}") from error
+    except (ArithmeticError, LookupError, OSError, RecursionError, TypeError, ValueError) as error:
+        reason = getattr(error, "strerror", None) or str(error)
+        given = ", ".join(shown(override) for override in overrides[:5])
+        raise ConfigurationError(
+            f"cannot be understood: {given}: {shortened(reason, MAX_MESSAGE)}"
+        ) from error
+
+
+def _describe_hydra(error: Exception) -> str:
+    """Return Hydra's message without its advice to developers, and with the key that was probably meant."""
+    text = " ".join(str(error).split()).replace("++parameters.", "parameters.")
+    if isinstance(error, OmegaConfBaseException) and error.full_key:
+        return f"{error.full_key}: {shortened(text.partition(' full_key:')[0], MAX_MESSAGE)}"
+    if plugin := re.search(r"Could not find '(hydra/(launcher|sweeper))/", text):
+        return f"{plugin[1]}: {hydra_advice(plugin[1])}"
+    if (unknown := re.search(r"Could not override '([^']+)'", text)) is not None:
+        key, hint = unknown[1], "quorumlab run --cfg job shows all keys"
+        if key.isidentifier() and files_of(key) and key not in known_keys():
+            hint = f"did you mean +{key}=NAME?"
+        elif owners := owners_of(key):
+            hint = f"only {', '.join(owners)} has it"
+        elif near := _nearest(key):
+            hint = f"did you mean {near!r}?"
+        return f"unknown key {shown(key)}; {hint}"
+    if (given := NOT_UNDERSTOOD.search(text)) is not None:
+        return (
+            f"cannot be understood: {shown(given[1] or given[2] or given[3])}: put a value with "
+            "special characters or spaces in quotes, as in 'KEY=\"VALUE\"'"
+        )
+    advice = r"\s*(Set the environment variable HYDRA_FULL_ERROR|Config search path).*"
+    return shortened(re.sub(advice, "", text).removeprefix("In 'config': "), MAX_MESSAGE)
+
+
+@lru_cache
+def owners_of(key: str) -> list[str]:
+    """Return the choices of a group that have a key.
+
+    >>> owners_of("adversary.join_step"), owners_of("adversary.shar")
+    (['adversary=sybil'], [])
+    """
+    group, _, name = key.partition(".")
+    files = list(files_of(group).values()) if re.fullmatch(r"\w+\.\w.*", key) else []
+    return [f"{group}={file.stem}" for file in files if _has_key(file, name)]
+
+
+def _has_key(file: Path, key: str) -> bool:
+    try:
+        content = OmegaConf.to_container(OmegaConf.load(file))
+    except (OSError, ValueError, YAMLError, OmegaConfBaseException):  # reported if it is chosen
+        return False
+    return any(f"{known}.".startswith(f"{key}.") for known, _ in leaves(content))
+
+
+def _nearest(key: str) -> str | None:
+    """Return the key that was probably meant: the same one in another section, or a similar one.
+
+    >>> _nearest("simulation.node"), _nearest("experiment.nodes"), _nearest("x")
+    ('simulation.nodes', 'simulation.nodes', None)
+    """
+    known = [known for known in known_keys() if known != key]  # it may be one of another model
+    same = [k for k in known if k.rpartition(".")[2] == key.rpartition(".")[2]]
+    return next(iter(same or difflib.get_close_matches(key, known, n=1, cutoff=0.8)), None)
+
+
+def known_keys() -> list[str]:
+    """Return every key of the default model that users can set, with dots."""
+
+    def walk(value: Any, prefix: str) -> list[str]:
+        keys = []
+        for key, part in value.items():
+            keys.append(f"{prefix}{key}")
+            if isinstance(part, dict):
+                keys += walk(part, f"{prefix}{key}.")
+        return keys
+
+    internal = {"experiment": {"title"}, "optimise": {"choices"}}  # the command fills them in
+    return walk(experiment_config({}).model_dump(mode="json", exclude=internal), "")

@@ -1,0 +1,167 @@
+"""Hydra plug-ins that read the user's configuration files, and the file that an error comes from."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from hydra._internal.core_plugins.file_config_source import FileConfigSource
+from hydra.core.config_search_path import ConfigSearchPath
+from hydra.core.plugins import Plugins
+from hydra.plugins.config_source import ConfigResult
+from hydra.plugins.search_path_plugin import SearchPathPlugin
+from omegaconf import OmegaConf
+from omegaconf.errors import OmegaConfBaseException
+from yaml import YAMLError  # type: ignore[import-untyped]
+
+from quorumlab.flows.config.search_path import CONF, groups, in_project, is_config_path, own_folders
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import MAX_REASON, shortened
+
+BASE = "quorumlab"
+"""Second name of the package's `config.yaml`, by which a file of the same name can extend it."""
+IS_OURS = re.compile(rf"(?m)^(defaults:.*\b|\s*-\s*['\"]?/?){BASE}\b")
+_read: ContextVar[dict[Path, ProjectFile]] = ContextVar("read")
+
+
+@dataclass(frozen=True)
+class ProjectFile:
+    """A file of the user's that Hydra has read."""
+
+    name: str
+    config_name: str
+    """What Hydra's messages call it, such as `study/quotas`."""
+    values: dict[str, Any]
+    """Its unresolved values, by their dotted keys in the configuration."""
+
+
+class ProjectSearchPath(SearchPathPlugin):
+    """Puts the user's folders before the package's, for quorumlab's compositions only."""
+
+    def manipulate_search_path(self, search_path: ConfigSearchPath) -> None:
+        """Add the folders."""
+        if _read.get(None) is not None:
+            for folder in own_folders():
+                search_path.prepend("project", f"project://{folder}", anchor="main")
+
+
+class ProjectSource(FileConfigSource):
+    """A folder of the user's, without the `config.yaml` of another Hydra application."""
+
+    @staticmethod
+    def scheme() -> str:
+        """Return the scheme of its entries in the search path."""
+        return "project"
+
+    def is_config(self, config_path: str) -> bool:
+        """Return whether it has this file."""
+        name, folder = config_path.removesuffix(".yaml"), Path(self.path)
+        if not super().is_config(config_path):
+            return name == BASE
+        if name != "config" or is_config_path(folder):
+            return True
+        return bool(IS_OURS.search((folder / "config.yaml").read_text(errors="replace")))
+
+    def load_config(self, config_path: str) -> ConfigResult:
+        """Read a file.
+
+        Raises:
+            ConfigurationError: it is not a YAML mapping.
+        """
+        name = config_path.removesuffix(".yaml")
+        file = Path(self.path, f"{name}.yaml")
+        if name == BASE and not file.exists():
+            return FileConfigSource("main", str(CONF)).load_config("config")
+        try:
+            result = super().load_config(config_path)
+        except (OSError, ValueError, YAMLError, OmegaConfBaseException, RecursionError) as error:
+            raise unreadable(file, error) from error
+        content = OmegaConf.to_container(result.config)
+        if (
+            name.startswith("model/")
+            and name != "model/external"
+            and isinstance(content, dict)
+            and "program" in content
+        ):
+            result.header["package"] = "_global_"
+            defaults = content.get("defaults", ["_self_"])
+            if isinstance(defaults, list) and not any(
+                isinstance(d, str) and d != "_self_" for d in defaults
+            ):
+                result.config["defaults"] = [
+                    "/model/external",
+                    *defaults,
+                ]  # it extends no other model
+        package = result.header.get("package") or name.rpartition("/")[0].replace("/", ".")
+        prefix = package.removeprefix("_global_").strip(".")
+        if not prefix and not isinstance(content, dict):
+            raise ConfigurationError(
+                f"{in_project(file)}: expected lines of KEY: VALUE, not a list"
+            )
+        _read.get()[file] = ProjectFile(in_project(file), name, dict(leaves(content, prefix)))
+        return result
+
+
+def unreadable(file: Path, error: Exception) -> ConfigurationError:
+    """Return the error for a YAML file that cannot be read."""
+    reason = str(error).replace(f'in "{file}", ', "at ")
+    return ConfigurationError(f"{in_project(file)}: {shortened(reason, MAX_REASON)}")
+
+
+@contextmanager
+def project_files(overrides: Iterable[str] = ()) -> Iterator[None]:
+    """Let a Hydra that starts in the block read the user's folders.
+
+    Raises:
+        ConfigurationError: that of the block, with the files that set the keys which it names. Keys of
+            `overrides` are not the fault of a file.
+    """
+    for plugin in (ProjectSource, ProjectSearchPath):
+        Plugins.instance().register(plugin)
+    token = _read.set({})
+    try:
+        yield
+    except ConfigurationError as error:
+        typed = {word.lstrip("+~").partition("=")[0] for word in overrides} - set(groups())
+        names = [file.name for file in files_read() if _is_about(str(error), file, typed)]
+        if names:
+            error.args = (f"{', '.join(names)}: {error}",)
+        raise
+    finally:
+        _read.reset(token)
+
+
+def files_read() -> list[ProjectFile]:
+    """Return the user's files that Hydra has read in the enclosing `project_files`."""
+    return list(_read.get({}).values())
+
+
+def leaves(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
+    """Yield the plain values in nested mappings and lists, with their dotted keys.
+
+    >>> dict(leaves({"a": {"b": 1, "c": [2]}, "d": {}}))
+    {'a.b': 1, 'a.c.0': 2, 'd': {}}
+    """
+    if not value or not isinstance(value, dict | list):
+        yield key, value
+        return
+    for name, part in value.items() if isinstance(value, dict) else enumerate(value):
+        yield from leaves(part, f"{key}.{name}" if key else str(name))
+
+
+def _is_about(message: str, file: ProjectFile, typed: set[str]) -> bool:
+    """Return whether a message names the file, or a key that it sets: "KEY: problem"."""
+    named = set(re.findall(r"(?:^|[:;] )([\w./-]+|points\.[^:]+)(?=[:=])", message))
+    named |= set(re.findall(r"Could not find '(\w+)/", message))
+    named |= {f"parameters.{name}" for name in re.findall(r"no parameter '([^']+)'", message)}
+    named |= set(re.findall(r"unknown key '([^']+)'", message))
+    keys = [f"{key}." for key in file.values]
+    keys += [key.removeprefix("hydra.sweeper.params.").lstrip("+") for key in keys]
+    is_set = any(key.startswith(f"{name}.") for name in named - typed for key in keys)
+    is_chosen = any(key.endswith(f" /{name}.") for name in named for key in keys)  # in `defaults`
+    return is_set or is_chosen or f"In '{file.config_name}'" in message

@@ -1,0 +1,176 @@
+"""The models that an operator has registered in `conf/model`, and what a form may set for them.
+
+Values from a form are data: they choose no program, and a file only from what the project declares.
+"""
+
+from __future__ import annotations
+
+import logging
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from quorumlab.flows.config.hydra_config import initialized
+from quorumlab.flows.config.overrides import choices_of
+from quorumlab.flows.config.project_files import leaves
+from quorumlab.flows.config.values import read_values
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import expect_known, shown
+from quorumlab.sim_core.model_registry import experiment_config, load_model, model_names
+from quorumlab.sim_core.project import project_folder
+from quorumlab.sim_core.runs.plan import Point
+
+LOG = logging.getLogger("quorumlab.experiment")
+WORD = r"^[A-Za-z0-9 _.-]{0,100}$"
+"""The text that a form may give to a parameter without choices."""
+FROM_FORMS = {"parameters", "simulation", "checkpoints", "code", "frozen"}
+"""Other settings of a model name code or files. The version (`code`, `frozen`) is checked apart."""
+
+
+@dataclass(frozen=True)
+class Registration:
+    """A model as the project's files describe it."""
+
+    config: ExperimentConfig
+    parameters: Mapping[str, Any]
+    """All its parameters, with their defaults."""
+    choices: Mapping[str, Sequence[Any]]
+    """The values that a form offers for a parameter."""
+
+    def check(self, name: str, value: Any) -> None:
+        """Check the value that a form gives to a parameter.
+
+        Raises:
+            ConfigurationError: it is not among the parameter's choices, or may name a file.
+        """
+        defaults = dict(leaves(dict(self.parameters)))
+        if value in self.choices.get(name, ()):
+            return
+        for key, part in leaves(value, name):
+            if part in (defaults.get(key), *self.choices.get(key, ())):
+                continue
+            is_text = isinstance(part, str) and (is_path(part) or not re.fullmatch(WORD, part))
+            if is_text or is_path(defaults.get(key)) or key in self.choices or name in self.choices:
+                raise ConfigurationError(
+                    f"parameters.{key}={shown(part)}: a form cannot choose this value. To allow it, list "
+                    f"it under choices.{key} in the model's file in conf/model"
+                )
+
+
+def is_path(value: object) -> bool:
+    """Return whether a value looks like the name of a file, or names one in the project."""
+    if not isinstance(value, str) or not value:
+        return False
+    if re.search(r"[/\\]|\.[A-Za-z]\w*$", value):
+        return True
+    return bool(re.fullmatch(WORD, value)) and (project_folder() / value).exists()
+
+
+def registered_models() -> list[str]:
+    """Return the names of the models in `conf/model` that are not built in."""
+    return [name for name in choices_of("model") if name not in model_names()]
+
+
+def registration(overrides: Sequence[str]) -> Registration:
+    """Return the model that overrides such as `model=fishery` choose. This imports it in its process.
+
+    Raises:
+        ConfigurationError: its file or its program cannot be used.
+    """
+    with initialized(overrides, "config") as (checked, _):
+        values, _ = read_values("config", checked)
+        choices = values.pop("choices", None) or {}
+        values = load_model(values["model"]).complete(values)
+        parameters = values.get("parameters", {})
+        if not isinstance(choices, dict) or not all(
+            v and isinstance(v, list) for v in choices.values()
+        ):
+            raise ConfigurationError(
+                "choices: expected parameters with lists of values, such as `data: [a.csv, b.csv]`"
+            )
+        expect_known("parameter", choices, list(parameters | dict(leaves(parameters))), "choices")
+        return Registration(experiment_config(values), parameters, choices)
+
+
+def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) -> None:
+    """Check that an operator has registered the program of an experiment in `conf/model`, if it has one.
+
+    Raises:
+        ConfigurationError: the program is not registered.
+    """
+    if named := {"program", "python", "code"} & config.optimise.factors.keys():
+        raise ConfigurationError(
+            f"optimise.factors: {min(named)} is chosen on the command line only"
+        )
+    for program in set(map(_program, _settings(config, points))) - {(None, None)}:
+        if not any(_models_of(program)):
+            raise ConfigurationError(
+                f"program={shown(program[0])} is not registered in conf/model: only the command line can "
+                "run it"
+            )
+
+
+def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
+    """Check that a whole configuration from a form only sets data of a registered model, if it has one.
+
+    Raises:
+        ConfigurationError: it names a program, class or file that the project does not declare.
+    """
+    refuse_unregistered(config, points)
+    everything = _settings(config, points)
+    for program in set(map(_program, everything)) - {(None, None)}:
+        models = [registration([f"model={name}"]) for name in _models_of(program)]
+        for settings in (each for each in everything if _program(each) == program):
+            objections = [_objection(settings, model) for model in models]
+            if all(objections):
+                raise ConfigurationError(objections[0])
+
+
+def _objection(settings: dict[str, Any], model: Registration) -> str | None:
+    """Return why a form may not give these settings to a model; None if it may."""
+    own, search = model.config.model_dump(mode="json"), settings["optimise"]
+    fixed = [key for key in model.config.settings.model_fields if key not in FROM_FORMS]
+    if different := [key for key in fixed if settings[key] != own[key]]:
+        return (
+            f"{different[0]}: a form cannot change this. Set it in the model's file in conf/model"
+        )
+    if settings.get("frozen") and settings["code"] != own["code"]:
+        return (
+            "frozen: a form runs today's version of a model. Take it from quorumlab run --cfg job"
+        )
+    given = list(settings["parameters"].items())
+    for key, factor in (search["factors"] or {}).items():
+        section, _, name = key.partition(".")
+        if section != "parameters" or not name or search["choices"]:
+            return f"optimise.factors: {shown(key)} is chosen on the command line only"
+        given += [(name, value) for _, value in leaves(factor) if isinstance(value, str)]
+    try:
+        for name, value in given:
+            model.check(name, value)
+    except ConfigurationError as error:
+        return str(error)
+    return None
+
+
+def _settings(config: ExperimentConfig, points: Iterable[Point]) -> list[dict[str, Any]]:
+    configs = (config, *(config.with_settings(point.settings) for point in points))
+    return [each.model_dump(mode="json") for each in configs]
+
+
+def _program(settings: Mapping[str, Any]) -> tuple[str | None, str | None]:
+    return settings.get("program"), settings.get("python")
+
+
+def _models_of(program: tuple[str | None, str | None]) -> Iterator[str]:
+    """Yield the names under which a program and its interpreter are registered."""
+    for name in registered_models():
+        try:
+            with initialized([f"model={name}"], "config") as (checked, _):
+                values, _ = read_values("config", checked)
+        except ConfigurationError as error:  # one model's file must not stop the others
+            LOG.warning("%s", error)
+            continue
+        if _program(values) == program:
+            yield name

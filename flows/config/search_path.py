@@ -1,0 +1,64 @@
+"""The folders of configuration files: those of the command line, the project's `conf/`, the package's."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from pathlib import Path
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.project import project_folder
+
+CONF = Path(__file__).resolve().parents[2] / "conf"
+_named: ContextVar[tuple[Path | None, Path | None]] = ContextVar("named", default=(None, None))
+
+
+@contextmanager
+def searching(config_path: Path | None = None, config_dir: Path | None = None) -> Iterator[None]:
+    """Within the block, let `config_path` replace the project's `conf/`, and `config_dir` follow it.
+
+    Raises:
+        ConfigurationError: one of them is not a folder.
+    """
+    for option, folder in (("--config-path", config_path), ("--config-dir", config_dir)):
+        if folder is not None and not folder.expanduser().is_dir():
+            raise ConfigurationError(f"{option} {folder}: there is no such folder")
+    token = _named.set((config_path, config_dir))
+    try:
+        yield
+    finally:
+        _named.reset(token)
+
+
+def own_folders() -> list[Path]:
+    """Return the user's folders, in the order in which they are searched."""
+    config_path, config_dir = _named.get()
+    named = filter(None, (config_path or project_folder() / "conf", config_dir))
+    folders = dict.fromkeys(folder.expanduser().resolve() for folder in named)
+    return [folder for folder in folders if folder != CONF and folder.is_dir()]
+
+
+def is_config_path(folder: Path) -> bool:
+    """Return whether `--config-path` names this folder."""
+    config_path, _ = _named.get()
+    return config_path is not None and config_path.expanduser().resolve() == folder
+
+
+def groups() -> list[str]:
+    """Return the names of all groups."""
+    files = (file for folder in (*own_folders(), CONF) for file in folder.glob("*/*.yaml"))
+    return sorted({file.parent.name for file in files} - {"hydra"})
+
+
+def files_of(group: str) -> dict[str, Path]:
+    """Return the file of each choice of a group. A user's file hides the package's."""
+    folders = reversed((*own_folders(), CONF))
+    files = {file.stem: file for folder in folders for file in (folder / group).glob("*.yaml")}
+    return dict(sorted(files.items()))
+
+
+def in_project(file: Path) -> str:
+    """Return a file's name for messages: relative to the project, if it is inside."""
+    project = project_folder().resolve()
+    return str(file.relative_to(project) if file.is_relative_to(project) else file)

@@ -1,0 +1,90 @@
+"""The combinations of a sweep, from the command line and from `hydra.sweeper.params`."""
+
+from __future__ import annotations
+
+import itertools
+import math
+from collections.abc import Iterator, Sequence
+from decimal import Decimal
+
+from hydra.core.global_hydra import GlobalHydra
+from hydra.core.override_parser.overrides_parser import OverridesParser
+from hydra.core.override_parser.types import Override, RangeSweep
+
+from quorumlab.flows.config.hydra_errors import explained, owners_of
+from quorumlab.flows.config.search_path import files_of
+from quorumlab.sim_core.errors import ConfigurationError
+
+MAX_COMBINATIONS = 10_000
+"""Maximum number of points in a sweep."""
+
+
+def expand(overrides: Sequence[str]) -> list[list[str]]:
+    """Return one list of overrides per combination of a sweep.
+
+    With `adversary=none,poisoner adversary.share=0.1,0.2` the share is left out for `none`, which has none:
+    that makes three combinations. Of several overrides of a key, the last one counts.
+
+    Raises:
+        ConfigurationError: an override cannot be understood, or there are too many combinations.
+    """
+    with explained(overrides):
+        found: dict[str, list[str]] = {}
+        for word in overrides:
+            key, _, value = word.partition("=")
+            is_mapping = value.startswith("{")  # these are merged
+            found[word if is_mapping else key_of(key)] = _alternatives(word)
+    if len(seeds := found.get("experiment.seed", [])) > 1:
+        raise ConfigurationError(
+            f"experiment.seed: use experiment.replicates={len(seeds)} instead of a sweep, which runs "
+            f"every point with the same {len(seeds)} seeds and compares them in pairs"
+        )
+    parts = list(found.values())
+    if not 0 < math.prod(map(len, parts)) <= MAX_COMBINATIONS:
+        raise ConfigurationError(f"expected a sweep of 1 to {MAX_COMBINATIONS:,} combinations")
+    choices = [word for words in parts if len(words) > 1 for word in words if is_choice(word)]
+    sweeps = []
+    for combination in itertools.product(*parts):
+        others = [word for word in choices if word not in combination]
+        sweeps.append([word for word in combination if not _is_of(word, others, combination)])
+    return [list(sweep) for sweep in dict.fromkeys(map(tuple, sweeps))]
+
+
+def key_of(override: str) -> str:
+    """Return the key that an override sets."""
+    return override.partition("=")[0].lstrip("+")
+
+
+def is_choice(override: str) -> bool:
+    """Return whether an override chooses a file of a group."""
+    key = key_of(override)
+    return "." not in key and override.partition("=")[2] in files_of(key)
+
+
+def _alternatives(override: str) -> list[str]:
+    """Return an override for each value of a sweep."""
+    key, _, value = override.partition("=")
+    parser = OverridesParser.create(config_loader=GlobalHydra.instance().config_loader())
+    (parsed,) = parser.parse_overrides([override if key.isascii() else f"key={value}"])
+    if not parsed.is_sweep_override():
+        return [override]
+    return [f"{key}={each}" for each in itertools.islice(_values(parsed), MAX_COMBINATIONS + 1)]
+
+
+def _values(override: Override) -> Iterator[object]:
+    """Return the values of a sweep. Hydra's own range(0.1,0.4,0.1) has 0.30000000000000004 and 0.4."""
+    sweep = override.value()
+    if not isinstance(sweep, RangeSweep):
+        return override.sweep_string_iterator()
+    if isinstance(whole := sweep.range(), range):
+        return iter(whole)
+    start, stop, step = (Decimal(f"{each:.15g}") for each in (sweep.start, sweep.stop, sweep.step))
+    if not step:
+        raise ValueError("the step of a range must not be zero")
+    return (float(start + n * step) for n in range(math.ceil((stop - start) / step)))
+
+
+def _is_of(override: str, others: Sequence[str], combination: Sequence[str]) -> bool:
+    """Return whether a key belongs to another choice of its group, and not to that of a combination."""
+    owners = owners_of(override.partition("=")[0])
+    return any(word in owners for word in others) and not any(w in owners for w in combination)

@@ -1,0 +1,123 @@
+"""The values of one configuration, from what Hydra has composed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from omegaconf import OmegaConf
+from pydantic import ValidationError
+from yaml import YAMLError  # type: ignore[import-untyped]
+
+from quorumlab.flows.config.hydra_config import (
+    composed,
+    provide_plugins,
+    unresolved,
+)
+from quorumlab.flows.config.hydra_errors import explained
+from quorumlab.flows.config.models import located
+from quorumlab.flows.config.overrides import as_name, refuse_hostile
+from quorumlab.flows.config.project_files import BASE, files_read
+from quorumlab.flows.config.search_path import CONF, groups
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import describe_validation, expect_known, shortened
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.plan import Point
+
+
+def load_values(
+    config_name: str, overrides: Sequence[str]
+) -> tuple[dict[str, Any], dict[str, list[str]]]:
+    """Return a configuration as plain values that its model has completed, and the study's points."""
+    values, study = read_values(config_name, overrides)
+    values.pop("choices", None)  # for forms
+    return load_model(values["model"]).complete(values), study
+
+
+def read_values(
+    config_name: str, overrides: Sequence[str]
+) -> tuple[dict[str, Any], dict[str, list[str]]]:
+    """Return the composed values and the study's points, within `initialized`. No model is started.
+
+    Raises:
+        ConfigurationError: Hydra cannot compose them, or they are not an experiment's.
+    """
+    provide_plugins(overrides)
+    with explained(overrides):
+        values = composed(config_name, overrides)
+        title = unresolved(config_name, overrides).hydra["runtime"]["choices"].get("study")
+    study = values.pop("points", None) or {}
+    _drop_variables(values, config_name, overrides)
+    if isinstance(section := values.get("experiment"), dict):
+        if isinstance(title, str):
+            section["title"] = as_name(title.rpartition("/")[2])
+        if type(section.get("name")) is int:
+            section["name"] = str(section["name"])
+    section = values.get("comparison")
+    if isinstance(section, dict) and type(section.get("baseline")) in (int, float):
+        section["baseline"] = str(section["baseline"])
+    section = values.get("validation")
+    if isinstance(section, dict) and isinstance(section.get("expectations"), str):
+        section["expectations"] = _read_list(Path(section["expectations"]))
+    return values | located(values), _checked_points(study)
+
+
+def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequence[str]) -> None:
+    """Remove the user's own top-level keys, which must be the source of an interpolation."""
+    if "model" not in values:
+        raise ConfigurationError(
+            f"{config_name}.yaml chooses no model. Start it with the line: defaults: [{BASE}, _self_]"
+        )
+    if not isinstance(values["model"], str):
+        raise ConfigurationError(
+            "model: expected a file with the key `program`. quorumlab init writes one"
+        )
+    known = [*load_model(values["model"]).experiment.model_fields, "choices", "points"]
+    for key in [key for key in values if key not in known]:
+        texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
+        if re.search(rf"\$\{{([^}}]*[ .:,])?{re.escape(key)}\b", texts):
+            del values[key]
+        elif (key in groups() and not (CONF / key).is_dir()) or key in ("study", "profile"):
+            raise ConfigurationError(
+                f"{key}: nothing uses this group. Start its file with the line `# @package _global_`, "
+                f"or refer to its values as ${{{key}.KEY}}"
+            )
+        elif files_read():
+            expect_known("key", [key], known, key)
+
+
+def _checked_points(study: Any) -> dict[str, list[str]]:
+    if not isinstance(study, dict) or not all(isinstance(v, list) for v in study.values()):
+        raise ConfigurationError(
+            "points: expected labels with lists of overrides, such as `few: [parameters.boats=10]`"
+        )
+    for label, settings in study.items():
+        with in_point(str(label)):
+            Point(label=str(label))
+            refuse_hostile(settings)
+    return {str(label): settings for label, settings in study.items()}
+
+
+@contextmanager
+def in_point(label: str) -> Iterator[None]:
+    """Add the label of a study's point to the errors of a block."""
+    try:
+        yield
+    except (ConfigurationError, ValidationError) as error:
+        if not label:
+            raise
+        reason = describe_validation(error) if isinstance(error, ValidationError) else error
+        raise ConfigurationError(f"points.{shortened(label)}: {reason}") from error
+
+
+def _read_list(file: Path) -> Any:
+    """Return the content of a YAML file. The schema validates it later."""
+    try:
+        return OmegaConf.to_container(OmegaConf.load(file))
+    except (OSError, ValueError, YAMLError) as error:
+        raise ConfigurationError(
+            f"validation.expectations={file}: {shortened(str(error))}"
+        ) from error
