@@ -196,14 +196,16 @@ def _shorten_paths(overrides: set[str]) -> dict[str, str]:
 def _short(override: str) -> str:
     """Return a label for an override: a choice by its name, a number with its key.
 
-    >>> _short("adversary=poisoner"), _short("adversary.share=0.2")
-    ('poisoner', 'share-0.2')
+    >>> _short("adversary=poisoner"), _short("adversary.share=0.2"), _short("walk.drift=-1")
+    ('poisoner', 'share-0.2', 'drift--1')
     >>> _short("consensus@intervention.consensus=bft"), _short("intervention.adversary.share=0.2")
     ('then-bft', 'then-share-0.2')
     """
     key, _, value = override.lstrip("+~").partition("=")
     clean = re.sub(r"[^A-Za-z0-9_.-]+", "-", value).strip("-")
     group, _, package = key.partition("@")
+    if re.match(r"[\['\" ]*-([\d.]|inf)", value):  # a label cannot begin with a hyphen
+        clean = f"-{clean}" if "." in group else f"minus-{clean}"
     is_later = (package or group).startswith("intervention.") and key != "intervention.step"
     if is_later and clean.startswith("kind-"):  # a section given as a mapping
         return f"then-{clean.removeprefix('kind-')}"

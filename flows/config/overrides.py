@@ -15,6 +15,7 @@ from itertools import accumulate
 from pathlib import Path
 from typing import Any
 
+from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.models import interpreter
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
@@ -80,7 +81,7 @@ def check_overrides(
         f"{name[1]}'{name[2]}'" if (name := NUMERIC_NAME.fullmatch(word)) else word
         for word in others
     ]
-    return list(map(quote_paths, others)), field
+    return [quote_expressions(quote_paths(override)) for override in others], field
 
 
 def quote_paths(override: str) -> str:

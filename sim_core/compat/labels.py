@@ -18,8 +18,7 @@ def current_label(asked: str, labels: Sequence[str]) -> str:
         return asked
     unsigned = [SIGN.sub("", label) for label in labels]
     for number, (label, old) in enumerate(zip(labels, unsigned, strict=True), 1):
-        if asked.startswith(old) and asked == (
-            f"{old}-{number}" if unsigned.count(old) > 1 else old
-        ):
+        ending = f"-{number}" if unsigned.count(old) > 1 else ""
+        if re.fullmatch("-?".join(map(re.escape, SIGN.split(label))) + ending, asked):
             return label
     return asked

@@ -1,0 +1,36 @@
+"""Let users write `max(ill)` in an override, which Hydra would take for one of its functions."""
+
+from __future__ import annotations
+
+import re
+
+KEYS = re.compile(
+    r"\+*(comparison(\.metrics|\.cost)?|optimise(\.metric|\.constraints)?"
+    r"|experiment(\.until(\.metrics|\.best)?)?)"
+)
+HYDRAS_OWN = "bool|choice|extend_list|float|int|json_str|range|shuffle|sort|str"
+QUOTED = r"'(?:\\.|[^'\\])*'" + r'|"(?:\\.|[^"\\])*"'
+PLAIN = r"""[^()'"\\]"""
+CALL = rf"\b(?!(?:{HYDRAS_OWN})\()\w+\((?:{PLAIN}|\({PLAIN}*\))*\)"
+EXPRESSION = re.compile(
+    rf"{QUOTED}|(?P<key>{CALL})(?= *: *[-+.\d])"
+    rf"|(?P<value>{CALL}(?::higher|:lower| *[<>]= *[-+.\deE]+)?)"
+)
+
+
+def quote_expressions(override: str) -> str:
+    r"""Quote the expressions in an override of a setting that names metrics.
+
+    >>> print(quote_expressions("comparison.metrics=[mean(ill[2:]):lower, 'max(ill)', length]"))
+    comparison.metrics=['mean(ill[2:]):lower', 'max(ill)', length]
+    >>> print(quote_expressions("comparison.cost={max(ill): 2}"))
+    comparison.cost={max\(ill\): 2}
+    """
+    key, equals, value = override.partition("=")
+    return key + equals + EXPRESSION.sub(_quoted, value) if KEYS.fullmatch(key) else override
+
+
+def _quoted(found: re.Match[str]) -> str:
+    if found["key"]:  # Hydra has no quotes for keys
+        return re.sub(r"[()\[\]{}:=, ]", r"\\\g<0>", found["key"])
+    return f"'{found[0]}'" if found["value"] else found[0]
