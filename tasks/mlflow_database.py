@@ -7,6 +7,9 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from functools import cache
+from importlib import resources
+from importlib.metadata import version
 from pathlib import Path
 from urllib.parse import unquote
 
@@ -26,8 +29,6 @@ LOCATIONS = (
     ("model_versions", "storage_location"),
 )
 """Tables and columns with absolute paths. MLflow has no interface that changes them."""
-UNKNOWN_REVISION, OTHER_REVISION = "Can't locate revision", "out-of-date database schema"
-"""What Alembic and MLflow say about a database of another version."""
 
 
 def provide_database(workspace: Path) -> None:
@@ -36,9 +37,7 @@ def provide_database(workspace: Path) -> None:
     Raises:
         ServiceUnavailable: a newer MLflow wrote it, or it cannot be upgraded.
     """
-    from alembic.util.exc import CommandError
     from mlflow import MlflowClient
-    from mlflow.exceptions import MlflowException
 
     path = workspace.absolute() / DATABASE
     if not path.exists():
@@ -50,13 +49,29 @@ def provide_database(workspace: Path) -> None:
         new.rename(path)
     with closing(sqlite3.connect(path)) as database:  # MLflow retries for minutes if it is damaged
         database.execute("PRAGMA journal_mode=WAL")  # pages can be read during publication
-    try:
-        MlflowClient(tracking_uri=f"sqlite:///{path}")
-    except (MlflowException, CommandError) as error:
-        if UNKNOWN_REVISION not in str(error) and OTHER_REVISION not in str(error):
-            raise
+        found = database.execute("SELECT max(version_num) FROM alembic_version").fetchone()[0]
+    newest, *older = revisions()
+    if found in older:
         _upgrade(path)
+    elif found != newest:
+        raise _unusable(path, "a newer MLflow wrote it")
     _follow_move(path)
+
+
+@cache
+def revisions() -> tuple[str, ...]:
+    """Return the schemas that the installed MLflow knows, the newest first."""
+    from alembic.script import ScriptDirectory
+
+    scripts = ScriptDirectory(str(resources.files("mlflow.store.db_migrations")))
+    return tuple(script.revision for script in scripts.walk_revisions())
+
+
+def _unusable(path: Path, reason: str) -> ServiceUnavailable:
+    return ServiceUnavailable(
+        f"MLflow {version('mlflow')} cannot use {path}: {reason}. Nothing is lost. Install the "
+        "MLflow that wrote it, then run quorumlab publish"
+    )
 
 
 def _unfinished(path: Path) -> Path:
@@ -66,22 +81,14 @@ def _unfinished(path: Path) -> Path:
 
 
 def _upgrade(path: Path) -> None:
-    import mlflow
-
     new = _unfinished(path)
     copy_database(path, new)
     command = [sys.executable, "-P", "-m", "mlflow", "db", "upgrade", f"sqlite:///{new}"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603 - no shell
     if done.returncode:
         new.unlink()
-        reason = done.stderr.strip().rpartition("\n")[2]
-        if UNKNOWN_REVISION in done.stderr:
-            reason = "a newer MLflow wrote it"
-        raise ServiceUnavailable(
-            f"MLflow {mlflow.__version__} cannot use {path}: {reason}. The file is unchanged, and "
-            "results are safe in the ledger. Install the MLflow that wrote it, then run quorumlab publish"
-        )
-    copy_database(path, path.with_name(f"mlflow.before-{mlflow.__version__}.db"))
+        raise _unusable(path, done.stderr.strip().rpartition("\n")[2])
+    copy_database(path, path.with_name(f"mlflow.before-{version('mlflow')}.db"))
     with closing(sqlite3.connect(new)) as upgraded, closing(sqlite3.connect(path)) as database:
         upgraded.backup(database)  # one transaction, also while a server has the file open
     new.unlink()
