@@ -21,7 +21,7 @@ from quorumlab.flows.commands.run import launch_experiment
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model, quoted
 from quorumlab.flows.environment import is_in_flow, worker_overrides, workspace_folder
-from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, compare
+from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
@@ -75,7 +75,7 @@ class Results:
             baseline: Label of a point; by default the configuration's, or the first.
             metrics: Metrics or expressions such as `"max(ill)"`; by default the configuration's,
                 or the main ones.
-            alpha: Family-wise error rate; by default 0.05.
+            alpha: Family-wise error rate; by default the configuration's.
             smallest_effect: Smallest relevant difference, as a share of the baseline's mean.
 
         Raises:
@@ -83,12 +83,26 @@ class Results:
         """
         import pandas as pd
 
+        report = self.report(
+            baseline, metrics=metrics, alpha=alpha, smallest_effect=smallest_effect
+        )
+        return pd.DataFrame(report.rows())
+
+    def report(
+        self,
+        baseline: str | None = None,
+        *,
+        metrics: Sequence[str] = (),
+        alpha: float | None = None,
+        smallest_effect: float | None = None,
+    ) -> Report:
+        """Return the comparison as an object with its sentences. The arguments are those of `compare`."""
         settings = self.config.comparison
         effect = settings.smallest_effect if smallest_effect is None else smallest_effect
         question = Question(
             baseline=baseline or settings.baseline,
             metrics=tuple(metrics) or settings.metrics,
-            alpha=alpha or ALPHA,
+            alpha=alpha or settings.alpha,
             smallest=SmallestEffect(effect),
         )
         records = self._results.records
@@ -96,7 +110,7 @@ class Results:
             with opened(self.folder.parents[1]) as (_, ledger):
                 records = with_expressions(ledger, records, metrics)
                 expect_named(ledger, records, metrics)
-        return pd.DataFrame(compare(records, self._results.labels, question).rows())
+        return compare(records, self._results.labels, question)
 
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Iterable
 from importlib.metadata import EntryPoint, entry_points
-from typing import TYPE_CHECKING, Any
+from typing import Any, NoReturn
 
-from typing import NoReturn
-from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.compat.keys import translate_settings
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.messages import listed
-from quorumlab.sim_core.simulation import EntryKind, StepsSection
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import expect_known, listed
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
-from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known
-from quorumlab.sim_core.simulation import Direction, Metric, Model
-
+from quorumlab.sim_core.simulation import EntryKind, Model, StepsSection
 
 ENTRY_POINTS = "quorumlab.models"
 """Entry point group for third-party models."""
@@ -66,6 +63,7 @@ def experiment_config(values: dict[str, Any]) -> ExperimentConfig:
     Raises:
         ConfigurationError: a setting is invalid.
     """
+    values = translate_settings(values)
     return validated(load_model(str(values.get("model", "network"))).experiment, values)
 
 

@@ -44,6 +44,7 @@ def _with_baseline(session: Session, findings: ExperimentResults) -> Report | No
     question = Question(
         baseline=settings.baseline,
         metrics=settings.metrics,
+        alpha=settings.alpha,
         smallest=SmallestEffect(settings.smallest_effect),
     )
     with session.stage("compare", "comparing points"):

@@ -48,7 +48,9 @@ def _replicates_so_far(session: Session, plan: Plan) -> list[int]:
     registered = Counter(row.point for row in rows)
     n_replicates = {row.run_key: registered[row.point] for row in rows}
     first = [run.spec.run_key for run in plan.runs if run.spec.replicate == 0]
-    return [max(session.config.experiment.replicates, n_replicates.get(key, 0)) for key in first]
+    return [
+        max(session.config.experiment.first_replicates, n_replicates.get(key, 0)) for key in first
+    ]
 
 
 def write_plan(session: Session, plan: Plan, existing: Experiment | None) -> None:

@@ -2,3 +2,5 @@
 kind: morris
 factors: null # KEY: {low: ..., high: ...} or KEY: [value, ...]
 samples: 20 # trajectories
+levels: 4 # values of each range
+seed: null # null: experiment.seed

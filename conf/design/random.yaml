@@ -2,3 +2,4 @@
 kind: random
 factors: null # KEY: {low: ..., high: ...} or KEY: [value, ...]
 samples: 64
+seed: null # null: experiment.seed

@@ -2,3 +2,4 @@
 kind: sobol
 factors: null # KEY: {low: ..., high: ...} or KEY: [value, ...]
 samples: 64 # ideally a power of two
+seed: null # null: experiment.seed

@@ -43,8 +43,14 @@ def compare(
         str | None, Option(metavar="COLUMN", help="Table column that pairs the runs.")
     ] = None,
     alpha: Annotated[
-        float, Option(min=1e-9, max=0.999, metavar="P", help="Significance level.")
-    ] = 0.05,
+        float | None,
+        Option(
+            min=1e-9,
+            max=0.999,
+            metavar="P",
+            help="Significance level. Default: comparison.alpha, or 0.05.",
+        ),
+    ] = None,
     smallest_effect: Annotated[
         list[str] | None,
         Option(

@@ -37,7 +37,7 @@ def compare_experiments(
     *,
     baseline: str | None = None,
     metrics: Sequence[str] = (),
-    alpha: float = ALPHA,
+    alpha: float | None = None,
     smallest_effect: Sequence[str] = (),
     across_versions: bool = False,
     html_file: Path | None = None,
@@ -96,7 +96,7 @@ def compare_experiments(
     question = Question(
         baseline=baseline or settings.baseline,
         metrics=tuple(metrics) or settings.metrics,
-        alpha=alpha,
+        alpha=alpha or settings.alpha,
         smallest=parse_smallest(smallest_effect, settings.smallest_effect),
     )
     report = compare(records, labels, question)
@@ -124,7 +124,7 @@ def compare_table(
     seed: str | None,
     baseline: str | None,
     metrics: Sequence[str],
-    alpha: float,
+    alpha: float | None,
     smallest_effect: Sequence[str],
 ) -> tuple[Report, dict[str, Any]]:
     """Compare the points of a table, and return the report and its metadata.
@@ -146,7 +146,7 @@ def compare_table(
     question = Question(
         baseline=baseline,
         metrics=tuple(metrics) or tuple(chosen),
-        alpha=alpha,
+        alpha=alpha or ALPHA,
         smallest=parse_smallest(smallest_effect),
         meaning_of=lambda metric: Metric(is_share=metric in shares),
     )

@@ -8,7 +8,7 @@ from rich.console import Console
 
 from quorumlab.flows.commands.run import launch_experiment
 from quorumlab.flows.config.compose import compose_optimisation
-from quorumlab.flows.config.search import BATCH, MAY_CHANGE, START, Search, expect_same_search
+from quorumlab.flows.config.search import MAY_CHANGE, Search, expect_same_search
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.hashing import content_hash
@@ -16,6 +16,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Point, result_relevant
+from quorumlab.sim_core.schema import dump_for_key
 from quorumlab.sim_core.workspace import Workspace
 from quorumlab.tasks.write_results import OPTIMISATION
 
@@ -55,7 +56,7 @@ def named(config: ExperimentConfig) -> ExperimentConfig:
         return config
     content = {
         "base": {**result_relevant(config.model_part()), "steps": config.simulation.steps},
-        "search": config.optimise.model_dump(mode="json", exclude=MAY_CHANGE),
+        "search": dump_for_key(config.optimise, exclude=MAY_CHANGE),
         "seed": config.experiment.seed,
         "replicates": config.experiment.replicates,
         "model": load_model(config.model).version(),
@@ -86,6 +87,4 @@ def points_so_far(config: ExperimentConfig) -> list[Point]:
             before, points = stored_points(existing)
             expect_same_search(before, config)
             return points
-    start = Point(label=START, settings={})  # no overrides
-    n_more = min(BATCH, settings.trials) - 1
-    return [start, *search.next_points(search.trials([start], []), n_more)]
+    return search.first_points()

@@ -9,8 +9,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorumlab.flows.config.design_points import Compose, PointMaker, is_group, value_at
-from quorumlab.sim_core.analysis.optimisation.report import fresh_labels, n_fresh
-from quorumlab.sim_core.analysis.optimisation.sampler import Space, propose
+from quorumlab.sim_core.analysis.optimisation.report import fresh_labels, n_fresh, start_of
+from quorumlab.sim_core.analysis.optimisation.sampler import Space, derived_seed, propose
 from quorumlab.sim_core.analysis.optimisation.trials import (
     Row,
     Trial,
@@ -22,6 +22,7 @@ from quorumlab.sim_core.analysis.results import ExperimentResults, RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import Range
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 
@@ -29,10 +30,8 @@ PLACE = "optimise.factors"
 START = "start"
 MAX_COMBINATIONS = 200
 """Maximum number of combinations of group choices. Each one is validated."""
-MAY_CHANGE = {"trials", "choices"}
+MAY_CHANGE = {"trials", "batch", "confirm", "choices"}
 """Keys of a search that may differ when it is resumed."""
-BATCH = 8
-"""Points that are chosen together: with some replicates of each, all processors have work."""
 
 
 def is_optimisation(config: ExperimentConfig) -> bool:
@@ -94,18 +93,52 @@ class Search:
         start, which no choice has used. Both follow from results alone, in whatever order they came in.
         """
         config, least = self.config, self.config.experiment.replicates
-        n = min(BATCH, config.optimise.trials - len(trials))
+        n = min(config.optimise.batch, config.optimise.trials - len(trials))
         more = self.next_points(trials, n) if n > 0 else []
-        again = [] if more else fresh_labels(best_trial(trials, self.aim), trials[0])
+        again = [] if more else fresh_labels(best_trial(trials, self.aim), start_of(config, trials))
         enough = dict.fromkeys(again, least + n_fresh(config))
         points = [*points, *more]
         counts = [max(enough.get(p.label, least), n_replicates.get(p.label, 0)) for p in points]
         return plan_runs(config, points, counts)
 
+    def first_points(self) -> list[Point]:
+        """Return the starting points, and what fills the first batch.
+
+        Raises:
+            ConfigurationError: a starting point is outside the factors, or there is no valid point.
+        """
+        settings = self.config.optimise
+        points = [Point(label=START)] if settings.start is None else []
+        for number, given in enumerate((settings.start or ())[: settings.trials], 1):
+            label = f"t{number}" if points else START
+            points.append(self._maker.point(label, self._start_row(given)))
+        n_more = max(0, min(settings.batch, settings.trials) - len(points))
+        points += self.next_points(self.trials(points, []), n_more)
+        if not points:
+            raise ConfigurationError(f"{PLACE}: no combination of their values is valid")
+        return points
+
+    def _start_row(self, given: Mapping[str, Any]) -> Row:
+        """Return a starting point's values. Those that it leaves out are the configuration's."""
+        keys, choices = self.space.keys, self.config.optimise.choices
+        expect_known("factor", given, keys, "optimise.start")
+        named = {group: str(given[group]) for group in choices if group in given}
+        for group, name in named.items():
+            expect_known("choice", [name], list(choices[group]), "optimise.start")
+        defaults = self.row_of({group: choices[group][name] for group, name in named.items()})
+        row = tuple(map(given.get, keys, defaults))
+        if self.space.params(row) is None:
+            values = ", ".join(f"{key}={value}" for key, value in zip(keys, row, strict=True))
+            raise ConfigurationError(f"optimise.start: {values} lies outside {PLACE}")
+        return row
+
     def next_points(self, trials: Sequence[Trial], n: int) -> list[Point]:
         """Return the points to try after these trials; fewer than `n` where no more are left."""
-        seed = self.config.experiment.seed
-        rows = propose(self.space, self.aim, trials, n, seed, self.is_possible)
+        sampler, seed = self.config.optimise.sampler, self.config.optimise.seed
+        if seed is None:  # each as in the release that brought it
+            root = self.config.experiment.seed
+            seed = root if sampler == "auto" else derived_seed(root)
+        rows = propose(self.space, self.aim, trials, n, seed, self.is_possible, sampler)
         return [self._maker.point(f"t{n}", row) for n, row in enumerate(rows, len(trials) + 1)]
 
     def is_possible(self, row: Row) -> bool:
@@ -185,5 +218,5 @@ def expect_same_search(before: ExperimentConfig, now: ExperimentConfig) -> None:
     if other:
         raise ConfigurationError(
             f"{name} with a different {', '.join(other)}. Only "
-            "optimise.trials may change; choose another experiment.name for another search"
+            "optimise.trials, batch and confirm may change; choose another experiment.name for another search"
         )

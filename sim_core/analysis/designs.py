@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 import json
 import math
 import warnings
@@ -11,12 +12,10 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.config.design import Factor, SampledDesign
+from quorumlab.sim_core.config.design import Factor, GridDesign, ListDesign, SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
 
 MAX_ROWS = 1_000_000
-MORRIS_LEVELS = 4
-"""Number of grid levels in a Morris design, including both bounds."""
 DIGITS = 6
 """Sampled values are rounded to this many significant digits, so displayed and simulated values agree."""
 
@@ -40,10 +39,8 @@ def make_design(design: SampledDesign, seed: int) -> Design:
     Raises:
         ConfigurationError: it has too many rows.
     """
-    n_rows = design.samples * (len(design.factors) + 2)
-    if n_rows > MAX_ROWS:
-        raise ConfigurationError(f"design: up to {n_rows:,} points. The maximum is {MAX_ROWS:,}")
-    unit = draw_unit_cube(design, seed)
+    _check_size(design.samples * (len(design.factors) + 2))
+    unit = draw_unit_cube(design, seed if design.seed is None else design.seed)
     numbers: dict[str, int] = {}
     rows: list[tuple[Any, ...]] = []
     row_of = np.empty(len(unit), dtype=np.int64)
@@ -53,6 +50,36 @@ def make_design(design: SampledDesign, seed: int) -> Design:
         if row_of[index] == len(rows):
             rows.append(row)
     return Design(tuple(design.factors), tuple(rows), row_of, unit)
+
+
+def listed_rows(design: GridDesign | ListDesign) -> list[tuple[Any, ...]]:
+    """Return the rows of a design that draws nothing.
+
+    Raises:
+        ConfigurationError: it has too many rows.
+
+    >>> listed_rows(GridDesign(factors={"a": {"low": 1, "high": 100, "log": True}}, levels=3))
+    [(1.0,), (10.0,), (100.0,)]
+    """
+    if isinstance(design, ListDesign):
+        return list(zip(*design.factors.values(), strict=True))
+    columns = [_grid_values(factor, design.levels) for factor in design.factors.values()]
+    _check_size(math.prod(map(len, columns)))
+    return list(itertools.product(*columns))
+
+
+def _grid_values(factor: Factor, levels: int) -> list[Any]:
+    if isinstance(factor, list):
+        return factor
+    if factor.integer:
+        spaced = (np.geomspace if factor.log else np.linspace)(factor.low, factor.high, levels)
+        return list(dict.fromkeys(map(round, spaced.tolist())))
+    return list(dict.fromkeys(value_at(factor, level / (levels - 1)) for level in range(levels)))
+
+
+def _check_size(n_rows: int) -> None:
+    if n_rows > MAX_ROWS:
+        raise ConfigurationError(f"design: up to {n_rows:,} points. The maximum is {MAX_ROWS:,}")
 
 
 def value_at(factor: Factor, unit: float) -> Any:
@@ -93,7 +120,7 @@ def draw_unit_cube(design: SampledDesign, seed: int) -> NDArray[np.float64]:
         if design.kind == "morris":
             from SALib.sample import morris
 
-            return np.asarray(morris.sample(problem, n, num_levels=MORRIS_LEVELS, seed=seed))
+            return np.asarray(morris.sample(problem, n, num_levels=design.levels, seed=seed))
         if design.kind != "random":
             from scipy.stats import qmc
 

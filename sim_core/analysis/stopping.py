@@ -11,11 +11,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
 
-from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, finished_metrics, interval
 from quorumlab.sim_core.config.design import UntilConfig
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.simulation import Metrics
 
 
@@ -48,7 +47,8 @@ def is_narrow(found: Interval, until: UntilConfig) -> bool:
 def stop_of(finished: Sequence[Metrics], until: UntilConfig) -> Stop:
     """Evaluate the stopping rule on the metrics of a point's replicates."""
     intervals = {
-        name: interval([metrics.get(name) for metrics in finished]) for name in directed(until.metrics)
+        name: interval([metrics.get(name) for metrics in finished])
+        for name in directed(until.metrics)
     }
     return Stop(
         replicates=len(finished),
@@ -74,11 +74,11 @@ def counts_so_far(
 
 
 def _count_so_far(summaries: Mapping[int, Metrics], until: UntilConfig, batch: int) -> int:
-    n = batch
+    n = until.minimum or batch
     while n < until.maximum and all(replicate in summaries for replicate in range(n)):
         if stop_of([summaries[replicate] for replicate in range(n)], until).reached:
             break
-        n = min(n + batch, until.maximum)
+        n = min(n + (until.step or batch), until.maximum)
     return n
 
 

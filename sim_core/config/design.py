@@ -7,7 +7,7 @@ from typing import Annotated, Any, Literal
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
 from quorumlab.sim_core.messages import describe_validation, shown
-from quorumlab.sim_core.schema import Frozen, Positive, Texts
+from quorumlab.sim_core.schema import Added, Frozen, Positive, Texts
 
 
 class Range(Frozen):
@@ -88,6 +88,31 @@ class NoDesign(Frozen):
     kind: Literal["none"] = "none"
 
 
+class GridDesign(Frozen):
+    """Points are all combinations of the factors' values."""
+
+    kind: Literal["grid"] = "grid"
+    factors: Factors
+    """Maps each key to a list of values or a range."""
+    levels: int = Field(5, ge=2, le=1_000)
+    """Values of each range, including both bounds."""
+
+
+class ListDesign(Frozen):
+    """The first values of all factors make the first point, and so on."""
+
+    kind: Literal["list"] = "list"
+    factors: Factors
+    """Maps each key to a list with one value per point."""
+
+    @model_validator(mode="after")
+    def _check_lists(self) -> ListDesign:
+        lengths = {len(f) if isinstance(f, list) else None for f in self.factors.values()}
+        if None in lengths or len(lengths) > 1:
+            raise ValueError("design=list takes lists of the same length, and no ranges")
+        return self
+
+
 class SampledDesign(Frozen):
     """Points are sampled from the factors."""
 
@@ -95,12 +120,24 @@ class SampledDesign(Frozen):
     factors: Factors
     """Maps each key to a list of values or a range `{low: 0, high: 1}`, optionally with `log: true`
     or `integer: true`."""
-    samples: int = Field(64, ge=2, le=100_000)
+    samples: int = Field(64, ge=1, le=100_000)
     """Number of samples, ideally a power of two. With k factors, each sample gives k + 1 points in
     `morris` and k + 2 in `saltelli`."""
+    seed: int | None = Field(None, ge=0, lt=2**31)
+    """Seed of the samples. Defaults to `experiment.seed`."""
+    levels: int = Field(4, ge=2, le=1_000, multiple_of=2)
+    """Values of each range in `morris`, including both bounds."""
+
+    @model_validator(mode="after")
+    def _check_samples(self) -> SampledDesign:
+        if self.kind in ("morris", "saltelli") and self.samples < 2:
+            raise ValueError(f"design={self.kind} needs at least 2 samples")
+        return self
 
 
-DesignConfig = Annotated[NoDesign | SampledDesign, Field(discriminator="kind")]
+DesignConfig = Annotated[
+    NoDesign | GridDesign | ListDesign | SampledDesign, Field(discriminator="kind")
+]
 
 
 class ComparisonConfig(Frozen):
@@ -113,6 +150,8 @@ class ComparisonConfig(Frozen):
     the better direction. Defaults to the model's main metrics."""
     cost: dict[str, float] = Field({}, max_length=30)
     """Weight of each metric in the derived metric `cost`. Example: {missed: 3, benign_blocked: 0.5}."""
+    alpha: float = Field(0.05, gt=0, lt=1)
+    """Significance level of all comparisons together."""
     smallest_effect: Positive = 0.05
     """Smallest difference of interest, as a fraction of the baseline's mean. For metrics between 0
     and 1, the mean counts as at least 0.2."""
@@ -130,12 +169,21 @@ class UntilConfig(Frozen):
     enough."""
     maximum: int = Field(100, ge=2, le=100_000)
     """Maximum number of replicates per point."""
+    minimum: Added[int | None] = Field(None, ge=2, le=100_000)
+    """Replicates in the first round. Defaults to `experiment.replicates`."""
+    step: Added[int | None] = Field(None, ge=1, le=100_000)
+    """Replicates added in each later round. Defaults to `experiment.replicates`."""
 
     @model_validator(mode="after")
     def _check_target(self) -> UntilConfig:
         if self.half_width is None and self.relative is None:
             raise ValueError("no target width: set half_width or relative")
         return self
+
+
+StartingPoint = Annotated[
+    dict[str, Any], BeforeValidator(lambda given: given and flat_factors(given))
+]
 
 
 class OptimiseConfig(Frozen):
@@ -153,6 +201,17 @@ class OptimiseConfig(Frozen):
         (), max_length=20
     )
     """Constraints on the means over replicates: METRIC <= NUMBER or METRIC >= NUMBER."""
+    sampler: Added[Literal["auto", "tpe", "nsgaii", "random", "sobol"]] = "auto"
+    """How points are chosen. `auto` is `tpe`; `random` and `sobol` ignore the results so far."""
+    seed: Added[int | None] = Field(None, ge=0, lt=2**31)
+    """Seed of the sampler. Defaults to one that follows from `experiment.seed`."""
+    batch: Added[int] = Field(8, ge=1, le=10_000)
+    """Points that are chosen together, so that all processors have work."""
+    start: Added[tuple[StartingPoint, ...] | None] = Field(None, max_length=1_000)
+    """Points to try first, each as {KEY: VALUE}. The best is compared with the first. Defaults to the
+    configuration itself."""
+    confirm: Added[int | None] = Field(None, ge=0, le=10_000)
+    """Fresh replicates of the best point and the start. Defaults to `experiment.replicates`, at least 5."""
     choices: dict[str, dict[str, dict[str, Any]]] = Field(
         default_factory=dict, json_schema_extra={"readOnly": True}
     )

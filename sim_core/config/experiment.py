@@ -39,6 +39,8 @@ class MonitoringConfig(Frozen):
 class AlertsConfig(Frozen):
     """Thresholds that trigger an alert."""
 
+    enabled: bool = True
+    """Check the thresholds while monitoring is on."""
     cpu_percent: float = Field(85.0, gt=0, le=100)
     """CPU usage of other programs, across all cores."""
     memory_percent: float = Field(90.0, gt=0, le=100)
@@ -95,11 +97,17 @@ class ExperimentSection(Frozen):
     """If the name belongs to an experiment with other files or settings, keep that one under a dated
     name and compare the new one with it."""
 
+    @property
+    def first_replicates(self) -> int:
+        """Runs per point before a stopping rule adds any."""
+        return (self.until.minimum if self.until else None) or self.replicates
+
     @model_validator(mode="after")
     def _check_maximum(self) -> ExperimentSection:
-        if self.until is not None and self.replicates > self.until.maximum:
+        if self.until is not None and self.first_replicates > self.until.maximum:
+            key = "until.minimum" if self.until.minimum else "replicates"
             raise ValueError(
-                f"replicates={self.replicates} is above until.maximum={self.until.maximum}"
+                f"{key}={self.first_replicates} is above until.maximum={self.until.maximum}"
             )
         return self
 

@@ -20,7 +20,7 @@ from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.schema import Frozen, dump_for_key
 from quorumlab.sim_core.simulation import ModelSettings
 
 Label = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$")]
@@ -88,7 +88,7 @@ def plan_runs(
         baseline = current_label(config.comparison.baseline, labels)
         expect_known("point", [baseline], labels, "comparison.baseline")
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
-    rule = section.model_dump(mode="json", include={"until", "replicates"})
+    rule = dump_for_key(section, include={"until", "replicates"})
     key = experiment_key(configs, section.seed, rule)
     return Plan(
         key=key,
@@ -96,7 +96,9 @@ def plan_runs(
         configs=configs,
         labels=labels,
         values=differing_settings([part.model_dump(mode="json") for part in configs]),
-        runs=_planned_runs(config, configs, labels, counts or [section.replicates] * len(configs)),
+        runs=_planned_runs(
+            config, configs, labels, counts or [section.first_replicates] * len(configs)
+        ),
         points=tuple(points),
     )
 

@@ -127,7 +127,8 @@ class Telemetry:
         """Write a sample into the history, and check for issues when it is time."""
         self.samples.append(sample)
         append_entry(self._folder, sample)
-        if self._clock() - self._checked >= CHECK_SAMPLES * self._monitoring.every_seconds:
+        is_due = self._clock() - self._checked >= CHECK_SAMPLES * self._monitoring.every_seconds
+        if is_due and self._limits.enabled:
             for issue in self._alerts.report(self.check(), self._clock()):
                 found = asdict(issue)
                 self.issues.append({"after_seconds": sample["seconds"], **found})

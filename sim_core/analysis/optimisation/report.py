@@ -56,7 +56,7 @@ def optimisation_of(
     """Summarise an optimisation from its trials and runs."""
     aim = aim_of(config, meanings_of(records))
     first = config.experiment.replicates  # the first replicate that the search has not used
-    best, start = best_trial(trials, aim), trials[0] if trials else None
+    best, start = best_trial(trials, aim), start_of(config, trials)
     fresh_runs = [
         r
         for r in records
@@ -73,11 +73,18 @@ def optimisation_of(
     comparison = None
     if len(fresh) == 2:
         metric, smallest = f"{aim.metric}:{aim.better}", config.comparison.smallest_effect
-        question = Question(metrics=(metric,), smallest=SmallestEffect(smallest))
+        question = Question(
+            metrics=(metric,), alpha=config.comparison.alpha, smallest=SmallestEffect(smallest)
+        )
         comparison = compare([r for r in fresh_runs if r.label in fresh], list(fresh), question)
     return Optimisation(
         tuple(config.optimise.factors), first, aim, tuple(trials), best, start, fresh, comparison
     )
+
+
+def start_of(config: ExperimentConfig, trials: Sequence[Trial]) -> Trial | None:
+    """Return the trial that the best is compared with; None if `optimise.start` is an empty list."""
+    return trials[0] if trials and config.optimise.start != () else None
 
 
 def fresh_labels(best: Trial | None, start: Trial | None) -> list[str]:
@@ -87,7 +94,8 @@ def fresh_labels(best: Trial | None, start: Trial | None) -> list[str]:
 
 def n_fresh(config: ExperimentConfig) -> int:
     """Return how many fresh replicates the best point and the start get."""
-    return max(MIN_FRESH, config.experiment.replicates)
+    asked = config.optimise.confirm
+    return max(MIN_FRESH, config.experiment.replicates) if asked is None else asked
 
 
 def document(found: Optimisation, name: str) -> dict[str, Any]:

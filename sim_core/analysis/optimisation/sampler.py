@@ -12,13 +12,13 @@ import math
 import warnings
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.designs import DIGITS, value_at
+from quorumlab.sim_core.analysis.designs import DIGITS, draw_unit_cube, value_at
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Row, Trial
-from quorumlab.sim_core.config.design import Factor, Range
+from quorumlab.sim_core.config.design import Factor, Range, SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 
@@ -49,6 +49,12 @@ class Space:
         pairs = zip(self.factors.items(), row, strict=True)
         found = {key: _to_param(factor, value) for (key, factor), value in pairs}
         return None if None in found.values() else found
+
+    def sequence(self, kind: Literal["random", "sobol"], n: int, seed: int) -> Iterator[Row]:
+        """Yield the first `n` rows of the design of this kind. They may repeat."""
+        design = SampledDesign(kind=kind, factors=self.factors, samples=min(n, MAX_DRAWN))
+        for units in draw_unit_cube(design, seed).tolist():
+            yield tuple(map(value_at, self.factors.values(), units))
 
     def sample_new(self, is_new: Callable[[Row], bool], n: int, seed: int) -> list[Row]:
         """Return `n` random untried rows, or fewer if no more can be found."""
@@ -109,6 +115,8 @@ def _to_param(factor: Factor, value: Any) -> Any:
     return float(value)
 
 
+POPULATION = 16
+"""Trials in a generation of NSGA-II."""
 MAX_REPEATS = 20
 """Duplicate or invalid proposals allowed before falling back to random sampling."""
 
@@ -120,6 +128,7 @@ def propose(
     n: int,
     root_seed: int,
     is_possible: Callable[[Row], bool] = lambda row: True,  # noqa: ARG005
+    kind: Literal["auto", "tpe", "nsgaii", "random", "sobol"] = "auto",
 ) -> list[Row]:
     """Return the next `n` untried rows, or fewer if the space is exhausted.
 
@@ -136,8 +145,17 @@ def propose(
 
     seed = derived_seed(root_seed, len(trials))
     rows: list[Row] = []
+    if kind in ("random", "sobol"):
+        drawn = space.sequence(kind, MAX_REPEATS * (len(trials) + n), root_seed)
+        for row in itertools.islice(filter(is_new, drawn), n):
+            rows.append(row)
+            seen.add(identity(row))
+        return rows + space.sample_new(is_new, n - len(rows), seed)
     with quiet_optuna() as optuna:
-        sampler = optuna.samplers.TPESampler(seed=seed, multivariate=True, constant_liar=True)
+        if kind == "nsgaii":
+            sampler = optuna.samplers.NSGAIISampler(population_size=POPULATION, seed=seed)
+        else:
+            sampler = optuna.samplers.TPESampler(seed=seed, multivariate=True, constant_liar=True)
         study, repeats = _study(optuna, aim, trials, space, sampler), 0
         while len(rows) < n and repeats < MAX_REPEATS:
             row = space.row(study.ask(_distributions(optuna, space)).params)
@@ -167,7 +185,9 @@ def _study(optuna: Any, aim: Aim, trials: Sequence[Trial], space: Space, sampler
         if params is not None:
             # The sampler ignores FAIL, and would return to a region that fails. PRUNED ranks last.
             state = optuna.trial.TrialState.PRUNED if failed else optuna.trial.TrialState.COMPLETE
-            excess = dict(zip(names, [math.inf] * len(names) if failed else trial.excess, strict=True))
+            excess = dict(
+                zip(names, [math.inf] * len(names) if failed else trial.excess, strict=True)
+            )
             study.add_trial(
                 optuna.trial.create_trial(
                     state=state,
@@ -175,6 +195,7 @@ def _study(optuna: Any, aim: Aim, trials: Sequence[Trial], space: Space, sampler
                     params=params,
                     distributions=distributions,
                     constraints=excess,
+                    system_attrs={"NSGAIISampler:generation": (trial.number - 1) // POPULATION},
                 )
             )
     return study

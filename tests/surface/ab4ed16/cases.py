@@ -4,7 +4,10 @@ python cases.py > results.json
 """
 
 import json
+import subprocess
+import sys
 import tempfile
+from pathlib import Path
 
 BASE = (
     "simulation={nodes: 12, steps: 45}",
@@ -58,23 +61,69 @@ EXPERIMENTS = {
     ],
     "seed": ["design=random", f"design.factors={SCALE}", "design.samples=1", "design.seed=7"],
     "levels": ["design=morris", f"design.factors={SCALE}", "design.samples=2", "design.levels=6"],
-    "until": ["experiment.until={metrics: [f1], half_width: 0.06, minimum: 3, step: 4}"],
-    "cost": ["cost.missed=3", "cost.blocked=0.5"],
+    "until": ["experiment.until={metrics: [f1], half_width: 0.03, minimum: 3, step: 4}"],
+    "cost": [
+        "adversary=colluder",
+        "adversary.count=7",
+        "traffic=gaussian",
+        "cost.missed=3",
+        "cost.blocked=0.5",
+    ],
 }
-METRICS = ["f1", "auroc", "messages_sent", "bytes_sent", "rejections", "expirations", "cost"]
+METRICS = [
+    "f1",
+    "auroc",
+    "messages_sent",
+    "bytes_sent",
+    "rejections",
+    "expirations",
+    "cost",
+    "aurocs",
+]
+SEARCH = (
+    f"optimise.factors={SCALE}",
+    "optimise.metric=[f1]",
+    "optimise.direction=minimise",
+    "optimise.batch=4",
+)
+SEARCHES = {
+    "tpe": ["optimise={seed: 3, trials: 14, confirm: 1, start: [{signature: {min_scale: 1}}, {}]}"],
+    "nsgaii": ["optimise={sampler: nsgaii, trials: 20, confirm: 0}"],
+    "sobol": ["optimise={sampler: sobol, trials: 6, confirm: 2, start: []}"],
+    "random": ["optimise={sampler: random, trials: 5, seed: 9}"],
+}
 
 
 def figures(results):
     """Return some metrics of each run, by point."""
-    points = results.runs.fillna({"f1": 0}).groupby("label", sort=False)
-    return {label: runs.filter(METRICS).to_numpy(float).round(9).tolist() for label, runs in points}
+    aurocs = results.steps.groupby("run_id")["auroc"].count()
+    points = results.runs.assign(aurocs=results.runs["run_id"].map(aurocs)).groupby(
+        "label", sort=False
+    )
+    return {
+        label: runs.filter([*METRICS, "signature.min_scale"])
+        .fillna(-1)
+        .to_numpy(float)
+        .round(9)
+        .tolist()
+        for label, runs in points
+    }
+
+
+def search_command(name, folder):
+    place = (f"experiment.name={name}", f"workspace={folder}", "orchestrator=none")
+    return ["optimise", *BASE, *SEARCH, *SEARCHES[name], *place]
 
 
 if __name__ == "__main__":
-    from flows import run
+    from flows import load, run
 
     with tempfile.TemporaryDirectory() as folder:
         found = {"model": figures(run(*BASE, points=MODEL, workspace=folder, quiet=True))}
         for name, overrides in EXPERIMENTS.items():
             found[name] = figures(run(*BASE, *overrides, workspace=folder, quiet=True))
+        for name in SEARCHES:
+            program = Path(sys.executable).with_name("quorumlab")
+            subprocess.run([program, *search_command(name, folder)], stdout=sys.stderr, check=True)
+            found[name] = figures(load(name, workspace=folder))
     print(json.dumps(found).replace("]], ", "]],\n  ").replace("}, ", "},\n "))

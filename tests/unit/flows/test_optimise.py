@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import pytest
 
-from quorumlab.flows.commands import optimise
 from quorumlab.flows.commands.inspect import stored_plan
 from quorumlab.flows.commands.optimise import named, points_so_far
 from quorumlab.flows.commands.run import stored_experiment
-from quorumlab.flows.config import search
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
@@ -38,16 +36,8 @@ BASE = (
     "experiment.replicates=2",
     "optimise.metric=messages_sent",
     "optimise.trials=6",
+    "optimise.batch=3",
 )
-
-
-@pytest.fixture(scope="module", autouse=True)
-def small_batches() -> Iterator[None]:
-    """Let a search choose three points at a time, so that a few trials take several batches."""
-    with pytest.MonkeyPatch.context() as patch:
-        for module in (optimise, search):
-            patch.setattr(module, "BATCH", 3)
-        yield
 
 
 class Watcher(OutcomeListener):
