@@ -34,11 +34,17 @@ optimise:
   metric: null
   trials: 50
   constraints: null # "METRIC <= NUMBER", or a list of them
+  sampler: auto # tpe, nsgaii, random, sobol
+  seed: null
+  batch: 8
+  start: null # points to try first: [{KEY: VALUE}, ...]
+  confirm: null # fresh replicates of the best point and the start
 
 comparison:
   baseline: null # label of a point; null: the first
   metrics: [] # empty: the model's main metrics and the cost
   cost: {} # weights of the derived metric `cost`, such as {missed: 3, benign_blocked: 0.5}
+  alpha: 0.05
   smallest_effect: 0.05 # fraction of the baseline's mean (counted as at least 0.2 for metrics between 0 and 1)
 
 checkpoint:
@@ -60,6 +66,7 @@ monitoring:
 
 # Thresholds that trigger an alert
 alerts:
+  enabled: true
   cpu_percent: 85 # used by other programs
   memory_percent: 90
   response_seconds: 1

@@ -6,6 +6,7 @@ import copy
 import difflib
 import itertools
 import math
+import re
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
 from typing import Any
@@ -14,15 +15,16 @@ from pydantic import ValidationError
 
 from quorumlab.flows.config.overrides import choices_of
 from quorumlab.flows.config.search_path import groups
-from quorumlab.sim_core.analysis.designs import make_design
+from quorumlab.sim_core.analysis.designs import listed_rows, make_design
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import Factor, NoDesign
+from quorumlab.sim_core.config.design import Factor, NoDesign, SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, shown
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.simulation import ModelSettings
 
+MAX_LABEL = 40
 Compose = Callable[[list[str]], dict[str, Any]]
 """From choices `GROUP=NAME` to a composed configuration as plain values."""
 
@@ -34,10 +36,21 @@ def design_points(config: ExperimentConfig, compose: Compose) -> list[Point]:
         ConfigurationError: naming the factor, and what is wrong with it or one of its values.
     """
     assert not isinstance(config.design, NoDesign)
-    rows = make_design(config.design, config.experiment.seed).rows
+    if isinstance(config.design, SampledDesign):
+        rows, labels = list(make_design(config.design, config.experiment.seed).rows), []
+    else:
+        rows = listed_rows(config.design)
+        labels = ["_".join(map(_label, config.design.factors, row)) for row in rows]
+    if len(set(labels)) < len(rows) or max(map(len, labels)) > MAX_LABEL:
+        labels = [f"p{number}" for number in range(1, len(rows) + 1)]
     maker = PointMaker(config, config.design.factors, compose, place="design.factors")
     maker.check(rows)
-    return [maker.point(f"p{number}", row) for number, row in enumerate(rows, 1)]
+    return list(map(maker.point, labels, rows))
+
+
+def _label(key: str, value: Any) -> str:
+    clean = re.sub(r"[^A-Za-z0-9_.-]+", "-", str(value)).rstrip("-")
+    return clean if is_group(key) else f"{key.rpartition('.')[2].lstrip('_')}-{clean}"
 
 
 class PointMaker:

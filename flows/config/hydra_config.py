@@ -26,6 +26,7 @@ from quorumlab.flows.config.hydra_errors import explained, owners_of
 from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
 from quorumlab.flows.config.project_files import leaves, project_files
 from quorumlab.flows.config.search_path import CONF, files_of, own_folders
+from quorumlab.sim_core.compat.keys import allow_old_key
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, shown
 from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
@@ -161,12 +162,12 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
 
 
 def adding_parameters(overrides: Sequence[str]) -> list[str]:
-    """Return overrides that may name parameters and metrics which only the user's model knows.
+    """Return overrides that may name parameters and metrics which only the user's model knows, or old keys.
 
     >>> adding_parameters(["parameters.wolves=10", "model=external"])
     ['++parameters.wolves=10', 'model=external']
     """
-    return [f"++{w.lstrip('+')}" if OPEN_SECTION.match(w) else w for w in overrides]
+    return [f"++{w.lstrip('+')}" if OPEN_SECTION.match(w) else allow_old_key(w) for w in overrides]
 
 
 def _set(values: Values, override: str) -> bool:

@@ -18,6 +18,7 @@ from typing import Any
 from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.models import interpreter
 from quorumlab.flows.config.search_path import files_of
+from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.model_registry import model_names
@@ -168,6 +169,8 @@ def _objection(override: Any) -> str | None:
     for name in re.split(r"[\[\], '\"]+", value):
         known = choices_of(group, below=name.rpartition("/")[0])
         if name not in ("", "null", *known, *files_of(group)):
+            if group == "study" and name.startswith("laws/"):
+                return LAWS
             return f"could not find {name!r} in conf/{group}, which has: {' '.join(known)}"
     return None
 

@@ -22,6 +22,7 @@ from quorumlab.flows.config.models import located
 from quorumlab.flows.config.overrides import as_name, refuse_hostile
 from quorumlab.flows.config.project_files import BASE, files_read
 from quorumlab.flows.config.search_path import CONF, groups
+from quorumlab.sim_core.compat.keys import translate_settings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, expect_known, shortened
 from quorumlab.sim_core.model_registry import load_model
@@ -49,10 +50,12 @@ def read_values(
     with explained(overrides):
         values = composed(config_name, overrides)
         title = unresolved(config_name, overrides).hydra["runtime"]["choices"].get("study")
+    values = translate_settings(values)
     study = values.pop("points", None) or {}
     _drop_variables(values, config_name, overrides)
     if isinstance(section := values.get("experiment"), dict):
-        if isinstance(title, str):
+        is_titled = any(word.startswith("experiment.title=") for word in overrides)
+        if isinstance(title, str) and not is_titled:
             section["title"] = as_name(title.rpartition("/")[2])
         if type(section.get("name")) is int:
             section["name"] = str(section["name"])

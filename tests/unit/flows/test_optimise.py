@@ -36,7 +36,7 @@ BASE = (
     "experiment.replicates=2",
     "optimise.metric=messages_sent",
     "optimise.trials=6",
-    "++optimise.batch=3",
+    "optimise.batch=3",
 )
 
 

@@ -1,0 +1,4 @@
+# All combinations of the factors' values.
+kind: grid
+factors: null # KEY: {low: ..., high: ...} or KEY: [value, ...]
+levels: 5 # values of each range
