@@ -74,7 +74,7 @@ def run_table(ledger: Ledger, name: str) -> pd.DataFrame:
         RUNS.c.id,
         RUNS.c.detail,
         func.coalesce(SUMMARIES.c.head, RUNS.c.head).label("head"),
-        RUNS.c.config["model"].as_string().label("model"),
+        func.coalesce(RUNS.c.config["model"].as_string(), NETWORK.name).label("model"),
         RUNS.c.config["simulation"]["nodes"].as_integer().label("nodes"),
     ]
     wanted = (

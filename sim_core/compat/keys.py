@@ -56,6 +56,8 @@ def upgrade_settings(stored: Mapping[str, Any]) -> Values:
 
     >>> upgrade_settings({"cost": {"missed": 3, "blocked": None}, "experiment": {"fork": True}})
     {'experiment': {}, 'comparison': {'cost': {'missed': 3}}}
+    >>> upgrade_settings({"traffic": {"kind": "table", "columns": None}})
+    {'traffic': {'kind': 'table', 'columns': {}}}
     """
     return _upgraded(stored)[0]
 
@@ -94,6 +96,9 @@ def _upgraded(settings: Mapping[str, Any]) -> tuple[Values, list[str]]:
     is_network = "experiment" in settings and settings.get("model", "network") == "network"
     values = deepcopy(dict(settings))
     own = {} if is_network else {n: values.pop(n) for n in REMOVED_SECTIONS if n in values}
+    traffic = _section(values, "traffic")
+    if traffic.get("kind") == "table" and traffic.get("columns", {}) is None:
+        traffic["columns"] = {}  # null meant that no column is named
     notes = [*_rename(values), *_join_direction(values), *_remove(values)]
     return values | own, notes
 

@@ -87,7 +87,8 @@ def checked_experiment(row: Mapping[str, Any]) -> Experiment:
         name = row["name"] if isinstance(row["name"], str) else ""
         raise _first_error(f"experiment {shown(name)}", error) from error
     config = upgrade_settings({"model": FIRST_MODEL, **row["config"]})
-    return Experiment(**{**row, "config": config})
+    points = [point | {"settings": upgrade_settings(point["settings"])} for point in row["points"]]
+    return Experiment(**{**row, "config": config, "points": points})
 
 
 def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[RunRow]:
@@ -98,12 +99,15 @@ def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[RunRow
     """
     location = f"experiment {experiment}, run "
     try:
-        return RUNS.validate_python(rows)
+        runs = RUNS.validate_python(rows)
     except ValidationError as error:
         number = error.errors()[0]["loc"][0]
         key = rows[number]["run_key"] if isinstance(number, int) else ""
         name = shown(key[:12] if isinstance(key, str) else key)
         raise _first_error(location + name, error, skip=1) from error
+    for run in runs:
+        run.config.setdefault("model", FIRST_MODEL)
+    return runs
 
 
 def model_of(run: Mapping[str, Any]) -> Model:

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 from sqlalchemy import Connection, Select, select
 
+from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.verify import ROWS_AT_ONCE
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
@@ -46,7 +47,7 @@ def stored_config(run: Run) -> NetworkConfig:
 @lru_cache(maxsize=16)
 def _configuration(text: str) -> NetworkConfig:
     """Parse a configuration. Cached, because the runs of a point share one."""
-    return NetworkConfig.model_validate(json.loads(text))
+    return NetworkConfig.model_validate(upgrade_settings(json.loads(text)))
 
 
 def without_plugins(config: Mapping[str, Any]) -> dict[str, Any]:
