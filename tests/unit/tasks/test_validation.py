@@ -117,7 +117,7 @@ def test_every_metric_of_the_summary_is_compared(sound: Path) -> None:
         "missed",
         "benign_blocked",
     }
-    run["summary"] |= dict.fromkeys(metrics, 1e6)
+    run.summary.update(dict.fromkeys(metrics, 1e6))
     with ledger.reading() as connection:
         wrong = {place.at for place in summary(connection, run) if place.expected != place.found}
     ledger.engine.dispose()
