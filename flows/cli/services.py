@@ -11,6 +11,7 @@ from rich.console import Console
 from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
+from quorumlab.flows.cli.experiments import ModelOption, PythonOption
 from quorumlab.sim_core.errors import UserError
 
 PANEL = "Services and workspace"
@@ -56,6 +57,8 @@ def profile(
         str, Option("--config-name", "-cn", help="Hydra config to use.")
     ] = "config",
     workspace: Annotated[Path | None, Option(help="Folder for all results.")] = None,
+    model: ModelOption = None,
+    python: PythonOption = None,
 ) -> None:
     """Profile the time and memory of one run.
 
@@ -64,10 +67,17 @@ def profile(
     """
     from quorumlab.flows.commands.run import profile_run
     from quorumlab.flows.config.compose import compose_experiment
+    from quorumlab.flows.config.overrides import choose_model
 
-    overrides = [*context.args, *([f"workspace={workspace}"] if workspace else [])]
+    overrides = [*choose_model(model, python), *context.args]
+    overrides += [f"workspace={workspace}"] if workspace else []
     config, points = compose_experiment(overrides, config_name=config_name)
     profile_run(config, points, Console())
+    if config.model == "external":
+        Console().print(
+            "Your model runs in a process of its own, so the reports show its time as waiting. "
+            "To look inside it, call it under python -m cProfile."
+        )
 
 
 @app.command(rich_help_panel=PANEL)

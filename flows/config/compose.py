@@ -21,6 +21,7 @@ from quorumlab.flows.config.overrides import as_name, quote_paths, refuse_hostil
 from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
 from quorumlab.flows.config.values import in_point, load_values, read_values
+from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import expect_known
@@ -57,7 +58,10 @@ def compose_experiment(
                 comparison = config.comparison.model_copy(update={"baseline": label})
                 config = config.model_copy(update={"comparison": comparison})
             elif baseline is not None and points:
-                expect_known("point", [baseline], [p.label for p in points], "comparison.baseline")
+                labels = [point.label for point in points]
+                expect_known(
+                    "point", [current_label(baseline, labels)], labels, "comparison.baseline"
+                )
         elif len(sweeps) > 1 or study:
             raise ConfigurationError(
                 f"design={config.design.kind} makes all points of an experiment: leave out "

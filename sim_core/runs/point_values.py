@@ -39,6 +39,8 @@ def differing_settings(configs: Sequence[Mapping[str, Any]]) -> tuple[dict[str, 
 def _fill_interventions(configs: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
     """Fill in each intervention's unchanged sections if another point replaces them."""
     changes = [config.get("intervention", {}) for config in configs]
+    if not all(isinstance(change, Mapping) for change in changes):  # a plug-in's own setting
+        return list(configs)
     replaced = {name for change in changes for name in change if change[name] is not None}
     replaced -= {"step"}
     filled: list[Mapping[str, Any]] = []
