@@ -63,8 +63,8 @@ class Example(NamedTuple):
         return self.name.rpartition(".")[2]
 
 
-def environment_with_mesa(folder: Path) -> Path:
-    """Return the Python of a new environment with another Mesa; skip the test where none can be installed.
+def environment_with_mesa(folder: Path, package: str = MESA) -> Path:
+    """Return the Python of a new environment with another Mesa, or another package; skip the test where none can be installed.
 
     Its other libraries are those of this program, to save half a minute.
     """
@@ -80,11 +80,11 @@ def environment_with_mesa(folder: Path) -> Path:
         "--no-deps",
         "--target",
         site,
-        MESA,
+        package,
     ]
     done = subprocess.run(install, capture_output=True, text=True, check=False)
     if done.returncode != 0 and "CI" not in os.environ:
-        pytest.skip(f"no {MESA} from the package index: {done.stderr[-300:]}")
+        pytest.skip(f"no {package} from the package index: {done.stderr[-300:]}")
     assert done.returncode == 0, done.stderr
     return folder / "bin" / "python"
 

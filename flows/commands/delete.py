@@ -17,10 +17,11 @@ from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.experiment_locks import FOLDER, is_at_work
-from quorumlab.sim_core.ledger.retention import delete_experiment, footprint, revoke_claims
+from quorumlab.sim_core.ledger.retention import delete_experiment, footprint, own_run_keys, revoke_claims
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.workspace import Workspace
 
 
@@ -88,6 +89,7 @@ def _delete(
         place.unlink()
     elif place.is_dir():
         shutil.rmtree(place)
+    RunFiles(workspace.folder).remove(own_run_keys(ledger, name))
     checkpoints = CheckpointFolder(workspace.checkpoints)
     for file in delete_experiment(ledger, name):
         checkpoints.remove(file)

@@ -24,6 +24,7 @@ from quorumlab.sim_core.ledger.tables import BLOCKS, entry_table
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.run_row import RunRow
 from quorumlab.sim_core.versions.written import note_own_files
+from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:
@@ -54,6 +55,9 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)
         runs, kinds = ledger.runs_of(name), stored_model(config.model).entries
+        for run in runs:
+            for file, path in RunFiles(place.folder).paths(run.run_key, run.horizon).items():
+                write_whole(target / "run_files" / run.run_key / file, path.read_bytes())
         tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
         for kind in track(tables, "ledger", console=console, transient=True):
             _write_table(ledger, runs, tables[kind], target / "ledger" / f"{kind}.parquet")

@@ -121,6 +121,13 @@ def delete_experiment(ledger: Ledger, name: str) -> list[str]:
     return ledger.write(write)
 
 
+def own_run_keys(ledger: Ledger, name: str) -> list[str]:
+    """Return the keys of the runs that no other experiment uses."""
+    keys = select(RUNS.c.run_key).where(RUNS.c.id.in_(_own_runs(name)))
+    with ledger.reading() as connection:
+        return list(connection.execute(keys).scalars())
+
+
 def _own_runs(name: str) -> Select[tuple[int]]:
     others = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment != name)
     mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == name)

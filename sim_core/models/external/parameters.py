@@ -21,6 +21,8 @@ SEED_NAMES = (
     "random_number_set", "random_number_seed", "prng",
 )  # fmt: skip
 """Parameter names for the seed, in order of preference. Case and underscores do not matter."""
+REPLICATE_NAME = re.compile(r"(rep|replicate|replication|run|trial)(_?(no|num|number|id|index))?")
+"""Such a parameter takes the seed if the model's code makes a seed of it."""
 LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
 SIMILAR = 0.8
 
@@ -68,7 +70,9 @@ def seed_parameter(description: Values, given: Values) -> str | None:
         name = path.rpartition(".")[2]
         if (plain := name.replace("_", "").lower()) in usual:
             ranked.append((path.count("."), usual.index(plain), path))
-        elif name in signature.get("generators", ()):
+        elif name in signature.get("generators", ()) or (
+            REPLICATE_NAME.fullmatch(name) and name in description.get("seed_words", ())
+        ):
             ranked.append((path.count("."), len(usual), path))
     return min(ranked)[2] if ranked else None
 
@@ -180,7 +184,7 @@ def call_of(settings: ExternalSettings, description: Values) -> Call:
         if (
             path != seed
             and is_fixed
-            and LIKE_A_SEED.fullmatch(name)
+            and (LIKE_A_SEED.fullmatch(name) or (not seed and REPLICATE_NAME.fullmatch(name)))
             and not settings.seed_parameter
         ):
             warnings.append(
@@ -208,13 +212,13 @@ def _doubts(given: Values, signature: Values, words: list[str], prefix: str) -> 
             yield from _doubts(value, nested, words, f"{prefix}{name}.")
         if name in (*known, REPLACE, NUMBER_KEYS) or not name.isidentifier() or not words:
             continue
-        if name in words or name[-1].isdigit():  # the code reads it, or may build it: f"x{i}"
+        if name in words:
             continue
-        if similar := [
-            n
-            for names in (known, words)
-            for n in difflib.get_close_matches(name, names, 1, SIMILAR)
-        ]:
+        may_be_built = name[-1].isdigit()  # as in f"x{i}"
+        similar = difflib.get_close_matches(name, known, 1, SIMILAR)
+        if may_be_built and not similar:
+            continue
+        if similar := similar or difflib.get_close_matches(name, words, 1, SIMILAR):
             yield f"{prefix}{name} may have no effect: did you mean {similar[0]}?"
         elif not signature.get("is_data") and not signature.get("has_config"):
             yield f"{prefix}{name} may have no effect: the model's code does not mention it."

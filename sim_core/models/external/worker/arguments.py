@@ -149,7 +149,9 @@ def call(factory: Any, parameters: Parameters, given: Values, classes: Values) -
     arguments = {}
     for name, value in given.items():
         each = parameters.get(name) or Parameter("any", Parameter.KEYWORD_ONLY)
-        if name in classes:
+        if name in classes and not callable(classes[name]):  # an object that the module has made
+            arguments[name] = converted(value, classes[name]) if value else classes[name]
+        elif name in classes:
             arguments[name] = _build(classes[name], EMPTY, value)
         else:
             arguments[name] = converted(value, each.default, each.annotation)

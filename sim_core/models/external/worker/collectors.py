@@ -1,7 +1,8 @@
 """Read Mesa's DataCollectors as of the end of a step.
 
 What a model collects after its agents have acted is taken as it is: it may reset counters next.
-If it collects before they act, its reporters are asked again after the step.
+If it collects before they act, its reporters are asked again after the step. Where the source
+leaves that open, the collected values count, with a warning if they are out of date.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ def watch_collectors() -> None:
 
 
 def _note(collector: Any, *_: Any, **__: Any) -> None:
-    frame, positions = inspect.currentframe(), [Position(False, False, False)]
+    frame, positions = inspect.currentframe(), [Position()]
     while frame is not None:
         file, module = frame.f_code.co_filename, frame.f_globals.get("__name__", "")
         is_mesa = module.startswith("mesa.") and not module.startswith("mesa.examples")
@@ -128,15 +129,15 @@ class Collector:
         if noted is None and self._size() == self.size:
             self.current = None
             return {}
-        position = Position(*noted or (False, False, False))
-        is_first = position.works_after and not position.works_before
-        is_early = is_first or position.agents_act_after
+        position = Position(*noted or ())
+        is_first = position.is_step and position.works_after and not position.works_before
+        is_early = is_first or (position.agents_act_after and not position.calls_before)
         self.may_have_changed = position.works_after and not is_early
         if is_first and previous not in (None, self.collector):
             self._expect_same(
                 previous,
-                "Reporters answered differently when asked twice: {}. If they change the model, its "
-                "results are affected: collect at the end of step(), where they are asked once.",
+                "{} differed when it was read twice. If its reporter changes the model, "
+                "results are affected: collect at the end of step(), where it is read once.",
             )
         self.current = self._collect_now() if is_early else self.collector
         return newest(self.current)
@@ -148,7 +149,7 @@ class Collector:
         elif self.may_have_changed:
             self._expect_same(
                 self._collect_now(),
-                "These metrics are as the model collected them, and changed later in the step: {}.",
+                "{} is as the model collected it, and changed later in the step.",
             )
         folder = "" if self.name == "datacollector" else f"{self.name}."
         for prefix, names, rows in _agent_tables(self.current):
@@ -163,12 +164,7 @@ class Collector:
         self.report.tables[f"{name.replace('/', '_')}.csv"] = text.getvalue()
 
     def _expect_same(self, other: Any, warning: str) -> None:
-        ours, theirs = (
-            Report().flatten(
-                {name: values[-1] for name, values in each.model_vars.items() if values}
-            )
-            for each in (other, self.collector)
-        )
+        ours, theirs = (Report().flatten(newest(each)) for each in (other, self.collector))
         for name in theirs:
             if repr(ours.get(name)) != repr(theirs[name]):
                 self.report.warn(warning.format(name))

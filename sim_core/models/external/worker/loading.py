@@ -83,13 +83,13 @@ def load(location: str, module_name: str) -> Any:
 
 
 def find(module: Any, name: str) -> Any:
-    """Return the function or class with a dotted name in a module.
+    """Return what has a dotted name in a module.
 
     Raises:
         ImportError: there is none.
     """
     found = functools.reduce(lambda at, part: getattr(at, part, None), name.split("."), module)
-    if not callable(found):
+    if found is None:
         place = module.__name__
         own = [n for n, v in vars(module).items() if getattr(v, "__module__", "") == place]
         raise ImportError(f"{place} has no {name}; it defines: {', '.join(own) or 'nothing'}")

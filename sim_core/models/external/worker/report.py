@@ -76,7 +76,7 @@ class Report:
                 metrics[name] = self.series[name][-1]
             else:
                 self.dropped.add(name)
-        return metrics
+        return dict(sorted(metrics.items(), key=lambda item: item[0] in self.series))
 
     def done(self, metrics: Values) -> Values:
         """Return the last response of a run."""

@@ -56,9 +56,11 @@ def _name(node: ast.AST) -> str:
 class Position(NamedTuple):
     """What a function does around one of its lines."""
 
-    works_before: bool
-    works_after: bool
-    agents_act_after: bool
+    works_before: bool = False
+    works_after: bool = False
+    calls_before: bool = False
+    agents_act_after: bool = False
+    is_step: bool = False
 
 
 @cache
@@ -76,5 +78,7 @@ def position_of(file: str, line: int) -> Position:
     return Position(
         any(node.lineno < line for node in work),
         bool(after),
+        any(isinstance(node, ast.Call) and node.lineno < line for node in work),
         any(isinstance(node, ast.Call) and _name(node.func) in ACTIVATIONS for node in after),
+        definition is not None and definition.name == "step",
     )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import csv
 import glob
 import io
@@ -19,11 +20,15 @@ MAX_BYTES = 16 * 2**20
 """Most that is read of printed text or of a result file."""
 MAX_LINE = 1_000
 NUMBER = r"[-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?|nan)"
-PAIR = re.compile(r"[-*\s]*([^\W\d][^:=]*)[:=]\s*(\S.*)")
+SEPARATOR = re.compile(r"=|(?<!\d):|:(?!\d\d)")
+"""What stands between a name and its value, unlike the colon in 12:30."""
 VALUE = re.compile(rf"[$€£]?({NUMBER})(?:\s*%|\.|s)?(?:\s+([^\d:=]*))?", re.IGNORECASE)
-BETWEEN_PAIRS = re.compile(
-    r"(?:[,;|]\s+|\t)(?=[^\W\d][^:=,]*[:=])|(?<=\d),?\s*\b(?=[^\W\d]\w*[:=])"
+END_OF_PAIR = re.compile(
+    rf"([:=]\s*{NUMBER}%?)(?:( [^\d:=,;|]*)?[,;|\t]\s*|\s+)(?=[^\W\d][^:=,]*[:=])", re.IGNORECASE
 )
+"""A value, and its unit, after which the line goes on with another name."""
+SPACED_PAIR = re.compile(rf"\s*([^\W\d][\w./-]*(?: [^\W\d][\w./-]*)*)\s+({NUMBER})(?=\s|$)")
+NUMPY_SCALAR = re.compile(r"np\.\w+\(([^()]*)\)")
 DECORATION = re.compile(r"\x1b\[[\d;]*m|^(?:\[[^\]]*\])+(?: -)? ")
 """Colours, and the prefixes of Hydra's log and R's print."""
 MISSING = ("", "NA", "N/A", "null", "None")
@@ -55,22 +60,51 @@ def parse_printed(text: str, report: Report) -> Values:
                 found, end = json.JSONDecoder().raw_decode(text, start)
     if end == len(text):
         return found
+    lines = [DECORATION.sub("", line) for line in text.splitlines() if len(line) < MAX_LINE]
+    last = DECORATION.sub("", text.rpartition("\n")[2])
+    if last.startswith("{'"):  # print() of a dictionary
+        with suppress(ValueError, SyntaxError, TypeError):
+            return dict(ast.literal_eval(NUMPY_SCALAR.sub(r"\1", last)))
+    if re.fullmatch(NUMBER, last, re.IGNORECASE):
+        found["result"] = float(last)
     series: dict[str, list[float | None]] = {}
     units: dict[str, set[str]] = {}
-    for line in text.splitlines():
-        for part in BETWEEN_PAIRS.split(DECORATION.sub("", line)) if len(line) < MAX_LINE else ():
-            if pair := PAIR.fullmatch(part.strip()):
-                name, value = pair[1].strip(), VALUE.fullmatch(pair[2])
-                series.setdefault(name, []).append(float(value[1]) if value else None)
-                units.setdefault(name, set()).add((value[2] or "").rstrip("s.") if value else "")
+    for name, printed in (pair for line in lines for pair in _pairs(line)):
+        value = VALUE.fullmatch(printed)
+        series.setdefault(name, []).append(float(value[1]) if value else None)
+        units.setdefault(name, set()).add((value[2] or "").rstrip("s.") if value else "")
+    if len(series) > MAX_NESTED:
+        report.warn(f"The model prints many named numbers. Only the last {MAX_NESTED} are kept.")
+        series = dict(list(series.items())[-MAX_NESTED:])
     for name, values in series.items():
         if set(values) == {None} or len(units[name] - {""}) > 1:
             report.dropped.add(name)
         else:
             found[name] = values if len(values) > 1 else values[0]
-    if not found and re.fullmatch(NUMBER, text, re.IGNORECASE):
-        return {"result": float(text)}
-    return found
+    return found or _spaced_pairs(last)
+
+
+def _pairs(line: str) -> list[tuple[str, str]]:
+    """Return the names and values in a line."""
+    if ":" not in line and "=" not in line:
+        return []
+    parts = END_OF_PAIR.sub(r"\1\2\n", line).splitlines()
+    pairs = []
+    for part in parts:
+        if separators := list(SEPARATOR.finditer(part)):
+            name, value = part[: separators[-1].start()], part[separators[-1].end() :]
+            if any(map(str.isalpha, name)) and value.strip() and name.count("(") == name.count(")"):
+                pairs.append((name.strip("-*= \t"), value.strip()))
+    # In "Ward A: wait=1, busy=2", the heading belongs to both names.
+    heading = "".join(pairs[0][0].rpartition(": ")[:2]) if pairs else ""
+    return pairs[:1] + [(heading + name, value) for name, value in pairs[1:]]
+
+
+def _spaced_pairs(line: str) -> Values:
+    """Return the values of a line that has nothing but names and numbers: `hits 58 misses 142`."""
+    if len(line) > MAX_LINE or SPACED_PAIR.sub("", line):
+        return {}
+    return {name: float(value) for name, value in SPACED_PAIR.findall(line)}
 
 
 class ResultFile:
