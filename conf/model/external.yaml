@@ -11,7 +11,10 @@ seed_parameter: null # the parameter that takes the seed; null: one with a usual
 seed_type: null # int, numpy, random or random_state; null: as annotated, or int
 check_seed: true # repeat one run in a fresh interpreter
 isolation: null # fork, process or none; null: fork where that is safe
-checkpoints: false # whether a program in another language can save its state
+checkpoints: null # null: true for a class with step(); a program that can save its state needs true
+inputs: [] # further files or patterns that results depend on
+ignore: [] # files that they do not depend on, as in .gitignore
+fresh: false # true: simulate again although no file has changed
 metrics: {} # direction, unit and wording, such as {wait: {better: lower, unit: min}}
 
 collect:
@@ -21,3 +24,12 @@ collect:
 
 simulation:
   steps: null # null: 100, or 1 for a function
+
+checkpoint:
+  every: null # null: long runs only, as often as is cheap
+
+limits:
+  max_seconds: null
+
+alerts:
+  stalled_seconds: null # a step may take any time

@@ -81,6 +81,15 @@ class Checkout:
                 files.append(path)
         return sorted({path for path in files if path.is_file() and not path.is_symlink()})
 
+    def is_private(self, path: Path) -> bool:
+        """Return whether a file is in the copy, and no link leads from there to the user's own."""
+        return path.is_file() and path.resolve().is_relative_to(self.top)
+
+    def first_size(self, path: Path) -> int:
+        """Return the size that a file had when the run began."""
+        stamp = self._stamps.get(str(path))
+        return 0 if stamp is None else stamp[1]
+
     def settle(self) -> None:
         """Let every run start with what importing the model has written."""
         self._from_import |= {path: path.read_bytes() for path in self.changes()}
@@ -208,7 +217,7 @@ def _new_folder() -> tuple[Path, int]:
         with suppress(BlockingIOError, FileNotFoundError):  # in use, or just removed
             if other.stat().st_ctime < time.time() - 60:  # a new one is not locked yet
                 _remove(other, _lock(other), os.getpid())
-    folder = Path(tempfile.mkdtemp(dir=parent))
+    folder = Path(tempfile.mkdtemp(prefix="copy-", dir=parent))
     return folder, _lock(folder)
 
 

@@ -99,6 +99,7 @@ def freeze(
         others=_names(present - covered - folders - outputs.keys(), root),
         outputs={str(path.relative_to(root)): was for path, was in outputs.items()},
         named=tuple(sorted(named)),
+        modules=tuple(sorted(mentions.modules)),
         ignore=tuple(project.ignore),
         is_partial=whole is None,
         commit=commit,

@@ -34,6 +34,8 @@ class Opened:
     """Read before they were written, with their size and time then. None if missing."""
     written: Mapping[str, str] = field(default_factory=dict)
     """With `a` if they were appended to, otherwise `w`."""
+    appended: Mapping[str, int] = field(default_factory=dict)
+    """The sizes that the former have reached."""
 
 
 def named_inputs(version: Version, parameters: Any, start: Path, root: Path) -> dict[str, str]:

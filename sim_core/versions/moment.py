@@ -2,22 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any, TypeVar, cast
 
-from quorumlab.sim_core.versions.version import Version
+Fact = TypeVar("Fact")
 
 
 @dataclass(frozen=True)
 class Moment:
-    """The versions that were frozen for one experiment."""
+    """What was found out for one experiment."""
 
     workspace: Path | None = None
     """The workspace, if it was chosen apart from the composed values."""
-    versions: dict[str, Version] = field(default_factory=dict)
+    facts: dict[str, Any] = field(default_factory=dict)
+
+    def once(self, key: str, find: Callable[[], Fact]) -> Fact:
+        """Return what `find` returned the first time that this key was asked for."""
+        if key not in self.facts:
+            self.facts[key] = find()
+        return cast("Fact", self.facts[key])
 
 
 _current: ContextVar[Moment] = ContextVar("moment")

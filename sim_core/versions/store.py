@@ -63,6 +63,15 @@ class VersionStore:
         if f"{frozen}.json" in _unsaved:
             self.export([frozen], self.folder)
 
+    def expect(self, frozen: str, hashes: Mapping[str, str]) -> None:
+        """Tell workers the hashes that the inputs beyond a version have on this machine."""
+        write_whole(self.folder / f"{frozen}.inputs", json.dumps(hashes))
+
+    def expected(self, frozen: str) -> dict[str, str]:
+        """Return what `expect` was last given."""
+        path = self.folder / f"{frozen}.inputs"
+        return dict(json.loads(path.read_bytes())) if path.exists() else {}
+
     def export(self, frozen_ids: Iterable[str], folder: Path) -> None:
         """Write versions with their copied files into a folder.
 
@@ -75,6 +84,8 @@ class VersionStore:
                 path, content = folder / name, self._read(name)
                 if not path.exists() or path.read_bytes() != content:
                     write_whole(path, content)
+            if folder != self.folder:
+                write_whole(folder / f"{frozen}.inputs", json.dumps(self.expected(frozen)))
 
     def unused(self, frozen_ids: Iterable[str]) -> list[Path]:
         """Return the records and contents that none of these versions needs.
@@ -85,7 +96,7 @@ class VersionStore:
         needed: set[str] = set()
         for frozen in set(frozen_ids):
             needed |= {frozen, *(file.sha256 for file in self.version(frozen).files.values())}
-        stored = (*self.folder.glob("*.json"), *self.folder.glob("files/*"))
+        stored = (*self.folder.glob("*.*"), *self.folder.glob("files/*"))
         return [path for path in stored if path.stem not in needed]
 
     def root_of(self, version: Version) -> Path:

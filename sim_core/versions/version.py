@@ -53,6 +53,8 @@ class Version(Frozen):
     """Files that the model wrote, hidden from runs, with the meaning of the file that each replaced."""
     named: tuple[str, ...] = ()
     """Paths and patterns beyond `files` that the code or `inputs` names, absolute or from `start`."""
+    modules: tuple[str, ...] = ()
+    """Top-level modules that the code imports, also inside functions."""
     ignore: tuple[str, ...] = ()
     is_partial: bool = False
     """Whether the folder was too large, so that only imported and named files are covered."""

@@ -5,10 +5,20 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
+import numpy as np
+
+from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.models.external.frozen import (
+    SOURCE_KEYS,
+    expect_unchanged,
+    save_versions,
+    todays_version,
+)
 from quorumlab.sim_core.models.external.parameters import call_of, missing, recorded
-from quorumlab.sim_core.models.external.pool import description_of
+from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.rehearsal import rehearse
+from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
 from quorumlab.sim_core.models.external.run import ExternalRun, seed_of
 from quorumlab.sim_core.models.external.settings import (
     DEFAULT_STEPS,
@@ -16,13 +26,17 @@ from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     name_of,
 )
+from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.simulation import (
+    STEP_METRIC,
     ExecutionOptions,
     Metric,
     Model,
     Rehearsal,
     Replicate,
 )
+from quorumlab.sim_core.versions.moment import current_moment
+from quorumlab.sim_core.versions.version import Version
 
 __all__ = ["EXTERNAL", "External", "ExternalExperiment", "ExternalSettings", "seed_of"]
 
@@ -33,6 +47,7 @@ class External(Model):
     name = "external"
     experiment = ExternalExperiment
     checks_seed = True
+    state_is_code = True
 
     def version(self) -> str:
         """Return the protocol version. The hash of the model's code is part of its settings."""
@@ -52,53 +67,75 @@ class External(Model):
         return 1
 
     def complete(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Add the model's default parameters and code hash to the settings.
+        """Freeze the project, and add its version and the model's default parameters to the settings.
 
         Raises:
             ConfigurationError: the model cannot be loaded, or a parameter is unknown.
         """
-        if not (program := values.get("program")):
+        if not values.get("program"):
             raise ConfigurationError("model=external needs a model. Pass --model FILE.py:NAME")
-        description = description_of(values.get("python"), program)
+        source = validated(ExternalSettings, {k: values[k] for k in SOURCE_KEYS & values.keys()})
+        version = todays_version(source)
+        description = described(
+            host_of(
+                source.model_copy(update={"frozen": version.id, "workspace": version.workspace})
+            )
+        )
         parameters = recorded(values, description)
         steps = _steps(values, description)
         return values | {
             "parameters": parameters,
-            "checkpoints": values["checkpoints"] or description.get("checkpoints", False),
             "simulation": values["simulation"] | {"steps": steps},
-            "code": description["code"],
+            "code": version.code,
+            "frozen": version.id,
+            "extendable": _is_extendable(version, description, steps, values["checkpoints"]),
         }
 
-    def checkpoint_every(self, settings: ExternalSettings, every: int) -> int:
-        """Return the checkpoint interval: the whole run if the model cannot save its state."""
-        return every if settings.checkpoints else settings.simulation.steps
+    def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
+        """Freeze today's project for an experiment that was stored without a version."""
+        if values["frozen"]:
+            return values
+        return self.complete(values | {"checkpoints": values["checkpoints"] or None})
+
+    def prepare(self, points: Sequence[ExternalSettings]) -> None:
+        """Store the frozen project, and make sure that checkpoints can be signed."""
+        save_versions(points)
+        if any(point.simulation.steps > 1 and point.checkpoints is not False for point in points):
+            signing_key()
+
+    def digest(self, kind: str, n: int, records: bytes) -> bytes:
+        """Return the digest of a step's values. Which gaps are stored depends on the checkpoints."""
+        entries = np.frombuffer(records, dtype=STEP_METRIC.record, count=n)
+        values = entries[~np.isnan(entries["value"])]
+        return super().digest(kind, len(values), values.tobytes())
+
+    def as_of(self, version: str) -> Model:
+        """Return the model that hashed the runs of a protocol version."""
+        return _FirstProtocol() if version == "1" else self
 
     def identity(self, settings: ExternalSettings) -> dict[str, Any]:
         """Return the settings without file paths. Include the horizon if runs cannot be extended."""
         identity = super().identity(settings)
-        del identity["python"], identity["check_seed"]
+        for key in (*SOURCE_KEYS, "check_seed", "checkpoints", "frozen", "extendable"):
+            del identity[key]
         if settings.isolation != "none":  # the others give the same results
             del identity["isolation"]
         identity["program"] = name_of(settings.program)
-        if not settings.checkpoints:
+        if not settings.extendable:
             identity["steps"] = settings.simulation.steps
         return identity
 
     def check(self, settings: ExternalSettings) -> None:
-        """Check that required parameters are set and that the model's code is unchanged.
+        """Check that required parameters are set and that the model's version can still be run.
 
         Raises:
-            ConfigurationError: a parameter is missing, or the model has changed since.
+            ConfigurationError: a parameter is missing, or an input without a copy has changed.
         """
-        description = description_of(settings.python, settings.program)
+        current_moment().once(f"unchanged {settings.frozen}", lambda: expect_unchanged(settings))
+        description = described(host_of(settings))
         if names := missing(call_of(settings, description), description):
             assignments = " ".join(f"parameters.{name}=..." for name in names)
             raise ConfigurationError(f"{name_of(settings.program)} needs values: {assignments}")
-        if description["code"] != settings.code:
-            raise ConfigurationError(
-                f"{settings.program} has changed since this experiment began, so results would not be "
-                "comparable. Restore the file, or start an experiment with another name"
-            )
 
     def start(
         self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions
@@ -111,12 +148,26 @@ class External(Model):
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
     ) -> Rehearsal:
         """Execute a few full runs, and check the seed."""
-        return rehearse(
-            settings, description_of(settings.python, settings.program), seed, after_step
-        )
+        return rehearse(settings, described(host_of(settings)), seed, after_step)
 
 
 EXTERNAL = External()
+
+
+class _FirstProtocol(External):
+    """Verifies the runs of protocol 1, whose digests cover gaps too."""
+
+    digest = Model.digest
+
+
+def _is_extendable(version: Version, description: dict[str, Any], steps: Any, saves: Any) -> bool:
+    """Return whether runs of different horizons can be one run in the ledger."""
+    if description["kind"] != "class":  # the others are told their number of steps
+        return description["kind"] == "program" and bool(saves)
+    horizons = current_moment().once(
+        f"horizons {version.code}", lambda: unrepeatable_horizons(version)
+    )
+    return not horizons or steps in list(horizons)
 
 
 def _steps(values: dict[str, Any], description: dict[str, Any]) -> Any:

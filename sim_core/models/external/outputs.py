@@ -2,13 +2,23 @@
 
 from __future__ import annotations
 
+import fcntl
+import os
+import re
 import shutil
 import uuid
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
-from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.errors import FileWriteError, ModelFailed
+from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.models.external.pool import Host
+from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.runs.run_files import PRINTED, WRITTEN
+from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.versions.manifest import Opened, RunInputs
+from quorumlab.sim_core.versions.mentions import absolute
 
 MAX_PRINTED_BYTES = 2**18
 MAX_KEPT_BYTES = 16 * 2**20
@@ -62,3 +72,76 @@ def deliver(private: Path, original: Path) -> None:
             temporary.unlink(missing_ok=True)
     except OSError as error:
         raise FileWriteError(place=original, reason=error.strerror or error) from error
+
+
+def deliver_appended(private: Path, original: Path, begin: int, end: int) -> None:
+    """Add the bytes that a run appended to a file to the user's file, which keeps what it has.
+
+    Raises:
+        FileWriteError: the folder cannot be written.
+    """
+    try:
+        original.parent.mkdir(parents=True, exist_ok=True)
+        with private.open("rb") as source, original.open("a+b") as target:
+            fcntl.flock(target, fcntl.LOCK_EX)
+            target.seek(0)
+            header = target.readline() if original.suffix in (".csv", ".tsv") else b""
+            source.seek(begin)
+            added = source.read(max(0, end - begin))
+            # Each run finds no file, and may write the names of the columns again.
+            is_header = begin == 0 and not re.search(rb"(^|[,;\t])[ \"]*-?\d", header)
+            target.write(added.removeprefix(header) if is_header else added)
+    except OSError as error:
+        raise FileWriteError(place=original, reason=error.strerror or error) from error
+
+
+class RunFolder:
+    """The files that one run reads and writes in its host's copy of the project."""
+
+    def __init__(self, host: Host, parameters: Any, saved: Saved, *, delivers: bool) -> None:
+        """Look at the named inputs, before the run starts or resumes.
+
+        Raises:
+            ModelFailed: an input has changed since the checkpoint.
+        """
+        self._host, self._checkout = host, host.checkout
+        self._inputs = RunInputs(host.checkout, parameters, host.expected)
+        self._delivers = delivers and host.checkout.original(host.checkout.root).is_dir()
+        self.manifest, self.appended = dict(saved.inputs), dict(saved.appended)
+        start = host.checkout.original(host.checkout.cwd)
+        if names := [
+            n for n, was in saved.inputs.items() if fingerprint(absolute(n, start)) != was
+        ]:
+            raise ModelFailed(
+                f"{listed(names)} has changed since this run's checkpoint. Restore it, or start "
+                "anew with quorumlab run ... fresh=true"
+            )
+
+    def at_checkpoint(self, opened: Opened) -> None:
+        """Note the inputs so far, and pass on what was appended."""
+        self.manifest |= self._inputs.manifest(opened, ())
+        if self._delivers:
+            for path, size in opened.appended.items():
+                if self._checkout.is_private(Path(path)):
+                    self._append(Path(path), size)
+            self._inputs.record_files(opened, (), self._host.written)
+
+    def at_end(self, opened: Opened) -> tuple[dict[str, Path], list[str]]:
+        """Copy the run's files to the project. Return them by name, and warnings about its inputs."""
+        changes = self._checkout.changes()
+        self.manifest |= self._inputs.manifest(opened, changes)
+        warnings = self._inputs.warnings(self.manifest)
+        if self._delivers:
+            for path in changes:
+                if str(path) in opened.appended:
+                    self._append(path, path.stat().st_size)
+                else:
+                    deliver(path, self._checkout.original(path))
+            self._inputs.record_files(opened, changes, self._host.written)
+        return {os.path.relpath(path, self._checkout.cwd): path for path in changes}, warnings
+
+    def _append(self, path: Path, size: int) -> None:
+        name = os.path.relpath(path, self._checkout.cwd)
+        begin = self.appended.get(name, self._checkout.first_size(path))
+        deliver_appended(path, self._checkout.original(path), begin, size)
+        self.appended[name] = max(begin, size)

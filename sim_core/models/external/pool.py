@@ -1,36 +1,147 @@
-"""The running model processes of this process."""
+"""The running model processes of this process, each in its own copy of the project."""
 
 from __future__ import annotations
 
+import json
+import os
 import sys
+import weakref
+from collections.abc import Callable
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
+from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.process import ModelProcess
+from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.models.external.worker.libraries import COPY
+from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.versions.checkout import Checkout
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.store import VersionStore
+from quorumlab.sim_core.versions.version import Version, library_differences
+from quorumlab.sim_core.versions.written import WrittenFiles
 
-_processes: dict[tuple[str | None, str], ModelProcess] = {}
+
+class Host:
+    """A model's process, and the copy of its version in which it works."""
+
+    def __init__(self, settings: ExternalSettings, version: Version, store: VersionStore) -> None:
+        """Make the copy. The process starts when it is first needed."""
+        self.python, self.program = settings.python, settings.program
+        self.store, self.checkout = store, Checkout(version, store)
+        self.written = WrittenFiles(store.workspace, name_of(settings.program))
+        self.expected = store.expected(version.id)
+        """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""
+        self.is_clean = True
+        self.is_proved = False
+        self.cannot_resume: str | None = None
+        """Why the first checkpoint has failed its proof."""
+        self._keeps_import = settings.isolation == "none"
+        self._process: ModelProcess | None = None
+        self._stop: Callable[[], object] = lambda: None
+
+    def process(self) -> ModelProcess:
+        """Return the process, ready for a run in an unchanged copy.
+
+        Raises:
+            ModelFailed: the model cannot be loaded, or has other libraries than its version.
+        """
+        if self._process is None or not self._process.is_usable():
+            self._stop()
+            self.checkout.reset()
+            self._process, self.is_clean = self._start(), False
+            self._stop = weakref.finalize(self, self._process.close)
+            if self._keeps_import:
+                self.checkout.settle()
+        if not self.is_clean:
+            self.checkout.reset()
+            self.is_clean = True
+        return self._process
+
+    def explained(self, error: ModelFailed) -> str:
+        """Return an error with the user's own paths, and with advice if it is about a hidden output."""
+        text = self.checkout.as_original(str(error))
+        if hidden := [name for name in self.checkout.version.outputs if name in text]:
+            text += (
+                f"\n  Runs do not see what earlier runs wrote. To read it, set inputs=[{hidden[0]}]"
+            )
+        return text
+
+    def close(self) -> None:
+        """End the process and remove the copy."""
+        self._stop()
+        self.checkout.close()
+
+    def _start(self) -> ModelProcess:
+        checkout, version = self.checkout, self.checkout.version
+        root = str(checkout.original(checkout.root))
+        copy = json.dumps({"top": str(checkout.top), "root": root, "modules": version.modules})
+        variables = {COPY: copy, "PWD": str(checkout.cwd)}
+        python = self.python and (
+            str(version.start / self.python) if "/" in self.python else self.python
+        )
+        process = ModelProcess(python, self._program_in_copy(), checkout.cwd, variables)
+        try:
+            found = process.description["libraries"]
+        except ModelFailed as error:
+            raise ModelFailed(self.explained(error)) from error
+        now = {name: found.get(name, was) for name, was in version.libraries.items()}
+        if changes := library_differences(version.libraries, now):
+            process.close()
+            raise ModelFailed(
+                f"{os.uname().nodename} has other libraries than the experiment began with: "
+                f"{listed(changes)}. Install those versions, or start anew with quorumlab run"
+            )
+        return process
+
+    def _program_in_copy(self) -> str:
+        version, parts = self.checkout.version, parts_of(self.program)
+        if parts is None or not parts[0].endswith(".py"):
+            return self.program
+        file = absolute(parts[0], version.start)
+        if not file.is_relative_to(version.root):
+            file = file.parent.resolve() / file.name
+        return f"{self.checkout.path_of(file)}:{parts[1]}"
+
+
+MAX_HOSTS = 4
+_hosts: dict[tuple[str | None, str], Host] = {}
 """By interpreter and program."""
 
 
-def process_of(python: str | None, program: str, *, is_current: bool = False) -> ModelProcess:
-    """Return a model's process. Restart it if it is unusable or, with `is_current`, outdated."""
-    key = python, program
-    if key in _processes and not _processes[key].is_usable(is_current=is_current):
-        _processes.pop(key).close()
-    if key not in _processes:
-        _processes[key] = ModelProcess(*key)
-    return _processes[key]
+def adopt(host: Host, version: Version) -> None:
+    """Let a host serve a version with the files of its copy, in place of any earlier host."""
+    host.checkout.version = version
+    if (earlier := _hosts.pop((host.python, host.program), None)) is not None:
+        earlier.close()
+    _hosts[host.python, host.program] = host
+    if len(_hosts) > MAX_HOSTS:
+        _hosts.pop(next(iter(_hosts))).close()
 
 
-def description_of(python: str | None, program: str) -> dict[str, Any]:
-    """Return a model's parameters, capabilities and code hash.
+def host_of(settings: ExternalSettings) -> Host:
+    """Return the host of a model's version.
+
+    Raises:
+        WorkspaceError: the stored version is incomplete.
+    """
+    host = _hosts.get((settings.python, settings.program))
+    if host is None or host.checkout.version.id != settings.frozen:
+        store = VersionStore(settings.workspace)
+        version = store.version(settings.frozen)
+        adopt(host := Host(settings, version, store), version)
+    return host
+
+
+def described(host: Host) -> dict[str, Any]:
+    """Return a model's parameters, capabilities and libraries.
 
     Raises:
         ConfigurationError: the model cannot be loaded.
     """
     try:
-        return process_of(python, program, is_current=True).description
+        return host.process().description
     except ModelFailed as error:
-        advice = f"\nThe model runs in {python or sys.executable}. Use --python to choose another interpreter"
+        advice = f"\nThe model runs in {host.python or sys.executable}. Use --python to choose another interpreter"
         is_missing = "ModuleNotFoundError" in str(error)
-        raise ConfigurationError(f"{program}: {error}{advice * is_missing}") from error
+        raise ConfigurationError(f"{host.program}: {error}{advice * is_missing}") from error

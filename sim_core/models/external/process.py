@@ -46,7 +46,13 @@ MAX_OUTPUT_BYTES = 4 * MAX_BYTES
 class ModelProcess:
     """A worker for one program, which executes runs one after the other."""
 
-    def __init__(self, python: str | None, program: str, cwd: Path | None = None) -> None:
+    def __init__(
+        self,
+        python: str | None,
+        program: str,
+        cwd: Path | None = None,
+        variables: dict[str, str] | None = None,
+    ) -> None:
         """Start the worker.
 
         Raises:
@@ -54,7 +60,7 @@ class ModelProcess:
         """
         self._first_mb = self._growth_mb = 0.0
         self._output = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with the process
-        environment = DEFAULTS | os.environ | {"PYTHONHASHSEED": "0"}
+        environment = DEFAULTS | os.environ | {"PYTHONHASHSEED": "0"} | (variables or {})
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python)
         try:
@@ -79,16 +85,13 @@ class ModelProcess:
             (folder / name).chmod(0o700)
         return os.pathsep.join([str(folder), *os.get_exec_path(), str(found.parent)])
 
-    def is_usable(self, *, is_current: bool = False) -> bool:
-        """Return whether the process is alive, within its growth limit and, optionally, up to date."""
-        if self._process.poll() is not None or self._growth_mb > MAX_GROWTH_MB:
-            return False
-        files = self.description["files"].items() if is_current else ()
-        return all(_modified(path) == mtime for path, mtime in files)
+    def is_usable(self) -> bool:
+        """Return whether the process is alive and within its growth limit."""
+        return self._process.poll() is None and self._growth_mb <= MAX_GROWTH_MB
 
     @cached_property
     def description(self) -> dict[str, Any]:
-        """The model's description. Request it first, so that its hash matches the loaded code.
+        """The model's description. Request it first: it imports the model.
 
         Raises:
             ModelFailed: the model cannot be loaded.
@@ -207,10 +210,3 @@ class ModelProcess:
         for pipe in (self._process.stdin, self._process.stdout, self._output):
             with suppress(BrokenPipeError):  # a request that was not read
                 pipe.close()  # type: ignore[union-attr]
-
-
-def _modified(path: str) -> int | None:
-    """Return a file's modification time, or None if it is missing."""
-    with suppress(OSError):
-        return Path(path).stat().st_mtime_ns
-    return None

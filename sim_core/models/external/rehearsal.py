@@ -26,7 +26,7 @@ def rehearse(
 
     def run(seed: int, *, is_checked: bool) -> Progress:
         options = ExecutionOptions(is_checked=is_checked)
-        started = ExternalRun(settings, Replicate(seed, 0), options)
+        started = ExternalRun(settings, Replicate(seed, 0), options, is_dry=True)
         return started.advance(settings.simulation.steps, after_step)[0]
 
     began = time.perf_counter()

@@ -18,14 +18,15 @@ REPEATED_SECONDS = 5.0
 class Repeat:
     """The first responses of a run, to compare with those of its repeat."""
 
-    def __init__(self) -> None:
-        self._expected: list[Values] = []
-        self._end = time.monotonic() + REPEATED_SECONDS
+    def __init__(self, earlier: list[Values]) -> None:
+        """A resumed run passes the first responses from before its checkpoint."""
+        self.expected = list(earlier)
+        self._end = time.monotonic() + (0 if earlier else REPEATED_SECONDS)
 
     def note(self, response: Values) -> None:
         """Remember a response of the run itself."""
-        if "metrics" in response and (not self._expected or time.monotonic() < self._end):
-            self._expected.append(_numbers(response))
+        if "metrics" in response and (not self.expected or time.monotonic() < self._end):
+            self.expected.append(_numbers(response))
 
     def verdict(self, responses: Generator[Values], advice: str) -> Values:
         """Read the repeat as far as needed, and return the run's details about it."""
@@ -44,7 +45,7 @@ class Repeat:
 
     def _differing(self, responses: Generator[Values]) -> list[str]:
         found = (_numbers(response) for response in responses if "metrics" in response)
-        for one, other in zip(self._expected, found, strict=False):
+        for one, other in zip(self.expected, found, strict=False):
             # repr makes NaN equal to NaN
             if names := [n for n in one | other if repr(one.get(n)) != repr(other.get(n))]:
                 return names

@@ -56,6 +56,21 @@ def changed_inputs(ledger: Ledger, code: str, start: Path) -> dict[str, str]:
     return {name: today[name] for name, then in used if then != today[name]}
 
 
+def unrepeatable_horizons(version: Version) -> set[int]:
+    """Return the horizons of a version's extendable runs whose repeat gave other numbers."""
+    if not Workspace(version.workspace).has_ledger:
+        return set()
+    horizons = (
+        select(SUMMARIES.c.horizon)
+        .join(RUNS, RUNS.c.id == SUMMARIES.c.run)
+        .where(RUNS.c.config["code"].as_string() == version.code)
+        .where(RUNS.c.config["steps"].as_integer().is_(None))
+        .where(SUMMARIES.c.details["reproducible"].as_boolean().is_(False))
+    )
+    with opened(version.workspace) as (_, ledger), ledger.reading() as connection:
+        return set(connection.execute(horizons).scalars())
+
+
 def _has_runs(ledger: Ledger, code: str) -> bool:
     runs = select(RUNS.c.id).where(RUNS.c.config["code"].as_string() == code).limit(1)
     with ledger.reading() as connection:

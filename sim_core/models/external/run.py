@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import base64
 import hashlib
 import math
+import time
 from collections.abc import Callable, Generator
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -13,14 +14,26 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.metrics.names import stored_name
-from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, files_to_keep
+from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, RunFolder, files_to_keep
 from quorumlab.sim_core.models.external.parameters import call_of
-from quorumlab.sim_core.models.external.pool import process_of
+from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.repeat import Repeat
+from quorumlab.sim_core.models.external.resuming import Saved, prove
 from quorumlab.sim_core.models.external.settings import DEFAULT_STEPS, ExternalSettings
-from quorumlab.sim_core.simulation import Arrays, ExecutionOptions, Progress, Replicate
+from quorumlab.sim_core.simulation import ExecutionOptions, Progress, Replicate
+from quorumlab.sim_core.versions.manifest import Opened
 
 Values = dict[str, Any]
+PROGRAM_EVERY = 50
+"""Default steps between the checkpoints of a program, which cannot time them."""
+KEPT_RESPONSES = 5
+"""Steps that a resumed run repeats to check its seed."""
+CLOCK_TICK_NS = 20_000_000
+"""The time of a file can lag behind the clock by this much."""
+SPLICED = (
+    "Some runs gave other numbers when they started over, so their early steps are of another "
+    "attempt than their results."
+)
 
 
 def seed_of(seed: int, replicate: int) -> int:
@@ -37,76 +50,146 @@ class ExternalRun:
     """One run of a user's model. It starts with the first call of `advance`."""
 
     def __init__(
-        self, settings: ExternalSettings, replicate: Replicate, options: ExecutionOptions
+        self,
+        settings: ExternalSettings,
+        replicate: Replicate,
+        options: ExecutionOptions,
+        *,
+        is_dry: bool = False,
     ) -> None:
-        """Find or start the model's process.
+        """Find or start the model's process. A dry run leaves no files and takes no checkpoints.
 
         Raises:
-            ModelFailed: the model cannot be loaded, or has changed since the experiment began.
+            ModelFailed: the model cannot be loaded, or an input has changed since the checkpoint.
         """
         self._settings, self._replicate, self._options = settings, replicate, options
-        self._step = 0 if replicate.state is None else int(replicate.state["step"])
+        self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
+        self._step, self._results = self._saved.step, self._saved.results
         self._seed = seed_of(replicate.seed, replicate.number)
         self._after_step: Callable[[int], None] = lambda _: None
-        self._process = process_of(settings.python, settings.program)
+        self._host = host_of(settings)
+        self._process = self._host.process()
         self._description = self._process.description
-        if self._description["code"] != settings.code:
-            raise ModelFailed(f"{settings.program} has changed since the experiment began")
         self._call = call_of(settings, self._description)
-        self._repeat = Repeat() if options.is_checked and settings.check_seed else None
-        self._responses = self._ask(
-            settings.isolation or self._description.get("isolation", "fork")
-        )
-        self._results: dict[str, float] = {}
+        self._folder = RunFolder(self._host, settings.parameters, self._saved, delivers=not is_dry)
+        self._isolation = settings.isolation or self._description.get("isolation", "fork")
+        self._warnings = list(self._call.warnings)
+        self._saves = not is_dry and self._can_save()
+        self._verdict, earlier = self._saved.verdict, self._saved.first_responses
+        is_checked = earlier or (options.is_checked and replicate.state is None)
+        self._repeat = Repeat(earlier) if is_checked and settings.check_seed else None
+        self._responses = self._run()
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
-        """Read the model's responses up to `to_step`.
+        """Read the model's responses up to its next checkpoint, whatever `to_step`, or to its end.
 
         Raises:
             ModelFailed: the model has failed.
         """
-        self._after_step, first = after_step, self._step
+        del to_step
+        self._after_step, first, horizon = after_step, self._step, self._settings.simulation.steps
         steps: dict[int, dict[str, float]] = {}
-        state, done = None, Values()
+        saved, done = None, Values()
         for response in self._responses:
             if self._repeat is not None:
                 self._repeat.note(response)
-            self._step = response.get("step", to_step)
-            if "checkpoint" in response:
-                state = _state(response)
-            else:
-                self._results = {
-                    stored_name(name): value for name, value in response["metrics"].items()
-                }
+            self._step = response.get("step", horizon)
+            if "checkpoint" not in response:
+                self._results = _results(response)
                 done = response if "done" in response else done
                 if "length" not in done and first < self._step:  # a driver has sent its steps
                     steps[self._step - 1] = self._results
-            if state is not None and state["step"] == to_step < self._settings.simulation.steps:
-                break
-        self._step = to_step
+            elif first < self._step and (saved := self._save(response)) and saved.step < horizon:
+                metrics = _by_name(steps, first, saved.step)
+                return [Progress({}, saved.arrays(), metrics, step=saved.step)]
+        self._step = horizon
         series = {
             stored_name(name): np.array(values) for name, values in done.get("series", {}).items()
         }
-        details, files = self._finish(done) if done else ({"seed": self._seed}, {})
+        details, files = self._finish(done)
         return [
             Progress(
                 results={k: None if math.isnan(v) else v for k, v in self._results.items()},
-                state=state,
-                metrics=_by_name(steps, first, to_step) | series,
+                state=replace(saved, first_responses=[], verdict=self._verdict).arrays()
+                if saved
+                else None,
+                metrics=_by_name(steps, first, horizon) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
                 rss_mb=done.get("rss_mb", 0.0),
                 details=details,
                 files=files,
+                step=horizon,
             )
         ]
 
+    def _can_save(self) -> bool:
+        """Return whether the run takes checkpoints. Warn if the user's interval has no effect."""
+        wanted, is_program = self._settings.checkpoints, self._description["kind"] == "program"
+        can_save = bool(wanted if is_program else self._description.get("is_stepwise"))
+        if not (can_save or wanted is False or self._options.times_checkpoints):
+            needed = "checkpoints=true" if is_program else "a class with step()"
+            self._warnings.append(
+                f"checkpoint.every needs {needed}, so interrupted runs start over."
+            )
+        return can_save and wanted is not False
+
+    def _run(self) -> Generator[Values]:
+        """Yield the responses after the checkpoint. If that does not hold, simulate up to it again."""
+        saved = self._saved
+        saves = self._saves and self._host.cannot_resume is None
+        if saved.step and self._settings.checkpoints is not False:
+            responses = self._ask(self._request(self._isolation, saved, saves=saves))
+            try:
+                if self._description["kind"] != "program":
+                    next(responses)  # comes when the recorded steps have been repeated
+            except ModelFailed as error:
+                reason = str(error).partition("\n")[0]
+                self._warnings.append(
+                    f"Some runs started over, as their checkpoint failed: {reason}."
+                )
+            else:
+                yield from responses
+                return
+        for response in self._ask(self._request(self._isolation, saves=saves)):
+            if "done" in response or response["step"] > saved.step:
+                yield response
+            elif (
+                response["step"] == saved.step > 0
+                and "metrics" in response
+                and repr(_results(response)) != repr(saved.results)
+            ):
+                self._warnings.append(SPLICED)
+
+    def _save(self, response: Values) -> Saved | None:
+        """Return a checkpoint with all else that the run needs later, or None if it is of no use."""
+        saved = Saved(
+            response["step"], response["checkpoint"], self._results, verdict=self._verdict
+        )
+        if self._description["kind"] != "program":
+            request = self._request(self._isolation, saved) | {"steps": saved.step}
+            prove(self._host, self._settings, request, lambda: self._after_step(self._step))
+        if self._host.cannot_resume is not None:
+            return None
+        self._folder.at_checkpoint(Opened(**response.get("opened", {})))
+        return replace(
+            saved,
+            inputs=dict(self._folder.manifest),
+            appended=dict(self._folder.appended),
+            first_responses=self._repeat.expected[:KEPT_RESPONSES] if self._repeat else [],
+        )
+
     def _finish(self, done: Values) -> tuple[Values, dict[str, bytes]]:
         """Return the details and files of the run, and repeat it if it is the one to be checked."""
+        written, of_inputs = self._folder.at_end(Opened(**done["opened"]))
         details: Values = {"seed": self._seed}
+        if self._folder.manifest:
+            details["inputs"] = self._folder.manifest
         files, too_large = files_to_keep(
-            self._process.printed(MAX_PRINTED_BYTES), done["tables"], {}
+            self._process.printed(MAX_PRINTED_BYTES), done["tables"], written
         )
-        warnings = [*self._call.warnings, *done["warnings"], *too_large]
+        warnings = [*self._warnings, *done["warnings"], *of_inputs, *too_large]
+        if self._host.cannot_resume is not None:
+            warnings.append(f"Interrupted runs start over: {self._host.cannot_resume}.")
         if (length := done.get("length", done.get("step"))) is not None:
             details["length"] = length
         if length == 0:
@@ -117,7 +200,9 @@ class ExternalRun:
                 "For longer runs, raise simulation.steps."
             )
         if self._repeat is not None:
-            details |= self._repeat.verdict(self._ask("process"), self._seed_advice())
+            repeated = self._ask(self._request("process"))
+            self._verdict = self._repeat.verdict(repeated, self._seed_advice())
+        details |= self._verdict
         warnings += details.get("warnings", [])
         return details | {"warnings": warnings} if warnings else details, files
 
@@ -130,10 +215,13 @@ class ExternalRun:
             return "Pass {seed} in the command."
         return "Give the model a parameter `seed`, or name its own with seed_parameter=NAME."
 
-    def _ask(self, isolation: str) -> Generator[Values]:
-        """Send the run request and yield the model's responses."""
-        settings, call = self._settings, self._call
-        request = {
+    def _request(
+        self, isolation: str, saved: Saved | None = None, *, saves: bool = False
+    ) -> Values:
+        settings, call, options = self._settings, self._call, self._options
+        by_default = PROGRAM_EVERY if self._description["kind"] == "program" else None
+        every = by_default if options.times_checkpoints else options.checkpoint_every
+        return {
             "parameters": call.parameters,
             "classes": settings.classes,
             "seed": self._seed,
@@ -141,19 +229,26 @@ class ExternalRun:
             "seed_type": call.seed_type,
             "replicate": self._replicate.number,
             "steps": settings.simulation.steps,
-            "checkpoint_every": self._options.checkpoint_every if settings.checkpoints else None,
-            "resume": _resume(self._replicate.state),
+            "checkpoint_every": every if saves else None,
+            "saves": saves,
+            "began_ns": time.time_ns() - CLOCK_TICK_NS,
+            "resume": None if saved is None else {"step": saved.step, "state": saved.state},
             "collect": settings.collect.model_dump(),
             "isolation": isolation,
             "known": self._description.get("known"),
         }
+
+    def _ask(self, request: Values) -> Generator[Values]:
+        """Send a request and yield the model's responses."""
+        settings, call, isolation = self._settings, self._call, request["isolation"]
+        self._process, self._host.is_clean = self._host.process(), False
         try:
             yield from self._process.ask(
                 request, lambda: self._after_step(self._step), self._options.memory_mb
             )
         except ModelFailed as error:
             values = {**settings.parameters, "seed": self._seed}
-            text = f"{error}\n  with " + ", ".join(
+            text = f"{self._host.explained(error)}\n  with " + ", ".join(
                 f"{name}={value!r}" for name, value in values.items()
             )
             if call.seed_parameter and "'int' object has no attribute" in text:
@@ -163,18 +258,8 @@ class ExternalRun:
             raise ModelFailed(text) from error
 
 
-def _state(response: Values) -> Arrays:
-    saved = np.frombuffer(base64.b64decode(response["checkpoint"]), dtype=np.uint8)
-    return {key: np.array(response[key]) for key in ("step", "length") if key in response} | {
-        "state": saved
-    }
-
-
-def _resume(state: Arrays | None) -> Values | None:
-    if state is None:
-        return None
-    saved = base64.b64encode(state["state"].tobytes()).decode()
-    return {key: int(state[key]) for key in ("step", "length") if key in state} | {"state": saved}
+def _results(response: Values) -> dict[str, float]:
+    return {stored_name(name): value for name, value in response["metrics"].items()}
 
 
 def _by_name(

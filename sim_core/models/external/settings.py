@@ -10,7 +10,7 @@ from pydantic import Field, JsonValue
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
 from quorumlab.sim_core.models.external.worker.loading import parts_of
-from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.schema import Frozen, Texts
 from quorumlab.sim_core.simulation import ModelSettings
 
 DEFAULT_STEPS = 100
@@ -52,10 +52,22 @@ class ExternalSettings(ModelSettings):
     isolation: Literal["fork", "process", "none"] | None = None
     """Where a run starts: in a fork of the imported model, in a new interpreter, or in the process of
     earlier runs. Defaults to `fork`, or to `process` where forks are known to fail."""
-    checkpoints: bool = False
-    """Whether the model can save and restore its state. Detected for Python classes."""
+    checkpoints: bool | None = None
+    """Whether runs are saved, so that they can resume. Defaults to true for a class with `step()`."""
+    inputs: Texts = ()
+    """Further files, folders or patterns that results depend on, such as `[../data/*.parquet]`."""
+    ignore: Texts = ()
+    """Files that results do not depend on, written as in `.gitignore`."""
+    fresh: bool = False
+    """Simulate again although no file has changed. Later experiments reuse the new runs."""
+    workspace: Path = Path("workspace")
+    """Workspace directory, where all output is stored."""
     code: str = Field("", json_schema_extra={"readOnly": True})
-    """Hash of the model's code and library versions. Filled in automatically."""
+    """Hash of the model's code, data and library versions. Filled in automatically."""
+    frozen: str = Field("", pattern=r"^([0-9a-f]{64})?$", json_schema_extra={"readOnly": True})
+    """The stored version of the project that runs use. Filled in automatically."""
+    extendable: bool = Field(default=False, json_schema_extra={"readOnly": True})
+    """Whether a longer run begins like a shorter one. Filled in automatically."""
 
 
 class ExternalExperiment(ExternalSettings, ExperimentConfig):

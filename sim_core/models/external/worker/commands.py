@@ -15,7 +15,7 @@ from contextlib import suppress
 from typing import Any
 
 from .arguments import EMPTY, converted
-from .code import code_of_command
+from .libraries import library_versions
 from .protocol import MAX_LINE_BYTES, Unusable, Values
 from .report import Report
 from .text import MAX_BYTES, ResultFile, parse_printed
@@ -85,7 +85,7 @@ class Command:
         names = {
             name.split(".")[0] for _, name, _, _ in string.Formatter().parse(self.text) if name
         }
-        return {"kind": "command", "needed": sorted(names), **code_of_command(self.text)}
+        return {"kind": "command", "needed": sorted(names), "libraries": library_versions()}
 
     def execute(self, request: Values) -> Iterator[Values]:
         """Run the command and yield its metrics.
@@ -140,7 +140,7 @@ class Program:
     def describe(self) -> Values:
         """Return the program's capabilities."""
         found = {"kind": "program", "takes_any": True, "is_stepwise": True}
-        return {**found, **code_of_command(self.text)}
+        return {**found, "libraries": library_versions()}
 
     def execute(self, request: Values) -> Iterator[Values]:
         """Yield the program's responses. Its process is reused, except with `isolation=process`.

@@ -13,15 +13,16 @@ from pathlib import Path
 from typing import Any
 
 from .arguments import describe, parameters_of
-from .code import code_of_modules
 from .collectors import watch_collectors
+from .libraries import library_versions
 from .loading import ImportedTwice, ImportWatch, find, forget, load, locate, own_modules, parts_of
 from .protocol import WORKER, NeedsWrapper, Unusable, Values
 from .report import Report
 from .returned import metrics_of, unpacked
 from .seeds import Seeds, seed_as
 from .shapes import Finished, Function, shape_of
-from .stepping import Driver, run_steps
+from .snapshots import run_steps
+from .stepping import Driver
 from .text import ResultFile, read_printed
 
 NOT_FORKED = ("duckdb", "grpc", "jax", "jpype", "juliacall", "mpi4py", "polars", "tensorflow")
@@ -77,7 +78,7 @@ class PythonModel:
             "starts_slowly": not (can_fork and is_shared) or "numba" in sys.modules,
             "words": sorted(set(re.findall(r"\w+", source))),
             "stops": bool(STOPS.search(source)),
-            **code_of_modules(),
+            "libraries": library_versions(),
         }
 
     def _prepare(self, request: Values) -> Function:
@@ -107,7 +108,7 @@ class PythonModel:
         with self._showing_wrapper():
             started = shape.start(_with_seed(request), dict(request, classes=classes))
             if isinstance(started, Driver):
-                yield from run_steps(started, request)
+                yield from run_steps(started, request, self.module_name)
                 report, metrics = started.report, started.final()
                 end = {"length": started.length, "is_running": started.running}
             else:

@@ -19,7 +19,9 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import IO, NoReturn, Union
 
+from . import opened
 from .commands import Command, Program
+from .libraries import import_from_copy
 from .loading import ImportedTwice, parts_of
 from .protocol import WORKER, Values, format_error
 from .python_model import PythonModel
@@ -38,6 +40,8 @@ def main(target: str, mode: str = "") -> None:
     responses, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), "rb")
     os.dup2(2, 1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    import_from_copy()
+    opened.install()
     model = model_of(target)
     for line in requests:
         request = json.loads(line)
@@ -108,7 +112,7 @@ def answer(model: Model, request: Values, responses: IO[bytes]) -> Values:
     except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
         return {"error": format_error(error)}
     rss_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / RSS_PER_MIB
-    return dict(last, cpu_seconds=cpu_seconds() - used, rss_mb=rss_mb)
+    return dict(last, cpu_seconds=cpu_seconds() - used, rss_mb=rss_mb, opened=opened.report())
 
 
 def responses_to(model: Model, request: Values) -> Iterator[Values]:

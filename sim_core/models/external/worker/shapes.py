@@ -116,8 +116,7 @@ class Stepwise(Function):
         """Return parameters and capabilities."""
         found = super().describe()
         found["others"] += arguments.inherited_by(self.factory)
-        can_save = hasattr(self.factory, "save") and hasattr(self.factory, "load")
-        return dict(found, kind="class", is_stepwise=True, checkpoints=can_save)
+        return dict(found, kind="class", is_stepwise=True)
 
     def start(self, given: Values, request: Values) -> Driver:
         """Make the model, with the scenario and simulator that Mesa would give it."""

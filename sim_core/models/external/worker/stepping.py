@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import base64
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from .attributes import all_attributes, named_attributes
@@ -161,19 +160,3 @@ class AgentPyDriver(Driver):
 def reporters_of(model: Any) -> Values:
     """Return what an AgentPy model has reported, without the seed that AgentPy adds."""
     return {name: value for name, value in model.reporters.items() if name != "seed"}
-
-
-def run_steps(driver: Driver, request: Values) -> Iterator[Values]:
-    """Yield the metrics of each step until the model stops, and checkpoints up to the horizon."""
-    first, every, resume = 0, request["checkpoint_every"], request["resume"]
-    if resume is not None:
-        first, driver.length = resume["step"], resume.get("length", resume["step"])
-        driver.model.load(base64.b64decode(resume["state"]))
-    for step in range(first + 1, request["steps"] + 1):
-        if driver.length == step - 1 and driver.running:
-            yield {"step": step, "metrics": driver.step()}
-        elif not every:
-            break
-        if every and (step % every == 0 or step == request["steps"]):
-            state = base64.b64encode(driver.model.save()).decode("ascii")
-            yield {"step": step, "checkpoint": state, "length": driver.length}

@@ -1,0 +1,130 @@
+"""Freeze the project of a user's model before its runs are planned."""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Sequence
+from pathlib import Path
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.models.external.pool import Host, adopt, described
+from quorumlab.sim_core.models.external.reuse import changed_inputs, identified
+from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.project import project_folder
+from quorumlab.sim_core.versions.checkout import outdated
+from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.versions.freeze import Project, freeze
+from quorumlab.sim_core.versions.manifest import named_inputs, no_copy_of
+from quorumlab.sim_core.versions.mentions import (
+    SCRIPTS,
+    Mentions,
+    absolute,
+    existing,
+    find_mentions,
+    module_files,
+    words_in,
+)
+from quorumlab.sim_core.versions.moment import current_moment
+from quorumlab.sim_core.versions.store import VersionStore, hold
+from quorumlab.sim_core.versions.version import Version
+from quorumlab.sim_core.versions.written import WrittenFiles, is_redirected_output, note_own_files
+from quorumlab.sim_core.workspace import Workspace
+
+SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "workspace"})
+"""The settings that decide what is frozen."""
+
+
+def todays_version(source: ExternalSettings) -> Version:
+    """Return the version of a model's project, which is the same for all points of an experiment.
+
+    Raises:
+        ConfigurationError: the model cannot be loaded, or `inputs` names no file.
+    """
+    moment, key = current_moment(), source.model_dump_json(include=set(SOURCE_KEYS))
+    store = VersionStore(moment.workspace or source.workspace)
+    return moment.once(key, lambda: _freeze(source, store))
+
+
+def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
+    start = project_folder().resolve()
+    root, mentions = _explore(source.program, start)
+    project = Project(root, start, store.workspace, source.inputs, source.ignore)
+    histories = WrittenFiles(store.workspace, name_of(source.program)).histories()
+    draft, contents = freeze(project, mentions, histories)
+    hold(draft, contents)
+    host = Host(source, draft, store)
+    libraries = described(host)["libraries"] | _executable(source.program)
+    version = identified(draft, libraries, fresh=source.fresh)
+    hold(version, {})
+    adopt(host, version)
+    return version
+
+
+def _explore(program: str, start: Path) -> tuple[Path, Mentions]:
+    """Return the folder to freeze, and what the model's code refers to."""
+    if (parts := parts_of(program)) is None:
+        return start, _of_command(program, start)
+    if not parts[0].endswith(".py"):
+        return start, find_mentions(module_files(parts[0], start), start)
+    file = absolute(parts[0], start)
+    if not file.is_file():
+        raise ConfigurationError(f"program={program}: there is no file {file}")
+    if not file.is_relative_to(start):
+        file = file.parent.resolve() / file.name
+    root = start if file.is_relative_to(start) else file.parent
+    while root != start and (root.parent / "__init__.py").exists():
+        root = root.parent
+    return root, find_mentions([file], start)
+
+
+def _of_command(command: str, start: Path) -> Mentions:
+    words = words_in(command) | set(command.split())
+    names = {name for word in words if (name := existing(word, start, start))}
+    paths = [absolute(name, start) for name in names]
+    scripts = [path for path in paths if path.suffix.lower() in SCRIPTS and path.is_file()]
+    module = command.partition(" -m ")[2].partition(" ")[0]
+    is_module = module.replace(".", "_").isidentifier()
+    found = find_mentions([*scripts, *module_files(module if is_module else "", start)], start)
+    found.paths |= names
+    if is_module:
+        found.modules.add(module.partition(".")[0])
+    return found
+
+
+def _executable(program: str) -> dict[str, str]:
+    """Return the hash of the installed program that a command starts."""
+    name = program.split()[0]
+    path = None if "/" in name or name.startswith("python") else shutil.which(name)
+    return {} if path is None else {f"the program {name}": fingerprint(Path(path))[:12]}
+
+
+def expect_unchanged(settings: ExternalSettings) -> None:
+    """Check what a version has no copy of: large and outside files, and libraries.
+
+    Raises:
+        UserError: something differs from what the stored runs had, or the version is damaged.
+    """
+    store = VersionStore(settings.workspace)
+    version = store.version(settings.frozen)
+    names = outdated(version, store.root_of(version))
+    if Workspace(store.workspace).has_ledger:
+        with opened(store.workspace) as (_, ledger):
+            names += changed_inputs(ledger, version.code, store.start_of(version))
+    executables = _executable(settings.program).items()
+    names += [name for name, found in executables if version.libraries.get(name) != found]
+    if names:
+        raise ConfigurationError(no_copy_of(names))
+
+
+def save_versions(points: Sequence[ExternalSettings]) -> None:
+    """Write the versions of an experiment's points to its workspace, with the hashes of named files."""
+    store = VersionStore(points[0].workspace)
+    for frozen in {point.frozen for point in points}:
+        store.save(frozen)
+        version = store.version(frozen)
+        root, parameters = store.root_of(version), [point.parameters for point in points]
+        store.expect(frozen, named_inputs(version, parameters, store.start_of(version), root))
+        printed = filter(is_redirected_output, (root / name for name in version.others))
+        note_own_files(store.workspace, printed, is_growing=True)

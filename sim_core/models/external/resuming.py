@@ -1,0 +1,71 @@
+"""What a checkpoint of a user's model holds, and the proof that it can be relied on."""
+
+from __future__ import annotations
+
+import base64
+import json
+from collections.abc import Callable
+from contextlib import closing
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.models.external.pool import Host
+from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.simulation import Arrays
+from quorumlab.sim_core.workspace import write_whole
+
+Values = dict[str, Any]
+
+
+@dataclass(frozen=True)
+class Saved:
+    """A run at a checkpoint."""
+
+    step: int = 0
+    state: str = ""
+    """The model's part, in Base64. Only the model's process looks into it."""
+    results: dict[str, float] = field(default_factory=dict)
+    inputs: dict[str, str] = field(default_factory=dict)
+    """The run's manifest so far."""
+    appended: dict[str, int] = field(default_factory=dict)
+    """How much of each file that the run appends to has reached the project."""
+    first_responses: list[Values] = field(default_factory=list)
+    """For the check of the seed, if that is still to come."""
+    verdict: Values = field(default_factory=dict)
+    """The result of that check."""
+
+    @classmethod
+    def of(cls, arrays: Arrays) -> Saved:
+        """Read what `arrays` has returned."""
+        state = base64.b64encode(arrays["state"].tobytes()).decode()
+        return cls(state=state, **json.loads(arrays["run"].tobytes()))
+
+    def arrays(self) -> Arrays:
+        """Return the checkpoint as the engine stores it."""
+        values = asdict(self)
+        parts = {"state": base64.b64decode(values.pop("state")), "run": json.dumps(values).encode()}
+        return {name: np.frombuffer(part, dtype=np.uint8) for name, part in parts.items()}
+
+
+def prove(
+    host: Host, settings: ExternalSettings, request: Values, poll: Callable[[], None]
+) -> None:
+    """Resume a version's first checkpoint in a fresh process. Set `host.cannot_resume` if that fails."""
+    version = host.checkout.version
+    proof = host.store.folder / "resumable" / version.code
+    if host.is_proved or proof.exists():
+        return
+    host.is_proved = True
+    try:
+        with closing(Host(settings, version, host.store)) as fresh:
+            for response in fresh.process().ask(request, poll):
+                if "resumed" in response:
+                    break
+    except ModelFailed as error:
+        host.cannot_resume = str(error).partition("\n")[0]
+    else:
+        if host.store.folder.is_dir():
+            write_whole(proof, "")

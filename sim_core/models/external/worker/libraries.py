@@ -1,0 +1,79 @@
+"""The copy of the project that the worker runs in, and the versions of the libraries around it."""
+
+from __future__ import annotations
+
+import hashlib
+import importlib.util
+import json
+import os
+import sys
+from contextlib import suppress
+from pathlib import Path
+
+from .protocol import Values, is_own_file
+
+COPY = "QUORUMLAB_COPY"
+"""Variable with the copy's `top` folder, the project's own `root`, and the `modules` that it imports."""
+MAX_HASHED_BYTES = 2**20
+"""Larger files of a library count by their size."""
+AT_START = {name for name in sys.modules if name.startswith("_") or name.endswith("customize")}
+
+
+def copy() -> Values:
+    """Return what the engine has said about the copy."""
+    found: Values = json.loads(os.environ.get(COPY, "{}"))
+    return found
+
+
+def import_from_copy() -> None:
+    """Let PYTHONPATH and editable installations that lead into the project lead into its copy."""
+    if found := copy():
+        sys.path[:] = [
+            found["top"] + entry
+            if f"{entry}/".startswith(f"{found['root']}/") and is_own_file(entry)
+            else entry
+            for entry in sys.path
+        ]
+
+
+def library_versions() -> dict[str, str]:
+    """Return the versions of Python and of the libraries that the model has imported or may import."""
+    versions = {"python": "{}.{}".format(*sys.version_info)}
+    names = {name.partition(".")[0] for name in (*sys.modules, *copy().get("modules", ()))}
+    for name in sorted(names - AT_START - {"quorumlab", __package__}):
+        place = _place_of(name)
+        if place is None or place.is_relative_to(copy().get("top", Path.cwd())):
+            continue
+        if place.parent.name.endswith("-packages"):
+            versions[name] = _version_of(name, place)
+        elif name not in sys.modules and is_own_file(str(place)):  # a command would load it unseen
+            versions[name] = _hash_of(place)
+    return versions
+
+
+def _place_of(name: str) -> Path | None:
+    """Return a top-level module's file or folder, without importing it."""
+    with suppress(ImportError, ValueError, AttributeError):  # made at run time
+        if spec := importlib.util.find_spec(name):
+            places = spec.submodule_search_locations or [spec.origin if spec.has_location else None]
+            return next((Path(place) for place in places if place), None)
+    return None
+
+
+def _version_of(name: str, place: Path) -> str:
+    """Return a release's number. A package from a folder or from git may change and keep its number."""
+    prefix = f"{name.lower()}-"
+    for record in place.parent.glob("*.dist-info"):
+        if record.name.lower().startswith(prefix):
+            is_release = not (record / "direct_url.json").exists()
+            return record.stem[len(prefix) :] + ("" if is_release else f"+{_hash_of(place)}")
+    return _hash_of(place)
+
+
+def _hash_of(place: Path) -> str:
+    digest = hashlib.sha256()
+    for file in [place] if place.is_file() else sorted(place.rglob("*")):
+        if file.is_file() and "__pycache__" not in file.parts:
+            size = file.stat().st_size
+            digest.update(file.read_bytes() if size < MAX_HASHED_BYTES else str(size).encode())
+    return digest.hexdigest()[:12]

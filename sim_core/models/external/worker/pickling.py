@@ -1,0 +1,255 @@
+"""Pickle a running model so that the copy behaves like the original.
+
+Beyond `pickle`, this keeps lambdas, local classes, weak references and views of arrays. cloudpickle
+would give a lambda its own copy of global and enclosed variables, which changes results.
+"""
+
+from __future__ import annotations
+
+import importlib
+import io
+import itertools
+import marshal
+import pickle  # noqa: TID251 - loaded only after the driver has verified a signature
+import random
+import sys
+import types
+import weakref
+from collections.abc import Callable, Collection, Iterable
+from contextlib import suppress
+from functools import cache
+from typing import Any
+
+FUNCTION_STATE = ("__defaults__", "__kwdefaults__", "__dict__", "__qualname__", "__module__")
+Reducer = Callable[[Any], Any]
+
+
+def dumps(value: Any, own_modules: Collection[str]) -> bytes:
+    """Return a value as bytes. Raises whatever its parts raise when they are pickled."""
+    file = io.BytesIO()
+    _Pickler(file, own_modules).dump_all(value)
+    return file.getvalue()
+
+
+def loads(content: bytes) -> Any:
+    """Return the value that `dumps` was given. This executes code from the content."""
+    return pickle.loads(content)[0]  # noqa: S301  # nosec B301
+
+
+def expect_stable_sets(values: Iterable[tuple[str, Any]]) -> None:
+    """Check that the sets among named values would come back in their order.
+
+    Raises:
+        ValueError: one would not, which may change the run long after it has resumed.
+    """
+    for name, value in values:
+        if type(value) is set and value:
+            items = list(value)
+            is_by_address = type(items[0]).__hash__ is object.__hash__  # never had a fixed order
+            if not is_by_address and list(set(items)) != items:
+                raise ValueError(f"the set {name} would change its order; a dict would keep it")
+
+
+class _Pickler(pickle.Pickler):
+    def __init__(self, file: io.BytesIO, own_modules: Collection[str]) -> None:
+        super().__init__(file, protocol=4)
+        self._own = own_modules
+        self._shared = {id(value): name for name, value in _shared_objects().items()}
+        self._unfilled: list[Any] = []
+
+    def dump_all(self, value: Any) -> None:
+        """Write a value, then the attributes of its plain objects, one generation after the other.
+
+        Following a grid from neighbour to neighbour would exceed the limit of recursion.
+        """
+        self.dump((value, _Rest()))
+
+    def reducer_override(self, value: Any) -> Any:
+        kind = type(value)
+        if kind is _Rest:
+            return list, (), None, self._fillings()
+        if id(value) in self._shared:
+            return _shared_object, (self._shared[id(value)],)
+        if isinstance(value, type):
+            return NotImplemented if _is_importable(value) else _reduce_class(value)
+        if kind.__module__ in self._own:
+            expect_stable_sets(getattr(value, "__dict__", {}).items())
+        if _is_plain(kind, is_own=kind.__module__ in self._own):
+            if kind.__hash__ not in (None, object.__hash__):  # a set needs its attributes at once
+                return _then(_blank, (kind,), _set_attributes, _attributes(value))
+            self._unfilled.append(value)
+            return _blank, (kind,)
+        if kind.__name__ == "ndarray":
+            return _reduce_view(value)
+        return REDUCERS[kind](value) if kind in REDUCERS else NotImplemented
+
+    def _fillings(self) -> Iterable[Any]:
+        # Pickle asks for one item ahead of writing, so two blanks pass before the end is certain.
+        while self._unfilled:
+            generation, self._unfilled = self._unfilled, []
+            yield from (_Filling(generation), None, None)
+
+
+class _Rest:
+    """Stands for the attributes that are still to be written."""
+
+
+class _Filling:
+    """Gives blank objects their attributes when it is loaded."""
+
+    def __init__(self, values: list[Any]) -> None:
+        self.values = values
+
+    def __reduce__(self) -> Any:
+        return _fill, ([(value, _attributes(value)) for value in self.values],)
+
+
+def _fill(pairs: list[tuple[Any, Any]]) -> None:
+    for value, attributes in pairs:
+        _set_attributes(value, attributes)
+
+
+@cache
+def _is_plain(kind: type, *, is_own: bool) -> bool:
+    """Return whether an object of Mesa or of the model is no more than its attributes.
+
+    Mesa's own way to pickle is passed over: it loses property layers and changed connections.
+    """
+    bases = kind.__mro__[:-1]
+    others = [base for base in bases if base.__module__.partition(".")[0] != "mesa"]
+    hooks = {"__reduce__", "__reduce_ex__", "__getstate__", "__setstate__", "__new__"}
+    return (is_own or len(others) < len(bases)) and all(hooks.isdisjoint(vars(b)) for b in others)
+
+
+@cache
+def _slots(kind: type) -> list[Any]:
+    members = (member for base in kind.__mro__ for member in vars(base).values())
+    return [member for member in members if isinstance(member, types.MemberDescriptorType)]
+
+
+def _blank(kind: type) -> Any:
+    return object.__new__(kind)
+
+
+def _attributes(value: Any) -> tuple[Any, dict[int, Any]]:
+    slots = {}
+    kind: type = type(value)
+    for index, slot in enumerate(_slots(kind)):
+        with suppress(AttributeError):  # not set
+            slots[index] = slot.__get__(value)
+    return getattr(value, "__dict__", None), slots
+
+
+def _set_attributes(value: Any, attributes: tuple[Any, dict[int, Any]]) -> None:
+    named, slots = attributes
+    kind: type = type(value)
+    if named is not None:
+        object.__setattr__(value, "__dict__", named)
+    for index, content in slots.items():
+        _slots(kind)[index].__set__(value, content)
+
+
+def _shared_objects() -> dict[str, Any]:
+    """Return the objects of which a process has one, and the types that pickle cannot name."""
+    shared = {"random": random.random.__self__, "stdout": sys.stdout, "stderr": sys.stderr}  # type: ignore[attr-defined]
+    if "numpy.random" in sys.modules:
+        shared["numpy.random"] = sys.modules["numpy.random"].rand.__self__
+    kinds = ("MethodType", "CellType", "MappingProxyType", "FunctionType")
+    return shared | {name: getattr(types, name) for name in kinds}
+
+
+def _shared_object(name: str) -> Any:
+    if name == "numpy.random":
+        importlib.import_module(name)
+    return _shared_objects()[name]
+
+
+def _is_importable(value: Any) -> bool:
+    found: Any = sys.modules.get(value.__module__)
+    for name in value.__qualname__.split("."):
+        found = getattr(found, name, None)
+    return found is value or value.__module__ == "builtins"
+
+
+def _then(create: Any, arguments: tuple[Any, ...], fill: Any, state: Any) -> tuple[Any, ...]:
+    """Return a reduction in two phases, so that the state can refer to the object."""
+    return create, arguments, state, None, None, fill
+
+
+def _set_all(target: Any, values: dict[str, Any]) -> None:
+    for name, value in values.items():
+        setattr(target, name, value)
+
+
+def _update(target: Any, items: list[Any]) -> None:
+    target.update(items)
+
+
+def _reduce_class(kind: type) -> Any:
+    made = (types.MemberDescriptorType, types.GetSetDescriptorType)
+    members = {n: v for n, v in vars(kind).items() if n != "_abc_impl" and not isinstance(v, made)}
+    first = {name: members.pop(name) for name in ("__slots__", "__module__") if name in members}
+    return _then(type(kind), (kind.__name__, kind.__bases__, first), _set_all, members)
+
+
+def _reduce_function(function: Any) -> Any:
+    if _is_importable(function):
+        return NotImplemented
+    module = sys.modules.get(function.__globals__.get("__name__"))
+    is_of_module = getattr(module, "__dict__", None) is function.__globals__
+    parts = marshal.dumps(function.__code__), module if is_of_module else function.__globals__
+    state = {name: getattr(function, name) for name in FUNCTION_STATE}
+    return _then(_function, (*parts, function.__name__, function.__closure__), _set_all, state)
+
+
+def _function(code: bytes, scope: Any, name: str, closure: Any) -> Any:
+    variables = scope if isinstance(scope, dict) else vars(scope)
+    return types.FunctionType(marshal.loads(code), variables, name, None, closure)  # noqa: S302  # nosec B302
+
+
+def _reduce_cell(cell: Any) -> Any:
+    try:
+        return _then(types.CellType, (), _set_all, {"cell_contents": cell.cell_contents})
+    except ValueError:  # not assigned yet
+        return types.CellType, ()
+
+
+def _reduce_reference(reference: Any) -> Any:
+    target = reference()
+    return (_dead_reference, ()) if target is None else (type(reference), (target,))
+
+
+def _dead_reference() -> Any:
+    return weakref.ref(_Rest())
+
+
+def _reduce_view(array: Any) -> Any:
+    """Keep an array a view of another, so that writing to one still changes both."""
+    base = array.base
+    if type(base) is not type(array) or not base.flags.forc or array.size == 0:
+        return NotImplemented
+    offset = array.ctypes.data - base.ctypes.data
+    return type(array), (array.shape, array.dtype, base, offset, array.strides)
+
+
+def _reduce_count(counter: Any) -> Any:
+    """Read a counter from its text, `count(5)`: Python 3.14 no longer pickles it."""
+    numbers = repr(counter).partition("(")[2].rstrip(")").split(",")
+    return itertools.count, tuple(float(n) if "." in n else int(n) for n in numbers)
+
+
+REDUCERS: dict[type, Reducer] = {
+    types.FunctionType: _reduce_function,
+    types.CellType: _reduce_cell,
+    types.MethodType: lambda method: (types.MethodType, (method.__func__, method.__self__)),
+    types.ModuleType: lambda module: (importlib.import_module, (module.__name__,)),
+    types.MappingProxyType: lambda proxy: (types.MappingProxyType, (dict(proxy),)),
+    property: lambda found: (property, (found.fget, found.fset, found.fdel)),
+    classmethod: lambda method: (classmethod, (method.__func__,)),
+    staticmethod: lambda method: (staticmethod, (method.__func__,)),
+    itertools.count: _reduce_count,
+    weakref.ref: _reduce_reference,
+    weakref.WeakMethod: _reduce_reference,
+    weakref.WeakKeyDictionary: lambda weak: _then(type(weak), (), _update, list(weak.items())),
+    weakref.WeakValueDictionary: lambda weak: _then(type(weak), (), _update, list(weak.items())),
+}

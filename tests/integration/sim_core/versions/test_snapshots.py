@@ -1,0 +1,247 @@
+"""A user's model resumes to the undisturbed numbers, or starts over and says why."""
+
+import hashlib
+import random
+import runpy
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from quorumlab.sim_core.models.external.model import seed_of
+from quorumlab.sim_core.runs.simulate import simulate
+from tests.inline import OutcomeListener, call, heads
+from tests.projects import first_run, run, write
+
+MODEL = """
+import functools, itertools, os, pathlib, random
+{top}
+class M:
+    def __init__(self, seed=None):
+        self.day, self.x, self.random = 0, 0.0, random.Random(seed)
+        {init}
+    def step(self):
+        self.day += 1
+        self.x += self.random.random() + random.random()
+        {step}
+    def metrics(self):
+        return {{"x": self.x, **({{"late": 1}} if self.day > 12 else {{}})}}
+    {more}
+"""
+LOGGED = "print(self.day, file=open(os.environ['DAYS'], 'a'))"
+EVERY = ("checkpoint.every=5", "experiment.name=a")
+
+
+@pytest.fixture(autouse=True)
+def days(tmp_path, monkeypatch):
+    """Return a function that gives the steps that were logged since its last call."""
+    file = tmp_path / "days"
+    monkeypatch.setenv("DAYS", str(file))
+
+    def read():
+        found = list(map(int, file.read_text().split()))
+        file.unlink()
+        return found
+
+    return read
+
+
+def model(top="", init="", step="", more=""):
+    write({"m.py": MODEL.format(top=top, init=init, step=step, more=more)})
+
+
+def by_hand(steps):
+    found = runpy.run_path("m.py")["M"]
+    random.seed(seed_of(1, 0))
+    made = found(seed_of(1, 0))
+    for _ in range(steps):
+        made.step()
+    return made.x
+
+
+def extended(*overrides):
+    """Return the record of a run of 20 steps that continues one of 10."""
+    run("m.py:M", *EVERY, "simulation.steps=10", *overrides)
+    outcome = run("m.py:M", *EVERY, "simulation.steps=20", "validation.mode=strict", *overrides)
+    assert outcome.state == "finished", outcome.findings.records[0].error
+    return outcome.findings.records[0]
+
+
+LATE = "; self.x += {} if self.day == 20 else 0"
+"""State that shows only after the steps that a resume checks."""
+RESUMED = {
+    "global": {
+        "top": "N = 0",
+        "init": "self.f = lambda: N",
+        "step": "global N; N += 1" + LATE.format("self.f()"),
+    },
+    "class": {
+        "more": "ids = itertools.count()",
+        "step": "next(M.ids)" + LATE.format("next(M.ids)"),
+    },
+    "default": {
+        "top": "def f(s=[]): s.append(1); return len(s)",
+        "step": "f()" + LATE.format("f()"),
+    },
+    "alias": {
+        "top": "L = []",
+        "init": "self.l = L",
+        "step": "L.append(1)" + LATE.format("len(self.l)"),
+    },
+    "imported draw": {
+        "top": "from random import gauss",
+        "step": "pass" + LATE.format("gauss(0, 1)"),
+    },
+    "own file": {
+        "init": "self.p = pathlib.Path('log').absolute(); self.p.write_text('')",
+        "step": "self.p.write_text(self.p.read_text() + 'x')"
+        + LATE.format("len(self.p.read_text())"),
+    },
+    "other save": {
+        "more": "def save(self, path): 1 / 0\n    @staticmethod\n    def load(path): 1 / 0"
+    },
+    "own save": {
+        "top": "import pickle",
+        "init": "self.unsaved = (n for n in ())",
+        "more": "def save(self): return pickle.dumps((self.day, self.x, self.random))\n"
+        "    def load(self, state): self.day, self.x, self.random = pickle.loads(state)",
+    },
+}
+STARTED_OVER = {
+    "generator": {"init": "self.g = (n for n in range(99))", "step": "self.x += next(self.g)"},
+    "FileIO": {
+        "init": "self.f = open('m.py', 'rb', 0)",
+        "step": "self.x += self.f.read(1)[0]; self.day == 20 and self.f.close()",
+    },
+    "cache of f()": {
+        "top": "@functools.cache\ndef f(): return random.random()",
+        "step": "self.x += f()",
+    },
+    "set s": {
+        "init": "self.s = set(range(99)); self.s -= {*range(7)}; [*map(self.s.discard, range(9, 99))]"
+    },
+    "outside the model": {
+        "init": "os.environ['N'] = ''",
+        "step": "os.environ['N'] += 'x'; self.x += len(os.environ['N'])",
+    },
+    "outside save() and load()": {
+        "more": "def save(self): return b''\n    def load(self, state): pass"
+    },
+}
+
+
+@pytest.mark.parametrize("kind", RESUMED)
+def test_state_is_restored(kind):
+    model(**RESUMED[kind])
+    record = extended()
+    assert (record.resumed_from_step, record.details.get("warnings")) == (10, None)
+    assert record.metrics["x"] == by_hand(20)
+
+
+@pytest.mark.parametrize("reason", STARTED_OVER)
+def test_model_that_cannot_be_restored_starts_over_and_says_why(reason):
+    model(**STARTED_OVER[reason])
+    record = extended()
+    (warning,) = record.details["warnings"]
+    assert "start over" in warning
+    assert reason in warning
+    assert record.metrics["x"] == by_hand(20)
+
+
+def test_each_resume_is_checked_although_the_first_snapshot_held():
+    model(
+        init="os.environ['N'] = ''",
+        step="os.environ['N'] += 'x' * (self.day > 5); self.x += len(os.environ['N'])",
+    )
+    record = extended()
+    assert "started over" in record.details["warnings"][0]
+    assert record.metrics["x"] == by_hand(20)
+
+
+def test_more_steps_simulate_only_the_new_ones_and_the_check(days):
+    model(step=f"{LOGGED}; print(self.day, file=open('days.txt', 'a'))")
+    options = ("checkpoint.every=50", "experiment.name=a", "check_seed=true")
+    run("m.py:M", *options, "simulation.steps=200")
+    days()
+    (record,) = run("m.py:M", *options, "simulation.steps=400").findings.records
+    assert days() == list(range(198, 401))
+    assert Path("days.txt").read_text().split() == [str(day) for day in range(1, 401)]
+    assert record.details["reproducible"]
+    (shorter,) = run("m.py:M", "simulation.steps=100").findings.records
+    assert call("replay", record.run_id).code == 0
+    assert (record.metrics["x"], shorter.metrics["x"]) == (by_hand(400), by_hand(100))
+
+
+def test_short_runs_take_no_snapshots_and_can_grow_all_the_same():
+    model(step="self.running = self.day < 17")
+    for steps in (10, 20, 30):
+        outcome = run(
+            "m.py:M", "experiment.name=a", f"simulation.steps={steps}", "validation.mode=strict"
+        )
+        assert outcome.state == "finished"
+    assert not list(Path("workspace").glob("checkpoints/*"))
+    assert outcome.findings.records[0].metrics["x"] == by_hand(17)
+    for option, n_checkpoints in (("checkpoints=null", 3), ("checkpoints=false", 0)):
+        segments = list(simulate(first_run("m.py:M", *EVERY, "simulation.steps=30", option)))
+        assert sum(each.checkpoint is not None for each in segments) == n_checkpoints
+        assert heads(outcome) == {segments[-1].run_key: segments[-1].head.hex()}
+
+
+def test_model_that_ignores_its_seed_is_simulated_anew_for_more_steps():
+    model(step="self.x += random.Random().random()")
+    for steps in (5, 10):
+        options = (f"simulation.steps={steps}", "check_seed=true", "validation.mode=strict")
+        assert run("m.py:M", *options).state == "finished"
+
+
+@pytest.mark.parametrize("fault", ["altered", "swapped", "foreign"])
+def test_snapshot_without_its_signature_is_never_loaded(fault, days, tmp_path, monkeypatch):
+    model(step=LOGGED)
+    options = (*EVERY, "experiment.replicates=2")
+    run("m.py:M", *options, "simulation.steps=5")
+    assert (tmp_path / "state/quorumlab/checkpoint.key").stat().st_mode & 0o777 == 0o600
+    with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
+        rows = ledger.execute(
+            "SELECT run, name, first_byte, n_bytes FROM checkpointfile"
+        ).fetchall()
+        stored = [
+            Path("workspace/checkpoints", name).read_bytes()[at : at + n] for _, name, at, n in rows
+        ]
+        if fault == "foreign":
+            monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "other user"))
+        elif fault == "swapped":
+            stored.reverse()
+        else:
+            stored = [each[:999] + bytes([each[999] ^ 1]) + each[1000:] for each in stored]
+        for (number, *_), content in zip(rows, stored, strict=True):
+            name = f"{number:024}-5-1.ckpt"
+            Path("workspace/checkpoints", name).write_bytes(content)
+            ledger.execute(
+                "UPDATE checkpointfile SET name = ?, first_byte = 0, n_bytes = ?, sha256 = ? WHERE run = ?",
+                (name, len(content), hashlib.sha256(content).hexdigest(), number),
+            )
+    days()
+    listener = OutcomeListener()
+    outcome = run("m.py:M", *options, "simulation.steps=10", listener=listener)
+    assert days() == [*range(1, 11)] * 2
+    assert "starts over" in listener.warnings[0]
+    assert outcome.findings.records[0].metrics["x"] == by_hand(10)
+
+
+def test_status_shows_where_a_killed_run_resumes(days):
+    model(
+        step=f"{LOGGED}; self.day == 26 and os.path.getsize(os.environ['DAYS']) > 30 and os.kill(os.getpid(), 9)"
+    )
+    assert run("m.py:M", *EVERY, "simulation.steps=40").state == "failed"
+    days()
+    assert "step 25" in call("status", "a").out
+    assert call("resume", "a").code == 0
+    assert days() == list(range(23, 41))
+
+
+def test_function_has_no_time_limit_and_says_that_it_has_no_checkpoints():
+    write({"m.py": "def f(): return 1"})
+    spec = first_run("m.py:f", *EVERY)
+    assert spec.max_seconds == float("inf")
+    assert "checkpoint.every needs a class" in next(simulate(spec)).details["warnings"][0]
