@@ -38,6 +38,7 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.workspace import Workspace, write_whole
 
 REPORT = "clean-up.json"
@@ -158,12 +159,24 @@ def find_removals(
     found = [
         _file_removal("checkpoints without a row in the ledger", garbage),
         Removal(finished, len(prunable), sum(checkpoint.n_bytes for checkpoint in prunable), drop),
+        _file_removal("versions of models without an experiment", _unused_versions(ledger)),
         _file_removal("unfinished files", unfinished_files(workspace)),
     ]
     derived = _old_derived_files(workspace, ledger, retention, sum(r.n_bytes for r in found))
     what = f"plots and tables older than {retention.keep_days:g} days (resume regenerates them)"
     found += [_file_removal(what, derived), *database_removals(ledger)]
     return [removal for removal in found if removal.n]
+
+
+def _unused_versions(ledger: Ledger) -> list[Path]:
+    """Return the stored files of projects that no experiment has, or may be about to register."""
+    settings = [
+        values
+        for experiment in ledger.experiments()
+        for values in (experiment.config, *(point["settings"] for point in experiment.points))
+    ]
+    used = {values["frozen"] for values in settings if values.get("frozen")}
+    return VersionStore(ledger.workspace).unused(used, before=time.time() - HOUR)
 
 
 def _file_removal(what: str, files: Sequence[Path]) -> Removal:

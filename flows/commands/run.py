@@ -140,7 +140,7 @@ def resume_experiment(workspace: Path, name: str, console: Console | None = None
     if is_over and all(row.has_result for row in rows):
         expect_finished(show_report(name, config, console))
     else:
-        launch_experiment(*stored_experiment(workspace, name), console=console)
+        launch_experiment(*_renewed(*stored_experiment(workspace, name)), console=console)
 
 
 def _renewed(config: ExperimentConfig, points: list[Point]) -> tuple[ExperimentConfig, list[Point]]:

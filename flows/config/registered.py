@@ -25,8 +25,16 @@ from quorumlab.sim_core.runs.plan import Point
 LOG = logging.getLogger("quorumlab.experiment")
 WORD = r"^[A-Za-z0-9 _.-]{0,100}$"
 """The text that a form may give to a parameter without choices."""
-FROM_FORMS = {"parameters", "simulation", "checkpoints", "code", "frozen"}
-"""Other settings of a model name code or files. The version (`code`, `frozen`) is checked apart."""
+FROM_FORMS = {
+    "parameters",
+    "simulation",
+    "checkpoints",
+    "code",
+    "frozen",
+    "extendable",
+    "workspace",
+}
+"""Other settings of a model name code or files. The version and the workspace are checked apart."""
 
 
 @dataclass(frozen=True)

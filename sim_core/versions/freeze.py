@@ -41,7 +41,7 @@ NO_INPUTS = GitIgnoreSpec.from_lines(
 """Files that count only if the model names or opens them. Matched in lower case."""
 STUDY_FILES = {
     ".py": re.compile(rb"^(import|from) quorumlab\b", re.MULTILINE),
-    ".yaml": re.compile(rb"^model: external\b|^ *- /?(model/)?external\b", re.MULTILINE),
+    ".yaml": re.compile(rb"^(program|points):|\bquorumlab\b", re.MULTILINE),
 }
 """What shows that a file starts experiments or registers a model."""
 
@@ -170,7 +170,8 @@ def _is_usual_input(path: Path, root: Path) -> bool:
     """Return whether a file counts although the code does not name it."""
     if NO_INPUTS.match_file(str(path.relative_to(root)).lower()) or is_redirected_output(path):
         return False
-    sign = STUDY_FILES.get(path.suffix)
+    is_candidate = path.suffix == ".py" or path.is_relative_to(root / "conf")
+    sign = STUDY_FILES.get(path.suffix) if is_candidate else None
     return sign is None or not sign.search(path.read_bytes())
 
 

@@ -87,16 +87,15 @@ class VersionStore:
             if folder != self.folder:
                 write_whole(folder / f"{frozen}.inputs", json.dumps(self.expected(frozen)))
 
-    def unused(self, frozen_ids: Iterable[str]) -> list[Path]:
-        """Return the records and contents that none of these versions needs.
-
-        Raises:
-            WorkspaceError: one of them is missing or damaged.
-        """
-        needed: set[str] = set()
-        for frozen in set(frozen_ids):
-            needed |= {frozen, *(file.sha256 for file in self.version(frozen).files.values())}
+    def unused(self, frozen_ids: set[str], before: float) -> list[Path]:
+        """Return the files that none of these versions needs, nor one that was saved since a time."""
         stored = (*self.folder.glob("*.*"), *self.folder.glob("files/*"))
+        needed = frozen_ids | {path.stem for path in stored if path.stat().st_mtime >= before}
+        try:
+            for record in [path for path in self.folder.glob("*.json") if path.stem in needed]:
+                needed |= {file.sha256 for file in self.version(record.stem).files.values()}
+        except WorkspaceError:  # a damaged record may need any of them
+            return []
         return [path for path in stored if path.stem not in needed]
 
     def root_of(self, version: Version) -> Path:

@@ -62,6 +62,17 @@ def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
     return version
 
 
+def moved_program(program: str, workspace: Path) -> str:
+    """Return a stored program. If its file is gone, look for it beside the workspace, then here."""
+    location, name = parts_of(program) or ("", "")
+    if not location.endswith(".py") or Path(location).exists():
+        return program
+    parts = Path(location).parts
+    folders = workspace.parent, project_folder()
+    places = (folder.joinpath(*parts[n:]) for n in range(1, len(parts)) for folder in folders)
+    return next((f"{place}:{name}" for place in places if place.is_file()), program)
+
+
 def _explore(program: str, start: Path) -> tuple[Path, Mentions]:
     """Return the folder to freeze, and what the model's code refers to."""
     if (parts := parts_of(program)) is None:

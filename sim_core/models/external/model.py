@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -12,6 +13,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.frozen import (
     SOURCE_KEYS,
     expect_unchanged,
+    moved_program,
     save_versions,
     todays_version,
 )
@@ -95,7 +97,10 @@ class External(Model):
         """Freeze today's project for an experiment that was stored without a version."""
         if values["frozen"]:
             return values
-        return self.complete(values | {"checkpoints": values["checkpoints"] or None})
+        program = moved_program(values["program"], Path(values["workspace"]))
+        return self.complete(
+            values | {"program": program, "checkpoints": values["checkpoints"] or None}
+        )
 
     def prepare(self, points: Sequence[ExternalSettings]) -> None:
         """Store the frozen project, and make sure that checkpoints can be signed."""

@@ -85,6 +85,11 @@ class Host:
             found = process.description["libraries"]
         except ModelFailed as error:
             raise ModelFailed(self.explained(error)) from error
+        process.description |= {
+            key: self._portable(value)
+            for key, value in process.description.items()
+            if key != "known"
+        }
         now = {name: found.get(name, was) for name, was in version.libraries.items()}
         if changes := library_differences(version.libraries, now):
             process.close()
@@ -93,6 +98,18 @@ class Host:
                 f"{listed(changes)}. Install those versions, or start anew with quorumlab run"
             )
         return process
+
+    def _portable(self, value: Any) -> Any:
+        """Return defaults that are the same in every copy, also if they were made from `__file__`."""
+        if isinstance(value, dict):
+            return {key: self._portable(part) for key, part in value.items()}
+        if isinstance(value, list):
+            return [self._portable(part) for part in value]
+        if not isinstance(value, str):
+            return value
+        if value.startswith(str(self.checkout.top)):
+            return os.path.relpath(value, self.checkout.cwd)
+        return self.checkout.as_original(value)
 
     def _program_in_copy(self) -> str:
         version, parts = self.checkout.version, parts_of(self.program)

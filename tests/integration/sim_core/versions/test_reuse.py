@@ -32,6 +32,7 @@ def as_in_a_new_process():
         ("m.py:f", "def f():\n from rules import tax\n return tax.RATE", "rules/tax.py"),
         ("m.py:f", "def f(name='policy'): return __import__(name).RATE", "policy.py"),
         ("m.py:f", READ, "rate.csv"),
+        ("m.py:f", READ.replace("'rate.csv'", "__file__ + '.csv'"), "m.py.csv"),
         ("m.py:f", "def f(): return int(open('gnp.pam'[::-1]).read())", "map.png"),
         ("m.py:f", "def f(): return int(open('a/..'[::-1]).read())", "../a"),
         (
@@ -244,6 +245,7 @@ def test_library_that_is_imported_late_counts(tmp_path, monkeypatch):
     (record,) = run("m.py:f").findings.records
     shutil.move("../site-packages/lib-1.0.dist-info", "../site-packages/lib-2.0.dist-info")
     assert "lib 1.0 -> 2.0" in command("m.py:f").out
+    as_in_a_new_process()
     assert "lib 1.0 -> 2.0" in call("replay", record.run_id, columns=400).err
 
 

@@ -16,6 +16,9 @@ from tests.projects import first_run, run, write
 
 MODEL = """
 import functools, itertools, os, pathlib, random
+def log(day, path):
+    with open(path, 'a') as file:
+        print(day, file=file)
 {top}
 class M:
     def __init__(self, seed=None):
@@ -29,7 +32,7 @@ class M:
         return {{"x": self.x, **({{"late": 1}} if self.day > 12 else {{}})}}
     {more}
 """
-LOGGED = "print(self.day, file=open(os.environ['DAYS'], 'a'))"
+LOGGED = "log(self.day, os.environ['DAYS'])"
 EVERY = ("checkpoint.every=5", "experiment.name=a")
 
 
@@ -160,7 +163,7 @@ def test_each_resume_is_checked_although_the_first_snapshot_held():
 
 
 def test_more_steps_simulate_only_the_new_ones_and_the_check(days):
-    model(step=f"{LOGGED}; print(self.day, file=open('days.txt', 'a'))")
+    model(step=f"{LOGGED}; log(self.day, 'days.txt')")
     options = ("checkpoint.every=50", "experiment.name=a", "check_seed=true")
     run("m.py:M", *options, "simulation.steps=200")
     days()
