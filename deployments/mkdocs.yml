@@ -112,6 +112,7 @@ nav:
       - guides/mlflow.md
       - guides/monitoring.md
       - guides/deploy.md
+      - guides/upgrade.md
       - guides/troubleshooting.md
   - Reference:
       - reference/capabilities.md

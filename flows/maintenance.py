@@ -13,6 +13,7 @@ from quorumlab.flows.commands.inspect import replay_run
 from quorumlab.flows.commands.reconcile import reconcile_workspace
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import workspace_folder
+from quorumlab.sim_core.compat.commands import cases_of_suite
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.workspace import Workspace
 
@@ -28,22 +29,32 @@ CANARY = (
 
 
 @flow(name="benchmark", persist_result=False)
-def benchmark(repeat: Annotated[int, Field(ge=1, le=100)] = 5) -> None:
+def benchmark(
+    repeat: Annotated[int, Field(ge=1, le=100)] = 5,
+    suite: Annotated[str, Field(pattern=r"^[a-z]{0,20}$")] | None = None,
+    threshold: Annotated[float, Field(ge=0, le=5)] = 0.2,
+    baseline: Annotated[str, Field(pattern=r"^([A-Za-z0-9][\w+-]{0,99}(\.json)?)?$")] | None = None,
+) -> None:
     """Measure the speed of quorumlab, and fail if it has become slower.
-
-    The baseline is the latest report in WORKSPACE/benchmarks.
 
     Args:
         repeat: Samples of each case, from 1 to 100.
+        suite: Measure only a part: step, run, ledger, orchestration or start.
+        threshold: Smallest slowdown that counts, such as 0.2 for 20 %.
+        baseline: Name of a report in WORKSPACE/benchmarks. By default the latest.
     """
     from quorumlab.flows.commands import benchmark as benchmarks
 
     folder = workspace_folder()
 
     def work(console: Console) -> bool:
-        cases = benchmarks.choose_cases([], None, None)
-        newest = benchmarks.newest_report(folder, cases)
-        return not benchmarks.benchmark(cases, folder, console, repeat=repeat, baseline=newest)
+        cases = benchmarks.choose_cases(cases_of_suite(suite) if suite else [], None, None)
+        before = benchmarks.newest_report(folder, cases)
+        if baseline:
+            before = (folder / benchmarks.FOLDER / baseline).with_suffix(".json")
+        return not benchmarks.benchmark(
+            cases, folder, console, repeat=repeat, baseline=before, threshold=threshold
+        )
 
     run_command("benchmark", work)
 

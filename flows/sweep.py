@@ -96,6 +96,7 @@ def sweep(
     replicates: Replicates | None = None,
     seed: Seed | None = None,
     executor: Executor | None = None,
+    shares_of_liars: Annotated[list[AdversaryShare], MANY] = [],  # noqa: B006
 ) -> None:
     """Run every combination of the values that you choose.
 
@@ -118,6 +119,7 @@ def sweep(
         replicates: Runs per point, from 1 to 1,000.
         seed: Random seed of the experiment, 0 or greater.
         executor: Backend that executes the runs.
+        shares_of_liars: Old name of the adversary shares. Leave it empty.
     """
     lists: dict[str, Sequence[object]] = {
         "detector": detectors,
@@ -125,7 +127,7 @@ def sweep(
         "dissemination": disseminations,
         "consensus": consensus_rules,
         "adversary": adversaries,
-        "adversary.share": adversary_shares,
+        "adversary.share": [*adversary_shares, *shares_of_liars],
         "simulation.nodes": nodes,
     }
     single: dict[str, object] = {

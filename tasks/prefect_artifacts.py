@@ -15,11 +15,11 @@ from prefect.artifacts import (
     update_progress_artifact,
 )
 
-from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.sim_core.analysis.comparison.formatting import probability
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.results import ExperimentResults, in_words, shown_metrics
+from quorumlab.sim_core.analysis.results import ExperimentResults, in_words
 from quorumlab.sim_core.errors import PrefectUnseen
+from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
 
 LOG = logging.getLogger("quorumlab")
@@ -71,7 +71,9 @@ class ProgressArtifact:
 def show_results(name: str, findings: ExperimentResults, comparison: Report | None = None) -> None:
     """Create tables of means and of verdicts, and a list of runs without a result."""
     create_table_artifact(
-        _as_markdown(result_rows(findings)), key="results", description=f"{name}: means with 95 % intervals"
+        _as_markdown(result_rows(findings)),
+        key="results",
+        description=f"{name}: means with 95 % intervals",
     )
     if comparison is not None:
         create_table_artifact(

@@ -16,6 +16,12 @@ from quorumlab.dashboard import (
 )
 from quorumlab.dashboard.components import show_controls
 
+
+def show_start() -> None:
+    """Answer bookmarks of a page that the first release had."""
+    st.info("Start experiments from the forms in Prefect. `quorumlab up` prints its address.")
+
+
 PAGES = (
     st.Page(page_live.show, title="Live", icon=":material/monitoring:", url_path="live", default=True),
     st.Page(page_network.show, title="Network", icon=":material/hub:", url_path="network"),
@@ -23,6 +29,7 @@ PAGES = (
     st.Page(page_compare.show, title="Compare", icon=":material/balance:", url_path="compare"),
     st.Page(page_benchmarks.show, title="Benchmarks", icon=":material/speed:", url_path="benchmarks"),
     st.Page(page_advice.show, title="Advice", icon=":material/lightbulb:", url_path="advice"),
+    st.Page(show_start, title="Start", url_path="start", visibility="hidden"),
 )  # fmt: skip
 
 ICON = Path(__file__).with_name("icon.svg")  # Streamlit loads its own icons from the internet

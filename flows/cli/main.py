@@ -18,6 +18,7 @@ from quorumlab.flows.cli.data import data_app
 from quorumlab.flows.cli.library_errors import describe
 from quorumlab.flows.environment import leave, prepare_process
 from quorumlab.flows.extras import explain_missing_extra
+from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
 
 MODULES = (experiments, results, services)
@@ -39,7 +40,7 @@ def main() -> None:
     try:
         prepare_process()
         with explain_missing_extra("this command"):
-            code = app(args=arguments, standalone_mode=False)
+            code = app(args=translate_arguments(arguments), standalone_mode=False)
         if code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt
     except TyperException as error:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Literal
 
 import typer
 from rich.console import Console
@@ -18,6 +18,21 @@ PANEL = "Services and workspace"
 MEASURING = "Performance"
 
 
+def _share(text: str) -> float:
+    share = float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
+    if not 0 <= share <= 5:
+        raise typer.BadParameter("expected a share such as 20% or 0.2")
+    return share
+
+
+def _sizes(text: str) -> list[int]:
+    if not all(part.strip().isdecimal() and int(part) >= 2 for part in text.split(",")):
+        raise UserError(
+            f"--agents {text}: expected numbers of nodes from 2 on, such as 50 or 10,20"
+        )
+    return [int(part) for part in text.split(",")]
+
+
 @app.command(rich_help_panel=MEASURING)
 def benchmark(
     names: Annotated[
@@ -28,8 +43,22 @@ def benchmark(
     ] = None,
     baseline: Annotated[Path | None, Option(help="Earlier .json file to compare with.")] = None,
     repeat: Annotated[int, Option(min=1, help="Samples of each case.")] = 5,
-    agents: Annotated[int | None, Option(min=2, help="Measure a run of N nodes instead.")] = None,
-    steps: Annotated[int | None, Option(min=1, help="Number of steps in that run.")] = None,
+    agents: Annotated[
+        str | None, Option(metavar="N,...", help="Measure runs of N nodes instead.")
+    ] = None,
+    steps: Annotated[int | None, Option(min=1, help="Number of steps in those runs.")] = None,
+    threshold: Annotated[
+        float | None,
+        Option(parser=_share, metavar="SHARE", help="Smallest slowdown that counts. Default: 20%."),
+    ] = None,
+    compare: Annotated[
+        tuple[Path, Path] | None, Option(metavar="OLD NEW", help="Only compare two .json files.")
+    ] = None,
+    trend: Annotated[bool, Option("--trend", help="Only show earlier results.")] = False,
+    tracking: Annotated[
+        Literal["mlflow_local", "mlflow_server", "off"] | None,
+        Option(metavar="KIND", help="mlflow_local, mlflow_server or off."),
+    ] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Measure the speed of quorumlab on this machine.
@@ -38,10 +67,27 @@ def benchmark(
     """
     from quorumlab.flows.commands import benchmark as benchmarks
 
-    cases = benchmarks.choose_cases(names or [], agents, steps)
-    regressed = benchmarks.benchmark(
-        cases, workspace, Console(), repeat=repeat, output=output, baseline=baseline
-    )
+    if trend:
+        benchmarks.show_trends(workspace, names or [], Console())
+        return
+    threshold = benchmarks.REGRESSION if threshold is None else threshold
+    if compare:
+        report = benchmarks.read_report(compare[1])
+        before = benchmarks.read_baseline(compare[0], benchmarks.cases_of(report))
+        regressed = benchmarks.show_report(report, Console(), before=before, threshold=threshold)
+    else:
+        sizes = _sizes(agents) if agents else [None]
+        cases = [case for n in sizes for case in benchmarks.choose_cases(names or [], n, steps)]
+        regressed = benchmarks.benchmark(
+            cases,
+            workspace,
+            Console(),
+            repeat=repeat,
+            output=output,
+            baseline=baseline,
+            threshold=threshold,
+            tracking=tracking,
+        )
     if regressed:
         raise typer.Exit(1)
 

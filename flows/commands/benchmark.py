@@ -12,7 +12,7 @@ import sys
 import tempfile
 import time
 from collections import defaultdict, deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -258,6 +258,21 @@ def read_report(path: Path) -> dict[str, Any]:
     return report
 
 
+def read_baseline(path: Path, names: Collection[str]) -> dict[str, Any]:
+    """Return a report to compare these cases with.
+
+    Raises:
+        DataError: the file is not a report of any of them.
+    """
+    before = read_report(path)
+    if cases_of(before).isdisjoint(names):
+        known = ", ".join(sorted(cases_of(before))) or "a suite that was measured in another way"
+        raise DataError(
+            f"{path}: no results for {', '.join(names)}, only for {known}. Measure the same cases"
+        )
+    return before
+
+
 def newest_report(workspace: Path, cases: Sequence[Case]) -> Path | None:
     """Return the newest report that includes any of these cases."""
     names, files = {case.name for case in cases}, (workspace / FOLDER).glob("*.json")
@@ -265,8 +280,8 @@ def newest_report(workspace: Path, cases: Sequence[Case]) -> Path | None:
 
 
 def cases_of(report: Mapping[str, Any]) -> set[str]:
-    """Return the names of the cases in a report."""
-    return {row["name"] for row in report["results"]}
+    """Return the names of the cases in a report. Those of the first release's suites are not today's."""
+    return set() if "suite" in report else {row["name"] for row in report["results"]}
 
 
 def write_report(report: Mapping[str, Any], path: Path) -> None:
@@ -278,11 +293,13 @@ def write_report(report: Mapping[str, Any], path: Path) -> None:
         write_whole(path, json.dumps(report, indent=1) + "\n")
 
 
-def changes(before: Mapping[str, Any], report: Mapping[str, Any]) -> dict[str, tuple[float, bool]]:
+def changes(
+    before: Mapping[str, Any], report: Mapping[str, Any], threshold: float = REGRESSION
+) -> dict[str, tuple[float, bool]]:
     """Return each case's slowdown (0.1 for 10 %) and whether it is a regression.
 
     Ratios are compared where there are any, since they do not depend on the machine. A regression is
-    worse by more than 20 %, and significant (Mann-Whitney).
+    worse by more than the threshold, and significant (Mann-Whitney).
     """
     from scipy import stats
 
@@ -294,7 +311,7 @@ def changes(before: Mapping[str, Any], report: Mapping[str, Any]) -> dict[str, t
     for name in [name for name in new if name in old and not name.startswith("draw_")]:
         p = stats.mannwhitneyu(new[name], old[name], alternative="greater").pvalue
         change = float(np.median(new[name]) / np.median(old[name])) - 1
-        found[name] = (change, bool(change > REGRESSION and p < ALPHA))
+        found[name] = (change, bool(change > threshold and p < ALPHA))
     return found
 
 
@@ -317,7 +334,7 @@ def trend(medians: Sequence[float]) -> str:
 
 def history(workspace: Path) -> list[dict[str, Any]]:
     """Return the reports in a workspace, oldest first."""
-    return [read_report(path) for path in sorted((workspace / FOLDER).glob("*.json"))]
+    return list(filter(cases_of, map(read_report, sorted((workspace / FOLDER).glob("*.json")))))
 
 
 def benchmark(
@@ -328,6 +345,8 @@ def benchmark(
     repeat: int = 5,
     output: Path | None = None,
     baseline: Path | None = None,
+    threshold: float = REGRESSION,
+    tracking: str | None = None,
 ) -> list[str]:
     """Run benchmarks, print and save the results, and return the cases that failed or regressed.
 
@@ -339,40 +358,63 @@ def benchmark(
         QuorumlabError: a measured program fails each time.
     """
     prepare_environment(workspace)
-    before = None if baseline is None else read_report(baseline)
-    if before is not None and cases_of(before).isdisjoint(names := [case.name for case in cases]):
-        known = ", ".join(sorted(cases_of(before)))
-        raise DataError(
-            f"{baseline}: no results for {', '.join(names)}, only for {known}. Measure the same cases"
-        )
-    medians = defaultdict(list)
-    for row in (row for earlier in history(workspace) for row in earlier["results"]):
-        medians[row["name"]].append(row["median"])
+    before = None if baseline is None else read_baseline(baseline, [case.name for case in cases])
+    earlier = history(workspace)
     report = measure(cases, repeat=repeat, console=console)
     file = workspace / FOLDER / f"{report['at'].replace(':', '')}.json"
     for path in filter(None, (file, output)):
         write_report(report, path)
-    found = {} if before is None else changes(before, report)
+    regressed = show_report(report, console, before=before, earlier=earlier, threshold=threshold)
+    if tracking != "off":
+        _publish(report, file, workspace.absolute(), console, tracking)
+    failed = [row["name"] for row in report["results"] if row["success_rate"] < 1]
+    return failed + regressed
+
+
+def show_report(
+    report: Mapping[str, Any],
+    console: Console,
+    *,
+    before: Mapping[str, Any] | None = None,
+    earlier: Sequence[Mapping[str, Any]] = (),
+    threshold: float = REGRESSION,
+) -> list[str]:
+    """Print a report with its changes since `before` and its trends; return the cases that regressed."""
+    medians = defaultdict(list)
+    for row in (row for each in earlier for row in each["results"]):
+        medians[row["name"]].append(row["median"])
+    found = {} if before is None else changes(before, report, threshold)
     table = Table("case", "median", "p95", "unit", "ratio", "change", "trend", box=SIMPLE_HEAD)
     for row in report["results"]:
         name, ratio = row["name"], row.get("ratio", {"median": None})["median"]
         figures = (f"{row['median']:.3g}", f"{row['p95']:.3g}", row["unit"])
         change, regressed = found.get(name, (None, False))
         note = " regression" if regressed else " (not significant)"
-        shown = "" if change is None else f"{change:+.0%}{note * (change > REGRESSION)}"
+        shown = "" if change is None else f"{change:+.0%}{note * (change > threshold)}"
         direction = trend([*medians[name], row["median"]])
         table.add_row(name, *figures, f"{ratio:.2f}" if ratio else "", shown, direction)
     console.print(table)
-    _publish(report, file, workspace.absolute(), console)
-    failed = [row["name"] for row in report["results"] if row["success_rate"] < 1]
-    return failed + [name for name, (_, is_regression) in found.items() if is_regression]
+    return [name for name, (_, is_regression) in found.items() if is_regression]
 
 
-def _publish(report: Mapping[str, Any], file: Path, workspace: Path, console: Console) -> None:
+def show_trends(workspace: Path, names: Sequence[str], console: Console) -> None:
+    """Print the latest figures and the trend of the named cases, or of all."""
+    rows = [row for each in history(workspace) for row in each["results"]]
+    latest = {row["name"]: row for row in rows if not names or row["name"] in names}
+    if not latest:
+        console.print(f"{workspace / FOLDER} has no such reports yet", markup=False)
+        return
+    earlier = [row for row in rows if row is not latest.get(row["name"])]
+    show_report({"results": latest.values()}, console, earlier=[{"results": earlier}])
+
+
+def _publish(
+    report: Mapping[str, Any], file: Path, workspace: Path, console: Console, tracking: str | None
+) -> None:
     """Log the report to the MLflow experiment `benchmarks`, if MLflow is available."""
     kind = "mlflow_server" if os.environ.get("MLFLOW_TRACKING_URI") else "mlflow_local"
     try:
-        with mlflow_client(TrackingConfig(kind=kind), workspace) as client:
+        with mlflow_client(TrackingConfig(kind=tracking or kind), workspace) as client:
             number = find_experiment(client, FOLDER, workspace)
             run = client.create_run(number, run_name=report["at"]).info.run_id
             for row in report["results"]:

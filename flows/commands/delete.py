@@ -17,7 +17,12 @@ from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.experiment_locks import FOLDER, is_at_work
-from quorumlab.sim_core.ledger.retention import delete_experiment, footprint, own_run_keys, revoke_claims
+from quorumlab.sim_core.ledger.retention import (
+    delete_experiment,
+    footprint,
+    own_run_keys,
+    revoke_claims,
+)
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder

@@ -15,6 +15,7 @@ from rich.console import Console
 from rich.progress import track
 
 from quorumlab.sim_core.analysis.results import collect_results, runs_frame
+from quorumlab.sim_core.compat.files import with_digest_columns
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -23,14 +24,21 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, entry_table
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.run_row import RunRow
-from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:
     from sqlalchemy import Table
 
-COPIED = ("summary.json", "config.yaml", "comparison.json", "validation.json", "resources.jsonl")
+COPIED = (
+    "summary.json",
+    "config.yaml",
+    "comparison.json",
+    "validation.json",
+    "resources.jsonl",
+    "resources.parquet",
+)
 
 
 def export_experiment(folder: Path, name: str, target: Path, console: Console) -> None:
@@ -60,7 +68,9 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
                 write_whole(target / "run_files" / run.run_key / file, path.read_bytes())
         tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
         for kind in track(tables, "ledger", console=console, transient=True):
-            _write_table(ledger, runs, tables[kind], target / "ledger" / f"{kind}.parquet")
+            path = target / "ledger" / f"{kind}.parquet"
+            has_parts = (config.model, kind) == ("network", "block")
+            _write_table(ledger, runs, tables[kind], path, split_digests=has_parts)
     files = sorted(path for path in target.rglob("*") if path.is_file())
     digests = {str(path.relative_to(target)): _sha256(path) for path in files}
     manifest = {"experiment": name, "quorumlab": version("quorumlab"), "files": digests}
@@ -70,7 +80,9 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     console.print(f"{name}: {len(files)} files, {megabytes:,.1f} MB, in {target}", soft_wrap=True)
 
 
-def _write_table(ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Path) -> None:
+def _write_table(
+    ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Path, *, split_digests: bool
+) -> None:
     """Write the rows of all runs up to the experiment's horizon, with run keys in place of numbers."""
     import pyarrow as pa
     import pyarrow.parquet as pq
@@ -78,14 +90,19 @@ def _write_table(ledger: Ledger, runs: Sequence[RunRow], table: Table, path: Pat
     kinds = {int: pa.int64(), float: pa.float64(), bytes: pa.binary(), str: pa.string()}
     columns = [(column.name, kinds[column.type.python_type]) for column in [*table.columns][1:]]
     schema = pa.schema([("run_id", pa.string()), *columns])
-    with pq.ParquetWriter(path, schema, compression="zstd") as writer:
+
+    def batch_of(rows: Sequence[tuple[object, ...]]) -> pa.RecordBatch:
+        values = zip(*rows, strict=True) if rows else [()] * len(schema)
+        arrays = [pa.array(v, f.type) for v, f in zip(values, schema, strict=True)]
+        batch = pa.RecordBatch.from_arrays(arrays, schema=schema)
+        return with_digest_columns(batch) if split_digests else batch
+
+    with pq.ParquetWriter(path, batch_of([]).schema, compression="zstd") as writer:
         for run in runs:
             end = run.horizon if run.steps > 1 else math.inf  # one step may have long series
             for rows in stream_entries(ledger, run.id, table.name):  # one batch at a time
                 within = [(run.run_key, *row[1:]) for row in rows if row[1] < end]
-                values = zip(*within, strict=True) if within else [()] * len(schema)
-                arrays = [pa.array(v, f.type) for v, f in zip(values, schema, strict=True)]
-                writer.write_batch(pa.RecordBatch.from_arrays(arrays, schema=schema))
+                writer.write_batch(batch_of(within))
 
 
 def _sha256(file: Path) -> str:

@@ -45,7 +45,7 @@ REMOVED = [f"{section}.{name}" for section, names in _REMOVED.items() for name i
 """Keys that tuned how work was done. They are accepted and have no effect."""
 REMOVED_SECTIONS = ("cache", "cost")
 """Only the built-in model had them. Other models may use these names for their own settings."""
-NOT_IN_CONF = (*RENAMED, *REMOVED, "optimise.direction", "experiment.title")
+NOT_IN_CONF = (*RENAMED, *REMOVED, "optimise.direction", "optimise.choices", "experiment.title")
 DIRECTIONS = {"maximise": "higher", "minimise": "lower"}
 
 

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping
 from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, field_validator
 
-import re
-from collections.abc import Mapping
 from quorumlab.sim_core.metrics.expressions import NUMBER
-from quorumlab.sim_core.metrics.meanings import directed
-from quorumlab.sim_core.metrics.meanings import Direction, Metric
+from quorumlab.sim_core.metrics.meanings import Direction, Metric, directed
 from quorumlab.sim_core.schema import Frozen
 
 CONSTRAINT = re.compile(rf"\s*(\S.*?)\s*(<=|>=)\s*({NUMBER})\s*")

@@ -8,6 +8,7 @@ from enum import StrEnum
 from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
+
 from quorumlab.sim_core.metrics.expressions import Expression, parse_expression
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESERVED, RESOURCES
 

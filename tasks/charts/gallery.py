@@ -12,17 +12,16 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.curves import CARRIED, curves_of, series_behind
-from quorumlab.sim_core.escaping import for_file
-from quorumlab.sim_core.metrics.names import COLUMNS
-from quorumlab.tasks.charts.points import values_of
 from quorumlab.sim_core.analysis.comparison.factors import PointResult
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
+from quorumlab.sim_core.analysis.curves import CARRIED, curves_of, series_behind
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names, meanings_of
-from quorumlab.tasks.charts.points import effects, intervals, over_factors
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.escaping import for_file
+from quorumlab.sim_core.metrics.names import COLUMNS
+from quorumlab.tasks.charts.points import effects, intervals, over_factors, values_of
 from quorumlab.tasks.charts.theme import (
     BLUE,
     GREEN,
@@ -109,7 +108,9 @@ def _labels_to_plot(points: Sequence[PointResult], report: Report | None) -> lis
     return [label for label in labels if label in chosen]
 
 
-def step_curves(steps: pd.DataFrame, metric: str, records: Sequence[RunRecord], n_points: int) -> alt.TopLevelMixin | None:
+def step_curves(
+    steps: pd.DataFrame, metric: str, records: Sequence[RunRecord], n_points: int
+) -> alt.TopLevelMixin | None:
     """Plot a metric over steps, one curve per point. Return None if there is too little data.
 
     `steps` comes from `steps_frame` and may cover only some of the `n_points` points.
@@ -130,7 +131,9 @@ def step_curves(steps: pd.DataFrame, metric: str, records: Sequence[RunRecord], 
     band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
     line = base.mark_line().encode(alt.Y("mean:Q"))
     few = f"; {len(labels)} of {n_points} points" if len(labels) < n_points else ""
-    title = heading(label, means, f"mean with 95 % interval{few}", *([CARRIED] if is_carried else []))
+    title = heading(
+        label, means, f"mean with 95 % interval{few}", *([CARRIED] if is_carried else [])
+    )
     return alt.layer(band, line).properties(width=WIDTH, height=HEIGHT, title=title)
 
 

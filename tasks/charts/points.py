@@ -10,14 +10,12 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.simulation import Metric
-from quorumlab.tasks.charts.theme import drawable
 from quorumlab.sim_core.analysis.comparison.explanations import short_verdict
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.analysis.comparison.formatting import digits_of
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
-from quorumlab.sim_core.simulation import Direction
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.simulation import Direction, Metric
 from quorumlab.tasks.charts.theme import (
     BLUE,
     GREEN,
@@ -27,6 +25,7 @@ from quorumlab.tasks.charts.theme import (
     PALETTE,
     PAPER,
     VERMILLION,
+    drawable,
     heading,
     mean_table,
     metric_label,

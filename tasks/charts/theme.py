@@ -15,8 +15,8 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.escaping import printable
 from quorumlab.sim_core.analysis.results import CONFIDENCE
+from quorumlab.sim_core.escaping import printable
 from quorumlab.sim_core.simulation import Metric
 from quorumlab.sim_core.workspace import write_whole
 

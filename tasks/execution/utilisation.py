@@ -170,6 +170,7 @@ def trace(stays: Sequence[BatchExecution]) -> str:
     events += [
         {
             "ph": "X",
+            "cat": "simulate",
             "name": f"batch {stay.batch}",
             "pid": nodes[stay.place.node],
             "tid": stay.place.pid,
@@ -179,4 +180,4 @@ def trace(stays: Sequence[BatchExecution]) -> str:
         }
         for stay in stays
     ]
-    return json.dumps({"traceEvents": events}, indent=1) + "\n"
+    return json.dumps({"traceEvents": events, "displayTimeUnit": "ms"}, indent=1) + "\n"

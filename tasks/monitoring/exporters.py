@@ -100,7 +100,8 @@ def serving(
         if path == "/health":
             components = health()
             is_ok = set(components.values()) == {"ok"}
-            return _answer(start, {"ok": is_ok, "components": components}, is_ok=is_ok)
+            body = {"ok": is_ok, "status": "ok" if is_ok else "ill", "components": components}
+            return _answer(start, body, is_ok=is_ok)
         if path == "/ready":
             return _answer(start, {"ready": is_ready()}, is_ok=is_ready())
         return metrics(environment, start)

@@ -11,7 +11,7 @@ import logging
 import os
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -58,8 +58,10 @@ class ResourceUsage:
             "driver_rss_megabytes": driver,
             "workers_rss_megabytes": sum(workers),
             "process_tree_processes": float(len(processes)),
+            **_handles(processes),
             "system_memory_usage_megabytes": memory.used / MEGABYTE,
             "system_memory_usage_percentage": 100 * memory.used / memory.total,
+            "disk_usage_megabytes": disk.used / MEGABYTE,
             "disk_usage_percentage": float(disk.percent),
             "disk_available_megabytes": disk.free / MEGABYTE,
             **{name: value - self._first[name] for name, value in _traffic().items()},
@@ -90,6 +92,16 @@ class ResourceUsage:
                 rss = process.memory_info().rss / MEGABYTE
                 found[process] = rss, float(times.user + times.system)
         return found
+
+
+def _handles(processes: Iterable[psutil.Process]) -> dict[str, float]:
+    """Return how many threads and open files the processes have."""
+    threads = files = 0.0
+    for process in processes:
+        with suppress(psutil.Error):  # it has ended
+            threads += process.num_threads()
+            files += process.num_fds()
+    return {"process_tree_threads": threads, "process_tree_open_files": files}
 
 
 def _machine_seconds() -> tuple[float, float]:

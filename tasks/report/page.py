@@ -11,8 +11,6 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.analysis.comparison.differences import POWER
 from quorumlab.sim_core.analysis.comparison.explanations import (
     FIGURES,
@@ -26,7 +24,9 @@ from quorumlab.sim_core.analysis.comparison.factors import PointResult, factors_
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Verdict, most_significant
+from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.results import RunRecord, in_words, shown_metrics
+from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:  # charts are slow to import
@@ -115,7 +115,9 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
         marks=MARKS,
         max_findings=MAX_SENTENCES,
         pictures=pictures,
-        tables=comparisons_of(report) if report else [means_of(subject.points, meanings_of(subject.records))],
+        tables=comparisons_of(report)
+        if report
+        else [means_of(subject.points, meanings_of(subject.records))],
         explanations=[*(explanations(report) if report else ()), *subject.notes],
         gaps=_gaps(subject),
         min_mean=MIN_MEAN,

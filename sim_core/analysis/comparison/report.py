@@ -6,8 +6,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
-from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.analysis.comparison.differences import (
     POWER,
     difference_of,
@@ -29,8 +27,10 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
     needed,
     verdict_of,
 )
+from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.results import metric_names
 from quorumlab.sim_core.messages import expect_known
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.simulation import Metric
 
 ALPHA = 0.05

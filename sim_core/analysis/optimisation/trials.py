@@ -2,20 +2,18 @@
 
 from __future__ import annotations
 
-import re
+import math
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
-import math
-from dataclasses import field
-from quorumlab.sim_core.config.metrics import CONSTRAINT
-from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, interval
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.metrics import CONSTRAINT
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import shown
+from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed
 from quorumlab.sim_core.model_registry import expect_metrics, load_model
 from quorumlab.sim_core.simulation import Direction
 

@@ -2,22 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
 import numpy as np
 from pydantic import model_validator
 
-from collections.abc import Mapping
-from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.plugins import PLUGINS
-from quorumlab.sim_core.network.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import CheckpointMismatch
+from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.models.network.metric_meanings import METRICS
 from quorumlab.sim_core.network.arrays import Ints
-from quorumlab.sim_core.network.entries import ENTRIES, KEPT, digest
+from quorumlab.sim_core.network.entries import ENTRIES, KEPT, METRIC_COUNTS, METRIC_VALUES, digest
 from quorumlab.sim_core.network.settings import InterventionConfig, NetworkConfig
+from quorumlab.sim_core.plugins import PLUGINS
 from quorumlab.sim_core.simulation import (
     Arrays,
     Entries,
@@ -49,7 +47,15 @@ class Network(Model):
 
     name = "network"
     metrics = METRICS
-    series = (*METRIC_COUNTS, *METRIC_VALUES, "precision", "recall", "f1", "mcc", "benign_blocked_share")
+    series = (
+        *METRIC_COUNTS,
+        *METRIC_VALUES,
+        "precision",
+        "recall",
+        "f1",
+        "mcc",
+        "benign_blocked_share",
+    )
     entries = ENTRIES
     experiment = NetworkExperiment
 

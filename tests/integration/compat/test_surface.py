@@ -1,11 +1,14 @@
 """Nothing that a release offered may leave: see `tests/surface`."""
 
+import re
 from pathlib import Path
 
 import pytest
 import yaml
 
 from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.sim_core.compat import finder
+from quorumlab.sim_core.compat.commands import IGNORED
 from tests.inline import call, own_environment
 from tests.surface import record
 
@@ -16,6 +19,21 @@ REQUIRED = {
     "program=null": "program='echo {seed}'",
 }
 """Values for keys that have no default."""
+REMOVED = (
+    "quorumlab laws",
+    "profile --summary",
+    "sim_core.contracts",
+    "bootstrap_low",
+    "bootstrap_high",
+    "queues.publication",
+    "queues.telemetry",
+    "quorumlab_alerts_total",
+    "quorumlab_cache_megabytes",
+    "quorumlab_cache_requests_total",
+    "QUORUMLAB_FAULT",
+    "QUORUMLAB_RUNNER",
+)
+"""What had left with its subsystem before 5c4aa13. Nothing is ever added here."""
 each_release = pytest.mark.parametrize("release", sorted(RELEASES))
 
 
@@ -26,17 +44,27 @@ def lost(release, part, today):
             found.append(name)
         else:
             found += [f"{name} {item}" for item in items if item not in today[name]]
-    return found
+    return [each for each in found if not any(name in each for name in REMOVED)]
+
+
+def test_upgrade_page_lists_what_was_removed():
+    listed = (ROOT / "docs/guides/upgrade.md").read_text().partition("## Removed")[2]
+    assert set(REMOVED) <= set(re.findall("`(.+?)`", listed))
 
 
 @each_release
 def test_commands_and_flags_stay(release):
-    assert lost(release, "commands", record.commands()) == []
+    today = {name: [*flags, "--debug"] for name, flags in record.commands().items()}
+    today["quorumlab benchmark"] += ["--suite", *IGNORED["benchmark"]]  # `main` takes these out
+    today["quorumlab data fetch"] += IGNORED["data"]
+    assert lost(release, "commands", today) == []
 
 
 @each_release
 def test_python_names_keep_their_members_and_parameters(release):
-    today = {name: record.members(name) for name in RELEASES[release]["names"]}
+    finder.install()
+    names = [name for name in RELEASES[release]["names"] if not name.startswith(REMOVED)]
+    today = {name: record.members(name) for name in names}
     assert lost(release, "names", today) == []
 
 

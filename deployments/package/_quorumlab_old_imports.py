@@ -1,0 +1,1 @@
+../../sim_core/compat/finder.py

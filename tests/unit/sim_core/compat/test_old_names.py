@@ -1,0 +1,114 @@
+"""Old keys and flags are translated with a note, or name their replacement."""
+
+import json
+
+import numpy as np
+import pytest
+
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.sim_core.compat.commands import translate_arguments
+from quorumlab.sim_core.compat.keys import upgrade_settings
+from quorumlab.sim_core.compat.modules import spec_of
+from quorumlab.sim_core.compat.notes import note
+from quorumlab.sim_core.compat.plugins import current_adversary, old_base_class
+from quorumlab.sim_core.network.adversaries import Ballot, Colluder
+from quorumlab.sim_core.network.settings.protocol import AdversaryBase, malicious_count
+from quorumlab.sim_core.schema import dump_for_key
+from tests.inline import call
+
+
+def test_renamed_keys_set_the_new_ones_with_one_note_each(capsys):
+    note.cache_clear()
+    old = ["executor.network_shards=2", "ledger.busy_timeout_seconds=7", "profiling.kind=objects"]
+    old += ["checkpoint={every: 3, keep: 9}", "experiment.title=mine", "+study=quickstart"]
+    config, _ = compose_experiment(old)
+    assert (config.executor.partitions, config.ledger.lock_timeout_seconds) == (2, 7)
+    assert (config.profiling.kind, config.checkpoint.every) == ("growth", 3)
+    assert config.experiment.title == "mine"
+    lines = capsys.readouterr().err.splitlines()
+    assert len(lines) == 4
+    assert "quorumlab: note: executor.network_shards is now executor.partitions" in lines
+
+
+def test_study_file_may_have_old_keys(tmp_path, monkeypatch):
+    (tmp_path / "conf/study").mkdir(parents=True)
+    text = "# @package _global_\ncost: {missed: 3}\ncache: {memory_mb: 5}\n"
+    (tmp_path / "conf/study/old.yaml").write_text(text)
+    monkeypatch.chdir(tmp_path)
+    assert compose_experiment(["+study=old"])[0].comparison.cost == {"missed": 3}
+
+
+@pytest.mark.parametrize("more", [{}, {"model": "shop", "experiment": {}}])
+def test_other_models_keep_sections_with_old_names(more):
+    settings = {"cost": {"missed": 3}, "cache": {"memory_mb": 5}, **more}
+    assert upgrade_settings(settings) == settings
+
+
+def test_count_of_a_plug_in_keeps_its_meaning_and_its_run_key():
+    class Repeater(AdversaryBase):
+        count: int = 7
+
+    assert malicious_count(Repeater(), 10) == 2
+    assert dump_for_key(Repeater()) == {"share": 0.2, "count": 7}
+
+
+def test_old_adversary_can_call_its_base_class():
+    class Mine(old_base_class(Colluder)):
+        def ballots(self, opinion, **given):
+            return super().ballots(opinion, **given | {"by_liar": ~given["by_liar"]})
+
+    mask = np.array([True, False])
+    ballots = current_adversary(Mine()).ballots(None, own=mask, by_malicious=mask, uniforms=None)
+    assert ballots.tolist() == [Ballot.REJECT, Ballot.ACCEPT]
+
+
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        ("benchmark --suite ledger --warmup=0 --repeat 2", "benchmark insert query --repeat 2"),
+        ("data fetch --attempts 3 nab --wait 0", "data fetch nab"),
+    ],
+)
+def test_flags_are_translated(old, new):
+    assert translate_arguments(old.split()) == new.split()
+
+
+@pytest.mark.parametrize(
+    ("command", "advice"),
+    [
+        ("laws --replicates 3", "tests/nightly/laws"),
+        ("run +study=laws/gossip", "tests/nightly/laws"),
+        ("benchmark --suite ray", "sweep_300"),
+        ("profile --summary", "WORKSPACE/profiles"),
+        ("optimise optimise.metric=[f1,recall]", "optimise.constraints"),
+        ("run adversary=silent adversary.count=101", "simulation.nodes=100"),
+        ("run checkpoint={keep:1,evry:2}", "evry"),
+    ],
+)
+def test_what_cannot_be_done_says_why(command, advice):
+    done = call(*command.split())
+    assert done.code == 2
+    assert advice in done.err
+
+
+def test_contracts_name_their_replacement():
+    with pytest.raises(ImportError, match="quorumlab verify"):
+        spec_of("sim_core.contracts")
+
+
+def test_benchmark_compares_files_but_not_with_an_old_suite(tmp_path):
+    def report(name, median, **more):
+        row = {
+            "name": "insert",
+            "unit": "ms",
+            "median": median,
+            "p95": median,
+            "samples": [median] * 5,
+        }
+        (tmp_path / name).write_text(json.dumps({"results": [row], **more}))
+        return str(tmp_path / name)
+
+    files = report("a.json", 100), report("b.json", 115)
+    assert call("benchmark", "--compare", *files).code == 0
+    assert call("benchmark", "--compare", *files, "--threshold", "10%").code == 1
+    assert call("benchmark", "--compare", report("old.json", 1, suite="ledger"), files[1]).code == 2
