@@ -68,7 +68,12 @@ def open_workspace(folder: Path) -> Workspace:
             f"workspace {folder} {problem}: {error.strerror}. Set workspace=FOLDER or "
             "QUORUMLAB_WORKSPACE to a writable folder on a local disk"
         ) from error
-    return Workspace(folder)
+    workspace = Workspace(folder)
+    if workspace.database.exists() and not os.access(workspace.database, os.W_OK):
+        raise WorkspaceError(
+            f"{workspace.database} is read-only. Make it writable, or work in a copy of the workspace"
+        )
+    return workspace
 
 
 def existing_workspace(folder: Path) -> Workspace:
@@ -114,7 +119,7 @@ def read_ledger_settings(workspace: Workspace) -> LedgerConfig:
     try:
         stored = upgrade_settings({"ledger": json.loads(path.read_bytes())})
         return PostgresLedger.model_validate(stored["ledger"])
-    except (OSError, ValueError) as error:
+    except (OSError, ValueError, RecursionError) as error:
         reason = describe_validation(error) if isinstance(error, ValidationError) else error
         raise WorkspaceError(
             f"{path} cannot be read: {reason}. Delete it, then run an experiment with "
