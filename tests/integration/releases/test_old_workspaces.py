@@ -1,0 +1,105 @@
+"""What the releases stored opens with its original numbers, in another folder than it was written in."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from statistics import mean
+
+import pandas as pd
+import pytest
+from mlflow import MlflowClient
+
+import quorumlab
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.tasks.mlflow_client import mlflow_client
+from tests.integration.releases.write_workspaces import ORIGIN
+
+MEASURED = {"steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds"}
+ALL = [f"{commit}-{db}" for commit in ("ab4ed16", "5c4aa13") for db in ("sqlite", "postgresql")]
+
+
+def expect_numbers(table: pd.DataFrame, expected: list[dict]) -> None:
+    for found, run in zip(table.to_dict("records"), expected, strict=True):
+        numbers = {k: v for k, v in run["metrics"].items() if v is not None and k not in MEASURED}
+        assert numbers
+        assert {name: found[name] for name in numbers} == pytest.approx(numbers, rel=1e-12)
+
+
+def stored(old, name: str) -> list[tuple]:
+    with opened(old.folder) as (_, ledger):
+        return [(run.run_key, run.steps, run.head) for run in ledger.runs_of(name)]
+
+
+def summary(old, name: str) -> dict:
+    return json.loads((old.folder / "experiments" / name / "summary.json").read_text())
+
+
+@pytest.mark.parametrize("archive", ALL)
+def test_finished_experiments_pass_every_command(unpack, archive):
+    old = unpack(archive)
+    Path("shop.py").unlink()
+    for name, runs in old.expected.items():
+        if "halted" in name:
+            continue
+        metric, label = "wait" if name == "shop" else "f1", runs[0]["label"]
+        average = mean(run["metrics"][metric] for run in runs if run["label"] == label)
+        assert f"{name}: finished" in old.call("status", name)
+        old.call("compare", name, "--json", "comparison.json")
+        assert f"{average:.9f}"[:-4] in Path("comparison.json").read_text()
+        assert "ledger verified" in old.call("verify", name)
+        old.call("export", name, f"exported-{name}")
+        expect_numbers(pd.read_parquet(f"exported-{name}/runs.parquet"), runs)
+        old.call("resume", name)
+        old.call("publish", name)
+        client = MlflowClient(f"sqlite:///{old.folder / 'mlflow.db'}")
+        point = client.get_run(summary(old, name)["points"][0]["mlflow_run_id"])
+        assert point.data.metrics[metric] == pytest.approx(average)
+        assert point.info.artifact_uri.startswith(old.folder.as_uri())
+        expect_numbers(quorumlab.load(name, workspace=old.folder).runs, runs)
+        assert stored(old, name) == [(r["run_id"], r["steps"], r["ledger_head"]) for r in runs]
+    assert not ORIGIN.exists()
+
+
+@pytest.mark.parametrize("archive", ALL)
+def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, archive):
+    old = unpack(archive)
+    before, runs = stored(old, "halted"), old.expected["halted"]
+    assert any(0 < steps < 24 for _, steps, _ in before)
+    said = old.call("resume", "halted")
+    expect_numbers(quorumlab.load("halted", workspace=old.folder).runs, runs)
+    if archive.startswith("5c4aa13"):  # needs the NumPy and Numba that wrote the archive
+        assert [head for *_, head in stored(old, "halted")] == [r["ledger_head"] for r in runs]
+        assert any(run["resumed_from_step"] for run in summary(old, "halted")["runs"])
+    else:
+        assert "the code that simulates halted has changed" in said
+        assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
+
+
+def test_interrupted_model_of_a_user_is_not_mixed_with_new_runs(unpack):
+    old = unpack("5c4aa13-sqlite")
+    before = stored(old, "shop-halted")
+    said = old.call("resume", "shop-halted")
+    assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
+    assert {run[0] for run in before}.isdisjoint(run[0] for run in stored(old, "shop-halted"))
+    results = quorumlab.load("shop-halted", workspace=old.folder)
+    expect_numbers(results.runs, old.expected["shop-halted"])
+
+
+@pytest.mark.parametrize("archive", ["ab4ed16-sqlite", "5c4aa13-sqlite"])
+def test_notes_and_files_in_the_mlflow_runs_of_a_release_stay(unpack, archive):
+    old = unpack(archive)
+    with mlflow_client(TrackingConfig(), old.folder) as client:
+        group = [client.get_experiment_by_name("experiment").experiment_id]
+        before = client.search_runs(group, "tags.`quorumlab.experiment` = 'sweep'")
+        for run in before:
+            client.set_tag(run.info.run_id, "mine", "yes")
+            client.log_text(run.info.run_id, run.info.run_name, "mine.txt")
+    old.call("publish", "sweep")
+    after = client.search_runs(group, "tags.mine = 'yes'")
+    assert sorted(r.info.run_name for r in after) == sorted(r.info.run_name for r in before)
+    for run in after:
+        file = client.download_artifacts(run.info.run_id, "mine.txt")
+        assert Path(file).read_text() == run.info.run_name
