@@ -46,6 +46,7 @@ UNITS = {
     "flows_per_node": "flows per step",
     "from_step": "step",
     "half_width": "the metric's",
+    "within": "the metric's",
     "height": "levels",
     "intensity": "factor",
     "join_step": "step",

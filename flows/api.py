@@ -11,7 +11,7 @@ Configurations, workspace and ledger are those of `quorumlab run`, and finished 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -27,7 +27,7 @@ from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
 from quorumlab.sim_core.analysis.series import expect_named, with_expressions
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import ConfigurationError, RunFailed
+from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.metrics.meanings import directed
@@ -53,7 +53,7 @@ class Results:
     steps: pd.DataFrame = field(repr=False)
     """A row per run and step."""
     points: pd.DataFrame = field(repr=False)
-    """A row per point and metric: n, mean, 95 % t interval, standard deviation."""
+    """A row per point and metric: n, mean, 95 % interval, standard deviation."""
     _results: ExperimentResults = field(repr=False)
 
     @property
@@ -88,6 +88,34 @@ class Results:
         )
         return pd.DataFrame(report.rows())
 
+    def best(self, metric: str, *, alpha: float | None = None) -> pd.DataFrame:
+        """Return a row per point, best mean first. Column `can_be_best` marks the possible winners.
+
+        `attrs["sentence"]` has the answer in words, and `attrs["effects"]` the effects of the factors.
+
+        Args:
+            metric: A metric or expression, with `:higher` or `:lower` unless the model declares it.
+            alpha: Probability of ruling out the best point; by default 0.05.
+
+        Raises:
+            UserError: there is no such metric, it has no direction, or there are too few points.
+        """
+        import pandas as pd
+
+        rankings = self.report(metrics=[metric], alpha=alpha).rankings
+        if not rankings:
+            raise UserError(
+                f"no ranking by {metric}: it needs :higher or :lower, and results of three or "
+                "more points. For two points, use compare()"
+            )
+        (ranking,) = rankings
+        frame = pd.DataFrame(ranking.standings).assign(caution=ranking.caution or None)
+        frame.attrs = {
+            "sentence": ranking.sentence,
+            "effects": [e.sentence for e in ranking.effects],
+        }
+        return frame
+
     def report(
         self,
         baseline: str | None = None,
@@ -97,13 +125,14 @@ class Results:
         smallest_effect: float | None = None,
     ) -> Report:
         """Return the comparison as an object with its sentences. The arguments are those of `compare`."""
-        settings = self.config.comparison
-        effect = settings.smallest_effect if smallest_effect is None else smallest_effect
-        question = Question(
-            baseline=baseline or settings.baseline,
-            metrics=tuple(metrics) or settings.metrics,
-            alpha=alpha or settings.alpha,
-            smallest=SmallestEffect(effect),
+        question = Question.of(self.config)
+        if smallest_effect is not None:
+            question = replace(question, smallest=SmallestEffect(smallest_effect))
+        question = replace(
+            question,
+            baseline=baseline or question.baseline,
+            metrics=tuple(metrics) or question.metrics,
+            alpha=alpha or question.alpha,
         )
         records = self._results.records
         if directed(metrics).keys() - metric_names(records):

@@ -293,6 +293,12 @@ class MlflowAway(ServiceUnavailable):
     )
 
 
+class MlflowUnread(ServiceUnavailable):
+    """MLflow fails during `quorumlab compare mlflow:NAME`."""
+
+    message = "cannot read runs from MLflow at {place}: {reason}. Check MLFLOW_TRACKING_URI"
+
+
 class MlflowUndeleted(ServiceUnavailable):
     """MLflow fails during `quorumlab clean NAME`. The rest of the experiment is deleted."""
 

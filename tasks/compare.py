@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 
 from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
-from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
 from quorumlab.sim_core.analysis.results import (
     ExperimentResults,
@@ -35,17 +34,14 @@ def _with_baseline(session: Session, findings: ExperimentResults) -> Report | No
 
     None for a single point, for points that a design has chosen, without
     `output.tables`, and for so many comparisons that they are left to `quorumlab compare`.
+    A selection of the best point always gets its answer.
     """
     config, settings = session.config, session.config.comparison
     n = (len(findings.labels) - 1) * len(settings.metrics or findings.main_metrics)
     is_drawn = isinstance(config.design, SampledDesign)
-    if is_drawn or not config.output.tables or not 0 < n <= MAX_COMPARISONS:
+    question = Question.of(config)
+    is_wanted = not is_drawn and config.output.tables and 0 < n <= MAX_COMPARISONS
+    if not is_wanted and not (question.race and n):
         return None
-    question = Question(
-        baseline=settings.baseline,
-        metrics=settings.metrics,
-        alpha=settings.alpha,
-        smallest=SmallestEffect(settings.smallest_effect),
-    )
     with session.stage("compare", "comparing points"):
         return compare(findings.records, findings.labels, question)

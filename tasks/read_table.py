@@ -1,103 +1,126 @@
-"""Read a table with results of another program: CSV, Parquet, or the runs of an experiment in MLflow."""
+"""Read a table with results of another program: a file, or the runs of an experiment in MLflow."""
 
 from __future__ import annotations
 
+import csv
 import os
-import re
-import warnings
-from collections.abc import Sequence
+import zlib
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.analysis.tables import MLFLOW
 from quorumlab.sim_core.config import TrackingConfig
-from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.errors import DataError, MlflowUnread, UserError
 from quorumlab.sim_core.messages import without_logins
+from quorumlab.sim_core.workspace import Workspace
 
 if TYPE_CHECKING:
-    import pandas as pd
+    from quorumlab.sim_core.analysis.tables.cells import Cells
 
-WITH_COMMA = re.compile(r"-?[\d.]+,\d+([eE][-+]?\d+)?")
-WITH_THOUSANDS = re.compile(r"-?[1-9]\d{0,2}(\.\d{3})+(,\d+)?")
+MLFLOW = "mlflow:"
+"""Prefix that marks the name of an MLflow experiment."""
+ENDINGS = (".csv", ".gz", ".tsv", ".txt", ".parquet", ".xlsx", ".xls", ".ods", ".json", ".jsonl")
 
 
-def read_table(source: str, keys: Sequence[str], workspace: Path) -> pd.DataFrame:
-    """Return a table with a row for each run.
+def is_table(name: str, workspace: Path) -> bool:
+    """Return whether a name refers to a table instead of an experiment of the workspace.
+
+    >>> [is_table(name, Path("nowhere")) for name in ("RESULTS.CSV", "mlflow:mine", "quick")]
+    [True, True, False]
+    """
+    has_ending = name.lower().endswith(ENDINGS)
+    is_file = os.path.isfile(name)  # noqa: PTH113 - it never raises
+    if name.startswith(MLFLOW) or (is_file and has_ending):
+        return True
+    return (has_ending or is_file) and not Workspace(workspace).experiment(name).is_dir()
+
+
+def read_table(
+    source: str, keys: Sequence[str], workspace: Path, sheet: str | None = None
+) -> Cells:
+    """Return the cells of a table.
 
     Args:
         source: A file; or `mlflow:EXPERIMENT`, on the server that MLFLOW_TRACKING_URI names, or in the
             workspace.
-        keys: Columns that are read as text, because `NA` may be the name of a point.
+        keys: Columns that the user has named, which helps to find the header.
         workspace: Workspace folder.
+        sheet: Sheet of a workbook; by default the only one with numbers.
 
     Raises:
         DataError: it cannot be read, or is empty.
         ServiceUnavailable: MLflow does not answer.
     """
-    import pandas as pd
+    from quorumlab.sim_core.analysis.tables.formats import read_cells
 
     try:
         if source.startswith(MLFLOW):
-            table = _read_mlflow(source.removeprefix(MLFLOW), workspace)
-        elif source.endswith(".parquet"):
-            table = pd.read_parquet(source)
+            cells = _read_mlflow(source.removeprefix(MLFLOW), workspace)
         else:
-            table = _read_csv(source, keys)
-    except (OSError, ValueError) as error:  # includes the errors of pandas and Arrow
-        raise DataError(f"{source}: {getattr(error, 'strerror', None) or error}") from error
-    if table.empty:
+            cells = read_cells(_content(source), keys, sheet)
+    except (OSError, ValueError, EOFError, UserError, csv.Error, zlib.error) as error:
+        reason = getattr(error, "strerror", None) or error
+        raise DataError(f"{without_logins(source)}: {reason}") from error
+    if cells.frame.empty:
         raise DataError(f"{source}: it has no rows")
-    return table
+    return cells
 
 
-def _read_csv(source: str, keys: Sequence[str]) -> pd.DataFrame:
+def _content(source: str) -> bytes:
+    if source.startswith(("http://", "https://")):
+        from urllib.request import urlopen
+
+        with urlopen(source, timeout=60) as response:  # noqa: S310
+            return bytes(response.read())
+    if (path := Path(source).expanduser()).is_dir():  # Parquet in parts
+        import pandas as pd
+
+        return pd.read_parquet(path).to_parquet()
+    return path.read_bytes()
+
+
+def _read_mlflow(name: str, workspace: Path) -> Cells:
+    """Return parameters and metrics of an experiment's runs, the oldest first."""
     import pandas as pd
 
-    options: Any = {"sep": "\t" if source.endswith(".tsv") else ",", "index_col": False}
-    header = pd.read_csv(source, nrows=0, **options).columns
-    if len(header) == 1 and ";" in header[0]:  # as European spreadsheets save it
-        options["sep"] = ";"
-    try:
-        with warnings.catch_warnings(action="error", category=pd.errors.ParserWarning):
-            table: pd.DataFrame = pd.read_csv(source, **options)
-    except pd.errors.ParserWarning as error:  # pandas would drop the cells
-        raise ValueError(
-            "rows have more cells than the header. Check for decimal commas"
-        ) from error
-    texts = pd.read_csv(source, dtype=str, keep_default_na=False, usecols=lambda _: True, **options)
-    cells = texts.drop(columns=list(keys), errors="ignore").to_numpy().ravel()
-    if options["sep"] == ";" and any(map(WITH_COMMA.fullmatch, cells)):
-        if unclear := next(filter(WITH_THOUSANDS.fullmatch, cells), None):
-            raise ValueError(
-                f"it has decimal commas, so {unclear} is ambiguous. Save it without dots in numbers"
-            )
-        table = pd.read_csv(source, decimal=",", **options)
-    return table.assign(**{key: texts[key] for key in keys if key in texts})
+    from quorumlab.sim_core.analysis.tables.cells import cells_of_frame
+
+    runs = [
+        run
+        for run in _mlflow_runs(name, workspace)
+        if run.data.tags.get("quorumlab.kind") not in ("experiment", "superseded")
+    ]
+    rows = [
+        {
+            "Run ID": run.info.run_id,
+            "Status": run.info.status,
+            "Start Time": run.info.start_time,
+            "Parent Run ID": run.data.tags.get("mlflow.parentRunId"),
+            **run.data.params,
+            **run.data.metrics,
+        }
+        for run in runs
+    ]
+    settings = {key for run in runs for key in run.data.params.keys() - run.data.metrics.keys()}
+    return replace(cells_of_frame(pd.DataFrame(rows)), settings=tuple(sorted(settings)))
 
 
-def _read_mlflow(name: str, workspace: Path) -> pd.DataFrame:
-    """Return parameters and metrics of the finished runs of an experiment, the oldest first."""
-    import pandas as pd
-
+def _mlflow_runs(name: str, workspace: Path) -> Iterator[Any]:
     from quorumlab.tasks.mlflow_client import mlflow_client
 
     address = os.environ.get("MLFLOW_TRACKING_URI")
     tracking = TrackingConfig(kind="mlflow_server" if address else "mlflow_local")
-    rows: list[dict[str, str | float]] = []
-    with mlflow_client(tracking, workspace) as client:
+    os.environ.setdefault("MLFLOW_ALLOW_FILE_STORE", "true")  # else MLflow refuses to read ./mlruns
+    with mlflow_client(tracking, workspace, MlflowUnread) as client:
         experiment = client.get_experiment_by_name(name)
         if experiment is None:
-            raise ValueError(
-                f"there is no such experiment in {without_logins(client.tracking_uri)}"
-            )
+            raise UserError(f"there is no such experiment in {without_logins(client.tracking_uri)}")
         token = None
         while True:
             found = client.search_runs(
-                [experiment.experiment_id],
-                filter_string="attributes.status = 'FINISHED'",
-                order_by=["attributes.start_time ASC"],
-                page_token=token,
+                [experiment.experiment_id], order_by=["attributes.start_time ASC"], page_token=token
             )
-            rows += [{**run.data.params, **run.data.metrics} for run in found]
+            yield from found
             if not (token := found.token):
-                return pd.DataFrame(rows)
+                return

@@ -123,7 +123,9 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     operations = session.ledger.operations.figures() if config.monitoring.enabled else {}
     utilisation = outcome.effort.utilisation
     mlflow_runs = {record.label: record.mlflow_run_id for record in findings.records}
-    stops = stops_of(findings.records, findings.labels, config.experiment.until)
+    stops = stops_of(
+        findings.records, findings.labels, config.experiment.until, config.experiment.replicates
+    )
     points = [
         {
             "label": label,
@@ -154,6 +156,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "runs": [{name: getattr(record, name) for name in SHOWN} for record in findings.records],
         "points": points,
         "comparisons": comparison.rows() if comparison else [],
+        "best": comparison.best if comparison else {},
     }
     settings = {point["label"]: point["settings"] for point in findings.point_descriptions}
     resolved = {**config.model_dump(mode="json"), "points": settings}

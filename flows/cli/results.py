@@ -21,7 +21,9 @@ PANEL = "Results"
 def compare(
     experiments: Annotated[
         list[str],
-        Argument(help="Experiment names, or one table: FILE.csv, FILE.parquet or mlflow:NAME."),
+        Argument(
+            help="Experiment names, or one table: a file (CSV, xlsx, JSON, Parquet) or mlflow:NAME."
+        ),
     ],
     baseline: Annotated[
         str | None,
@@ -40,8 +42,15 @@ def compare(
         str | None, Option(metavar="COLUMN,...", help="Table columns that identify a point.")
     ] = None,
     seed: Annotated[
-        str | None, Option(metavar="COLUMN", help="Table column that pairs the runs.")
+        str | None, Option(metavar="COLUMN,...", help="Table columns that pair the runs.")
     ] = None,
+    step: Annotated[
+        str | None, Option(metavar="COLUMN", help="Table column that counts the steps of a run.")
+    ] = None,
+    columns: Annotated[
+        str | None, Option(metavar="COLUMN,...", help="Table columns that hold one point each.")
+    ] = None,
+    sheet: Annotated[str | None, Option(metavar="NAME", help="Sheet of a workbook.")] = None,
     alpha: Annotated[
         float | None,
         Option(
@@ -67,46 +76,54 @@ def compare(
     html_file: Annotated[Path | None, Option("--html", help="Write a report with plots.")] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Test which points differ from a baseline.
+    """Find the best point, and test which points differ from a baseline.
 
     A point is one combination of settings. Compare the points of an experiment,
-    or of a table from any program with one row per run:
+    or of a table from any program:
 
     quorumlab compare results.csv --point policy --seed seed
     """
-    from quorumlab.flows.commands.compare import compare_experiments, compare_table
-    from quorumlab.sim_core.analysis.tables import is_table
+    from quorumlab.flows.commands.compare import compare_experiments
+    from quorumlab.sim_core.escaping import csv_text, for_json
+    from quorumlab.tasks.read_table import is_table
 
     asked: dict[str, Any] = {
         "baseline": baseline,
         "metrics": metric or (),
         "alpha": alpha,
         "smallest_effect": smallest_effect or (),
+        "html_file": html_file,
     }
-    if any(map(is_table, experiments)):
-        if len(experiments) > 1 or html_file is not None:
-            raise UserError("a table cannot be combined with other tables, experiments or --html")
-        columns = point.split(",") if point else []
-        report, about = compare_table(
-            experiments[0], workspace, Console(highlight=False), points=columns, seed=seed, **asked
+    if any(is_table(name, workspace) for name in experiments):
+        from quorumlab.flows.commands.compare_table import compare_table
+        from quorumlab.sim_core.analysis.tables.roles import Request
+
+        if len(experiments) > 1:
+            raise UserError("a table cannot be combined with other tables or experiments")
+        points, seeds, methods = (
+            tuple(text.split(",")) if text else () for text in (point, seed, columns)
         )
-    elif point or seed:
-        raise UserError("--point and --seed are for tables: FILE.csv, FILE.parquet or mlflow:NAME")
+        request = Request(points, seeds, step=step, columns=methods)
+        report, about = compare_table(
+            experiments[0], workspace, Console(highlight=False), request, sheet=sheet, **asked
+        )
+    elif point or seed or step or columns or sheet:
+        raise UserError(
+            f"there is no file {experiments[0]}. --point, --seed, --step, --columns and --sheet are for tables"
+        )
     else:
         from quorumlab.sim_core.ledger.access import opened
 
-        asked |= {"across_versions": across_versions, "html_file": html_file}
+        asked |= {"across_versions": across_versions}
         with opened(workspace) as (_, ledger):
             report, about = compare_experiments(
                 ledger, experiments, Console(highlight=False), **asked
             )
     if json_file is not None:
-        document = json.dumps({**about, **report.to_json()}, indent=2, allow_nan=False)
+        document = json.dumps(for_json({**about, **report.to_json()}), indent=2, allow_nan=False)
         write_whole(json_file, document)
     if csv_file is not None:
-        import pandas as pd
-
-        write_whole(csv_file, pd.DataFrame(report.rows()).to_csv(index=False))
+        write_whole(csv_file, csv_text(report.rows()))
 
 
 @app.command(rich_help_panel=PANEL)

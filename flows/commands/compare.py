@@ -1,4 +1,4 @@
-"""The `compare` command, for experiments and for tables from other programs."""
+"""The `compare` command for experiments."""
 
 from __future__ import annotations
 
@@ -11,19 +11,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
-from rich.text import Text
 
 from quorumlab.flows.terminal.comparison import show_report
-from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
+from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, steps_frame
-from quorumlab.sim_core.analysis.tables import guess_columns, runs_of_table, table_warnings
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.simulation import Metric
-from quorumlab.tasks.read_table import read_table
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
@@ -51,7 +46,7 @@ def compare_experiments(
         UserError: an experiment, point or metric is unknown, the versions of the model differ, or
             there is nothing to compare.
     """
-    # Imported here, because `compare_table` works without `quorumlab[all]`.
+    # Imported here, because `parse_smallest` works without `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import expect_named
     from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -98,6 +93,7 @@ def compare_experiments(
         metrics=tuple(metrics) or settings.metrics,
         alpha=alpha or settings.alpha,
         smallest=parse_smallest(smallest_effect, settings.smallest_effect),
+        race=Question.of(configs[names[0]]).race if len(names) == 1 else None,
     )
     report = compare(records, labels, question)
     notes += _notes(records, report)
@@ -113,53 +109,6 @@ def compare_experiments(
         write_report(subject, pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": about, "notes": notes}
-
-
-def compare_table(
-    source: str,
-    workspace: Path,
-    console: Console,
-    *,
-    points: Sequence[str],
-    seed: str | None,
-    baseline: str | None,
-    metrics: Sequence[str],
-    alpha: float | None,
-    smallest_effect: Sequence[str],
-) -> tuple[Report, dict[str, Any]]:
-    """Compare the points of a table, and return the report and its metadata.
-
-    The columns in `points` identify a point, and the column `seed` pairs the runs. `baseline`
-    is the comma-separated values of one point.
-
-    Raises:
-        UserError: the table cannot be read, or has no such column or point.
-    """
-    notes = []
-    if not points:
-        point, seed = guess_columns(read_table(source, [], workspace), seed)
-        points = [point]
-        notes.append(f"assumed --point {point}" + (f" --seed {seed}" if seed else ""))
-    table = read_table(source, [*points, *([seed] if seed else [])], workspace)
-    labels, runs, chosen = runs_of_table(table, points, seed, list(directed(metrics)))
-    shares = {m for m in chosen if all(0 <= (run.metrics[m] or 0) <= 1 for run in runs)}
-    question = Question(
-        baseline=baseline,
-        metrics=tuple(metrics) or tuple(chosen),
-        alpha=alpha or ALPHA,
-        smallest=parse_smallest(smallest_effect),
-        meaning_of=lambda metric: Metric(is_share=metric in shares),
-    )
-    report = compare(runs, labels, question)
-    if any(not c.found.is_paired and c.found.n for c in report.comparisons):
-        reason = "without common seeds" if seed else "without --seed"
-        notes.append(f"{reason}, points are compared as independent samples (Welch)")
-    for note in notes:
-        console.print(Text(note))
-    show_report(report, console, title=source)
-    for warning in (warnings := list(table_warnings(runs, chosen))):
-        console.print(Text.assemble(("warning: ", "yellow"), warning))
-    return report, {"source": source, "notes": notes + warnings}
 
 
 def expect_one_version(

@@ -29,12 +29,16 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
-from quorumlab.flows.terminal.comparison import fits, show_verdicts
+from quorumlab.flows.terminal.comparison import fits, show_rankings, show_verdicts
 from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
+from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
+from quorumlab.sim_core.analysis.comparison.formatting import some
+from quorumlab.sim_core.analysis.comparison.report import ALPHA, Report
+from quorumlab.sim_core.analysis.events import are_many
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.analysis.results import in_words
 from quorumlab.sim_core.analysis.stopping import stops_of
-from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.config.design import SampledDesign, UntilConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.escaping import for_terminal
 from quorumlab.sim_core.runs.plan import Plan
@@ -158,13 +162,44 @@ class Terminal(ProgressListener):
         is_drawn = outcome.optimisation is not None or isinstance(
             session.config.design, SampledDesign
         )
-        if not is_drawn and len(outcome.findings.labels) > 1 and outcome.counts["finished"]:
+        if (
+            (outcome.comparison or not is_drawn)
+            and len(outcome.findings.labels) > 1
+            and outcome.counts["finished"]
+        ):
             if (report := outcome.comparison) is not None:
-                pairs = ", in pairs with the same random numbers" if report.saved else ""
-                self.console.print(f"\n[bold]Compared with {escape(report.baseline)}[/]{pairs}:")
-                show_verdicts(report, self.console, MAX_VERDICTS)
+                _show_answer(report, self.console)
             command = escape(_command(session, "compare", outcome.name))
             self.console.print(f"next: [bold]{command}[/]", highlight=False, soft_wrap=True)
+
+
+def _show_answer(report: Report, console: Console) -> None:
+    if report.rankings:
+        console.print("\n[bold]Which point is best?[/]")
+        show_rankings(report, console)
+    if (rest := report.beside_rankings).comparisons:
+        pairs = f", in {report.pairs}" if rest.saved else ""
+        console.print(f"\n[bold]Compared with {escape(report.baseline)}[/]{pairs}:")
+        show_verdicts(rest, console, MAX_VERDICTS)
+
+
+def _stopping(outcome: Outcome, until: UntilConfig, batch: int) -> list[str]:
+    """Say what `experiment.until` has reached."""
+    stops = stops_of(outcome.findings.records, outcome.findings.labels, until, batch)
+    open_ = [label for label, stop in stops.items() if not stop.reached]
+    counts = [stop.replicates for stop in stops.values()]
+    if until.best is not None:
+        state = f"is undecided between {some(open_)}" if open_ else "has ended"
+        return [
+            f"the selection in experiment.until {state}; {min(counts)} to {max(counts)} replicates"
+        ]
+    found = f"{len(stops) - len(open_)} of {len(stops)} points reached the precision in experiment.until"
+    lines = [f"{found}; not {', '.join(open_[:5])}" if open_ else found]
+    if any(0 in stops[label].half_widths.values() for label in open_):
+        lines.append("a metric that is the same in all replicates counts as precise from 72 on")
+    if few := [s.replicates for s in stops.values() if s.reached and not are_many(s.replicates)]:
+        lines.append(f"caution: {unseen_outcome(min(few), ALPHA)}")
+    return lines
 
 
 def results_tables(outcome: Outcome, console: Console) -> list[Table]:
@@ -228,10 +263,7 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
             f"{simulated:,} steps simulated, {shared:,} shared with runs of the same history"
         )
     if (until := session.config.experiment.until) is not None:
-        stops = stops_of(records, outcome.findings.labels, until)
-        wide = [label for label, stop in stops.items() if not stop.reached]
-        found = f"{len(stops) - len(wide)} of {len(stops)} points reached the precision in experiment.until"
-        lines.append(f"{found}; not {escape(', '.join(wide[:5]))}" if wide else found)
+        lines += map(escape, _stopping(outcome, until, session.config.experiment.replicates))
     if session.config.design.kind in ("saltelli", "morris"):
         lines.append(
             f"which factors matter: {escape(_command(session, 'sensitivity', outcome.name))}"

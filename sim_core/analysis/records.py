@@ -6,7 +6,6 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from quorumlab.sim_core.analysis.tables import TableRun
 from quorumlab.sim_core.metrics.meanings import Meanings, merged
 from quorumlab.sim_core.simulation import Metrics
 
@@ -17,7 +16,7 @@ class RunRecord:
 
     run_id: str
     number: int
-    """Key of the run's rows in the database."""
+    """Key of the run's rows in the database; for another program's table, the number of its row."""
     point_index: int
     label: str
     point: dict[str, Any]
@@ -51,11 +50,11 @@ class RunRecord:
         return replace(self, details=self.details | {"warnings": every})
 
 
-def metric_names(records: Sequence[RunRecord | TableRun]) -> list[str]:
+def metric_names(records: Sequence[RunRecord]) -> list[str]:
     """Return the names of all metrics, in order of first appearance."""
     return list(dict.fromkeys(name for record in records for name in record.metrics))
 
 
-def meanings_of(records: Iterable[RunRecord | TableRun]) -> Meanings:
-    """Return what the metrics of runs mean. Other programs' tables say nothing about theirs."""
-    return merged(record.meanings for record in records if isinstance(record, RunRecord))
+def meanings_of(records: Iterable[RunRecord]) -> Meanings:
+    """Return what the metrics of runs mean."""
+    return merged(record.meanings for record in records)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.events import are_events, scale_of, share_interval
 from quorumlab.sim_core.analysis.records import RunRecord as RunRecord
 from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.records import metric_names as metric_names
@@ -60,7 +61,7 @@ class Execution:
 
 @dataclass(frozen=True)
 class Interval:
-    """A mean with its t confidence interval. `n` counts only the defined values."""
+    """A mean with its confidence interval. `n` counts only the defined values."""
 
     n: int
     mean: float | None
@@ -71,7 +72,9 @@ class Interval:
     @property
     def half_width(self) -> float | None:
         """Half-width of the interval, or None with fewer than two values."""
-        return None if self.mean is None or self.ci_high is None else self.ci_high - self.mean
+        if self.ci_low is None or self.ci_high is None:
+            return None
+        return self.ci_high / 2 - self.ci_low / 2
 
 
 def run_records(
@@ -182,8 +185,10 @@ def _metrics(row: RunRow, *, has_cost: bool) -> Metrics:
     }
 
 
-def interval(values: Sequence[float | None]) -> Interval:
+def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -> Interval:
     """Return mean, sd and the 95 % t interval of the values that are defined.
+
+    A metric that is 0 or 1 gets an exact interval. `is_binary` says so; by default, the values do.
 
     >>> found = interval([1.0, 2.0, 3.0, None])
     >>> found.n, found.mean, round(found.ci_low, 3)
@@ -192,14 +197,16 @@ def interval(values: Sequence[float | None]) -> Interval:
     finite = np.array([v for v in values if v is not None and math.isfinite(v)], dtype=np.float64)
     if finite.size == 0:
         return Interval(0, None, None, None, None)
-    # Scaling by a power of two is exact, and keeps sums and squares within the range of floats.
-    scale = 2.0 ** (math.frexp(np.abs(finite).max())[1] - 1)
+    scale = scale_of(finite)
     mean = float((finite / scale).mean()) * scale + 0.0
     if finite.size == 1:
         return Interval(1, mean, None, None, None)
     from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
 
     sd = float((finite / scale).std(ddof=1)) * scale
+    if are_events(values) if is_binary is None else is_binary:
+        ends = share_interval(int(finite.sum()), finite.size, 1 - CONFIDENCE)
+        return Interval(int(finite.size), mean, *ends, sd)
     quantile = float(stdtrit(finite.size - 1, (1 + CONFIDENCE) / 2))
     half = quantile * sd / math.sqrt(finite.size)
     return Interval(int(finite.size), mean, mean - half, mean + half, sd)
@@ -225,7 +232,11 @@ def in_words(found: Interval | None) -> str:
     if smallest > 0:
         digits = min(MAX_DIGITS, max(digits, -math.floor(math.log10(smallest))))
     text = f"{found.mean:,.{digits}f}"
-    return text if found.ci_high is None else f"{text} ± {half:,.{digits}f}"
+    if found.ci_high is None:
+        return text
+    if abs(found.ci_high - found.mean - half) > ROUNDING * size:
+        return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
+    return f"{text} ± {half:,.{digits}f}"
 
 
 def run_warnings(records: Sequence[RunRecord]) -> list[str]:
@@ -244,13 +255,25 @@ def finished_metrics(
     return finished
 
 
+def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
+    """Return whether a metric is 0 or 1 in all runs, and not declared to be a count."""
+    return (
+        are_events(r.metrics.get(name) for r in records)
+        and not meanings_of(records).of(name).is_count
+    )
+
+
 def point_intervals(
     records: Sequence[RunRecord], labels: Sequence[str]
 ) -> list[dict[str, Interval]]:
     """Return, per point, the interval of each metric over its finished runs."""
     names = metric_names(records)
+    binary = {name for name in names if is_binary_metric(records, name)}
     return [
-        {name: interval([metrics.get(name) for metrics in runs]) for name in names}
+        {
+            name: interval([metrics.get(name) for metrics in runs], is_binary=name in binary)
+            for name in names
+        }
         for runs in finished_metrics(records, labels).values()
     ]
 

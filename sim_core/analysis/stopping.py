@@ -1,7 +1,7 @@
 """Sequential stopping rule for the number of replicates.
 
 A point gets batches of `experiment.replicates` replicates until the 95 % interval of each metric is
-narrow enough. The rule only evaluates complete batches, so its decisions do not depend on
+narrow enough, or while it can be the best (see `selection`). The rule only evaluates complete batches, so its decisions do not depend on
 interruptions or on the order in which runs finish.
 
 Such rules tend to stop slightly early (Chow & Robbins 1965; Law & Kelton 1982). See docs/guides/compare.md.
@@ -9,12 +9,16 @@ Such rules tend to stop slightly early (Chow & Robbins 1965; Law & Kelton 1982).
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
+from quorumlab.sim_core.analysis.events import ROUNDING, are_many
+from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, finished_metrics, interval
+from quorumlab.sim_core.analysis.selection import Race, Selection, select_best
 from quorumlab.sim_core.config.design import UntilConfig
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.metrics.meanings import Direction, directed
 from quorumlab.sim_core.simulation import Metrics
 
 
@@ -24,7 +28,7 @@ class Stop:
 
     replicates: int
     reached: bool
-    """Whether all intervals are narrow enough. If not, the point hit `maximum` or is still running."""
+    """Whether all intervals are narrow enough, or the point has won or lost. If not, the point hit `maximum` or is still running."""
     half_widths: dict[str, float | None]
     """Half-width of each metric's interval, or None with fewer than two values."""
 
@@ -40,6 +44,8 @@ def is_narrow(found: Interval, until: UntilConfig) -> bool:
     half = found.half_width
     if half is None or found.mean is None:
         return False
+    if (found.sd or 0.0) <= ROUNDING * abs(found.mean) and not are_many(found.n):
+        return False  # equal values may only mean that a rare outcome has not occurred yet
     by_width = until.half_width is not None and half <= until.half_width
     return by_width or (until.relative is not None and half <= until.relative * abs(found.mean))
 
@@ -66,11 +72,33 @@ def counts_so_far(
 
     `batch` replicates are added at a time.
     """
+    if (race := race_of(until, batch)) is not None:
+        return _selection(records, n_points, race).counts
     known: list[dict[int, Metrics]] = [{} for _ in range(n_points)]
     for record in records:
         if record.metrics:
             known[record.point_index][record.replicate] = record.metrics
     return [_count_so_far(summaries, until, batch) for summaries in known]
+
+
+def race_of(until: UntilConfig | None, batch: int) -> Race | None:
+    """Return the selection of the best point that a rule asks for, if it does."""
+    if until is None or until.best is None or until.within is None:
+        return None
+    return Race(until.best, until.within, until.minimum or batch, until.maximum, until.step)
+
+
+def _selection(records: Sequence[RunRecord], n_points: int, race: Race) -> Selection:
+    ((name, better),) = directed([race.metric]).items()
+    sign = 1 if (better or meanings_of(records).of(name).better) == Direction.HIGHER else -1
+    scores: list[dict[int, float]] = [{} for _ in range(n_points)]
+    for record in records:
+        if record.state == "finished":
+            value = record.metrics.get(name)
+            scores[record.point_index][record.replicate] = (
+                math.nan if value is None else sign * value
+            )
+    return select_best(scores, race)
 
 
 def _count_so_far(summaries: Mapping[int, Metrics], until: UntilConfig, batch: int) -> int:
@@ -83,10 +111,14 @@ def _count_so_far(summaries: Mapping[int, Metrics], until: UntilConfig, batch: i
 
 
 def stops_of(
-    records: Sequence[RunRecord], labels: Sequence[str], until: UntilConfig | None
+    records: Sequence[RunRecord], labels: Sequence[str], until: UntilConfig | None, batch: int
 ) -> dict[str, Stop]:
     """Evaluate the stopping rule for each point. Return an empty dict if there is no rule."""
     if until is None:
         return {}
     finished = finished_metrics(records, labels)
+    if (race := race_of(until, batch)) is not None:
+        selection = _selection(records, len(labels), race)
+        undecided = set(selection.remaining if len(selection.remaining) > 1 else ())
+        return {x: Stop(len(finished[x]), k not in undecided, {}) for k, x in enumerate(labels)}
     return {label: stop_of(metrics, until) for label, metrics in finished.items()}

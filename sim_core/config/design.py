@@ -158,9 +158,9 @@ class ComparisonConfig(Frozen):
 
 
 class UntilConfig(Frozen):
-    """Add replicates to each point until the 95 % confidence intervals are narrow enough."""
+    """Add replicates until the 95 % confidence intervals are narrow enough, or the best point is known."""
 
-    metrics: tuple[str, ...] = Field(min_length=1, max_length=20)
+    metrics: tuple[str, ...] = Field((), max_length=20)
     """Metrics whose intervals must reach the target width."""
     half_width: Positive | None = None
     """Target half-width of the interval, in the metric's unit."""
@@ -168,7 +168,19 @@ class UntilConfig(Frozen):
     """Target half-width as a fraction of the mean. If `half_width` is also set, meeting either is
     enough."""
     maximum: int = Field(100, ge=2, le=100_000)
-    """Maximum number of replicates per point."""
+    """Maximum number of replicates per point. With `best`, the default is 1000."""
+    best: Added[str | None] = Field(None, min_length=1)
+    """Metric in which to find the best point, as NAME:higher or NAME:lower. Only points that can
+    still win get more replicates."""
+    within: Added[Positive | None] = None
+    """With `best`: a point that is less far behind the best is as good an answer."""
+
+    @model_validator(mode="before")
+    @classmethod
+    def _default_maximum(cls, given: Any) -> Any:
+        is_selection = isinstance(given, dict) and given.get("best")
+        return {"maximum": 1_000, **given} if is_selection else given
+
     minimum: Added[int | None] = Field(None, ge=2, le=100_000)
     """Replicates in the first round. Defaults to `experiment.replicates`."""
     step: Added[int | None] = Field(None, ge=1, le=100_000)
@@ -176,7 +188,16 @@ class UntilConfig(Frozen):
 
     @model_validator(mode="after")
     def _check_target(self) -> UntilConfig:
-        if self.half_width is None and self.relative is None:
+        if self.best is not None or self.within is not None:
+            if self.best is None or self.within is None:
+                raise ValueError(
+                    'best and within go together, as in {best: "cost:lower", within: 1}'
+                )
+            if self.metrics or self.half_width or self.relative:
+                raise ValueError("set either best and within, or metrics and a target width")
+        elif not self.metrics:
+            raise ValueError("no aim: set metrics and a target width, or best and within")
+        elif self.half_width is None and self.relative is None:
             raise ValueError("no target width: set half_width or relative")
         return self
 

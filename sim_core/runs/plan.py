@@ -17,6 +17,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.messages import expect_known
+from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -82,6 +83,8 @@ def plan_runs(
     expect_metrics(config.model, "comparison.cost", config.comparison.cost)
     if section.until is not None:
         expect_metrics(config.model, "experiment.until.metrics", section.until.metrics)
+        if section.until.best is not None:
+            _check_selection(config, section.until.best, len(points))
     _check_run_limit(len(points), config)
     labels = tuple(point.label for point in points)
     if config.comparison.baseline is not None:
@@ -135,6 +138,19 @@ def _planned_runs(
             )
             runs.append(PlannedRun(index, spec))
     return tuple(runs)
+
+
+def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None:
+    """Check that there is a choice, and that it is clear which values are better."""
+    key = "experiment.until.best"
+    expect_metrics(config.model, key, [best])
+    declared = load_model(config.model).describe_metrics(config)
+    ((name, better),) = directed([best]).items()
+    meaning = Meanings(declared, has_cost=bool(config.comparison.cost)).of(name)
+    if (better or meaning.better) == Direction.NEITHER:
+        raise ConfigurationError(f'{key}: say which is better, "{name}:higher" or "{name}:lower"')
+    if n_points < 2:
+        raise ConfigurationError(f"{key}: there is only one point. Sweep a parameter with -m")
 
 
 def _check_run_limit(n_points: int, config: ExperimentConfig) -> None:

@@ -21,7 +21,7 @@ from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.escaping import for_file
 from quorumlab.sim_core.metrics.names import COLUMNS
-from quorumlab.tasks.charts.points import effects, intervals, over_factors, values_of
+from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings, values_of
 from quorumlab.tasks.charts.theme import (
     BLUE,
     GREEN,
@@ -67,6 +67,8 @@ def gallery(
     if not shown:
         return {}
     sections: dict[str, dict[str, alt.TopLevelMixin]] = {}
+    if report and report.rankings:
+        sections["Ranking"] = {"ranking": standings(report.rankings[0])}
     sections["Results"] = {"intervals": intervals(finished, shown)}
     metrics = (
         dict.fromkeys(c.metric for c in (*report.findings, *report.comparisons)) if report else {}

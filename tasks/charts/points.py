@@ -10,9 +10,10 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.comparison.explanations import short_verdict
+from quorumlab.sim_core.analysis.comparison.explanations import ranking_rows, short_verdict
 from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
 from quorumlab.sim_core.analysis.comparison.formatting import digits_of
+from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.simulation import Direction, Metric
@@ -33,6 +34,7 @@ from quorumlab.tasks.charts.theme import (
 )
 
 MAX_POINTS = 40
+MAX_RANKS = 20
 MAX_DOTS = 100
 """Runs drawn per point. More would overlap and take seconds to draw."""
 ROW = 26
@@ -54,6 +56,8 @@ VERDICTS = {
     Verdict.LOWER: (BLUE, "triangle-left", BLUE),
     Verdict.NO_DIFFERENCE: (GREY, "square", PAPER),
     Verdict.TOO_FEW: (ORANGE, "diamond", PAPER),
+    Verdict.INCOMPLETE: (ORANGE, "diamond", PAPER),
+    Verdict.UNTESTED: (GREY, "diamond", PAPER),
     Verdict.EQUAL: (GREY, "square", GREY),
 }
 """Colour, shape and fill of each verdict's marker."""
@@ -112,6 +116,7 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
         if (found := c.found).difference is not None
     ]  # fmt: skip
     table = pd.DataFrame(rows, columns=columns).astype(dict.fromkeys(columns[1:5], float))
+    table = table.assign(**{name: drawable(table[name]) for name in columns[1:5]})
     largest = np.nanmax(table[["difference", "low", "high"]].abs().to_numpy(), initial=0.0)
     if not table["difference"].any():
         return None
@@ -137,6 +142,33 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
     ]
     name = alt.Title(metric.title, subtitle=["shaded: too small to matter"])
     return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
+
+
+def standings(ranking: Ranking) -> alt.TopLevelMixin:
+    """Return how far each point is behind the best mean, and which points could be the best."""
+    shown = ranking.standings[:MAX_RANKS]
+    table = pd.DataFrame(shown).assign(
+        text=[f"{mean}  {status}" for _, _, mean, _, status in ranking_rows(ranking)[:MAX_RANKS]],
+        colour=[GREEN if standing.can_be_best else GREY for standing in shown],
+        fill=[GREEN if standing.can_be_best else PAPER for standing in shown],
+    )
+    table = table.assign(**{name: drawable(table[name]) for name in ("behind", "low", "high")})
+    row = alt.Y("label:N", sort=list(table["label"]), title=None)
+    base = alt.Chart(table).encode(row.axis(grid=False, ticks=False, domain=False))
+    colour = alt.Color("colour:N", scale=None)
+    across = alt.X("behind:Q", title=f"difference from {shown[0].label}").scale(padding=10)
+    layers = [
+        alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(x=alt.datum(0)),
+        base.mark_rule().encode(alt.X("low:Q"), alt.X2("high"), colour),
+        base.mark_point(size=80, opacity=1).encode(across, colour, alt.Fill("fill:N", scale=None)),
+        base.mark_text(align="left", dx=8).encode(x=alt.value(340), text="text:N"),
+    ]
+    note = "differences with their intervals; on the right, the means"
+    if len(shown) < len(ranking.standings):
+        note += f"; the first {len(shown)} of {len(ranking.standings):,} points"
+    name = f"Ranking: {metric_label(ranking.metric, ranking.meaning).title}"
+    title = alt.Title(name, subtitle=[note])
+    return alt.layer(*layers).properties(width=340, height=ROW * len(shown), title=title)
 
 
 def over_factors(

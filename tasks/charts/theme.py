@@ -15,6 +15,7 @@ import altair as alt
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.analysis.events import are_events, share_interval
 from quorumlab.sim_core.analysis.results import CONFIDENCE
 from quorumlab.sim_core.escaping import printable
 from quorumlab.sim_core.simulation import Metric
@@ -95,7 +96,7 @@ def drawable(values: pd.Series[Any]) -> pd.Series[float]:
 
 
 def mean_table(values: pd.DataFrame, metric: Metric, by: Sequence[str]) -> pd.DataFrame:
-    """Return mean, 95 % t interval (`low`, `high`) and number `n` of column `value` in each group.
+    """Return mean, 95 % interval (`low`, `high`) and number `n` of column `value` in each group.
 
     Intervals are clipped to the metric's range. They are NaN for fewer than two values.
 
@@ -107,6 +108,11 @@ def mean_table(values: pd.DataFrame, metric: Metric, by: Sequence[str]) -> pd.Da
     groups = drawable(values["value"]).groupby([values[name] for name in by], sort=False)
     table = groups.agg(["mean", "std", "count"]).reset_index()
     n = table["count"]
+    if not metric.is_count and are_events(drawable(values["value"])):
+        counts = zip(groups.sum(), n, strict=True)
+        ends = [share_interval(int(k), m) if m > 1 else (np.nan, np.nan) for k, m in counts]
+        lows, highs = np.reshape(ends, (-1, 2)).T
+        return table[[*by, "mean"]].assign(low=lows, high=highs, n=n)
     half = stdtrit(n.clip(lower=2) - 1, (1 + CONFIDENCE) / 2) * table["std"] / np.sqrt(n)
     is_share = metric.is_share
     low = (table["mean"] - half).clip(lower=0 if is_share or values["value"].min() >= 0 else None)

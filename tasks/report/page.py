@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -12,20 +13,24 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.differences import POWER
+from quorumlab.sim_core.analysis.comparison.effects import effect_sentences
 from quorumlab.sim_core.analysis.comparison.explanations import (
     FIGURES,
+    RANKING_HEADS,
     comparison_tables,
     explanations,
     others,
+    ranking_rows,
     short_verdict,
     size_of,
 )
 from quorumlab.sim_core.analysis.comparison.factors import PointResult, factors_of, point_results
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
+from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Verdict, most_significant
 from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.analysis.results import RunRecord, in_words, shown_metrics
+from quorumlab.sim_core.analysis.results import RunRecord, in_words, run_warnings, shown_metrics
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.workspace import write_whole
 
@@ -113,6 +118,12 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
         style=style,
         others=others(report.comparisons) if report else [],
         marks=MARKS,
+        effect_sentences=effect_sentences,
+        ranking_table=ranking_table,
+        warnings=report.warnings if report else run_warnings(subject.records),
+        tests=Counter(str(c.found.test) for c in report.comparisons if c.found.p is not None)
+        if report
+        else {},
         max_findings=MAX_SENTENCES,
         pictures=pictures,
         tables=comparisons_of(report)
@@ -136,9 +147,20 @@ def _gaps(subject: ReportData) -> list[str]:
     gaps = [str(gap) for gap in subject.report.left_out]
     undefined = sum(c.n_undefined for c in subject.report.comparisons)
     if undefined:
-        gaps.append(f"{undefined:,} values of the compared metrics are undefined")
+        gaps.append(f"{undefined:,} values of the compared metrics are undefined or infinite")
     rest = len(gaps) - MAX_GAPS
     return [*gaps[:MAX_GAPS], f"{rest} more"] if rest > 0 else gaps
+
+
+def ranking_table(ranking: Ranking) -> ReportTable:
+    """Return the table of a ranking."""
+    rows = [
+        Row(label, cells, "good" if standing.can_be_best else "")
+        for standing, (label, *cells) in zip(ranking.standings, ranking_rows(ranking), strict=True)
+    ]
+    few = f"the first {MAX_ROWS} of {len(rows):,} points; use --json for all"
+    title = f"Ranking by {ranking.metric}"
+    return ReportTable(title, RANKING_HEADS, rows[:MAX_ROWS], few if rows[MAX_ROWS:] else "")
 
 
 def comparisons_of(report: Report) -> list[ReportTable]:

@@ -10,11 +10,15 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 import numpy as np
-from numpy.typing import NDArray
 
-Values = NDArray[np.float64]
-ROUNDING = 1e-12
-"""Relative tolerance below which differences count as equal."""
+from quorumlab.sim_core.analysis.events import (
+    ROUNDING,
+    Values,
+    are_events,
+    is_constant,
+    scale_of,
+    share_interval,
+)
 
 
 class Method(StrEnum):
@@ -22,12 +26,19 @@ class Method(StrEnum):
 
     PAIRED_T = "paired t"
     WELCH = "Welch"
+    MCNEMAR = "exact McNemar"
+    FISHER = "exact Fisher"
+    COPIES = "identical replicates"
+    """Neither point varies, so there is nothing to test."""
     SIGN = "sign"
     """Every difference is the same: only its sign can be tested."""
     EQUAL = "equal"
-    """Every difference is 0, and p is 1."""
+    """Every difference is 0. If the values vary, p is 1."""
     NONE = "none"
     """Fewer than two values."""
+
+
+EXACT = (Method.MCNEMAR, Method.FISHER)
 
 
 @dataclass(frozen=True)
@@ -54,16 +65,69 @@ class Difference:
 
 
 def difference_of(
-    values: Values, baseline: Values, *, is_paired: bool, alpha: float = 0.05
+    values: Values,
+    baseline: Values,
+    *,
+    is_paired: bool,
+    alpha: float = 0.05,
+    is_binary: bool | None = None,
 ) -> Difference:
     """Return the difference of two samples, with an interval of the level `alpha`.
 
-    Uses a paired t test, or Welch's t test for independent samples.
+    Uses a paired t test, or Welch's t test for independent samples. A metric that is 0 or 1 gets
+    an exact test. `is_binary` says so; by default, the two samples decide.
 
     >>> found = difference_of(np.array([3.0, 4.0, 6.0]), np.array([1.0, 3.0, 3.0]), is_paired=True)
     >>> found.difference, round(found.ci_low, 3), round(found.p, 4)
     (2.0, -0.484, 0.0742)
     """
+    if is_binary is None:
+        is_binary = are_events(values) and are_events(baseline)
+    scale = 1.0 if is_binary else scale_of(values, baseline)
+    values, baseline = values / scale, baseline / scale
+    found = _estimates(values, baseline, is_paired=is_paired)
+    if found.sd is not None and is_binary:
+        found = _exact(found, values, baseline, alpha)
+    elif found.sd is not None and found.sd <= ROUNDING:
+        found = _constant(found, are_copies=not is_paired or is_constant(baseline))
+    elif found.sd is not None:
+        found = _tested(found, values, baseline, alpha)
+    sizes = ("mean", "baseline_mean", "difference", "sd", "ci_low", "ci_high")
+    given = {name: getattr(found, name) for name in sizes}
+    return replace(found, **{name: v * scale for name, v in given.items() if v is not None})
+
+
+def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: bool) -> float:
+    """Return the one-sided p-value for a higher mean of `values`; 1 if nothing can be tested.
+
+    These are the tests of `difference_of`, fast enough for every pair of points.
+
+    >>> a, b = np.array([3.0, 4.0, 6.0]), np.array([1.0, 3.0, 3.0])
+    >>> round(p_of_lead(a, b, is_paired=True, is_binary=False), 4)
+    0.0371
+    """
+    from scipy import special, stats
+
+    if min(len(values), len(others)) < 2:
+        return 1.0
+    if is_binary and is_paired:
+        return float(special.bdtr(int((values < others).sum()), int((values != others).sum()), 0.5))
+    if is_binary:
+        return float(stats.fisher_exact(_counts(values, others), alternative="greater").pvalue)
+    scale = scale_of(values, others)
+    values, others = values / scale, others / scale
+    lead, parts = (
+        values.mean() - others.mean(),
+        [values - others] if is_paired else [values, others],
+    )
+    variances = [part.var(ddof=1) / len(part) for part in parts]
+    if (variance := sum(variances)) <= ROUNDING**2:
+        return 0.5 ** len(values) if lead > ROUNDING and not is_constant(others) else 1.0
+    freedom = variance**2 / sum(v**2 / (len(p) - 1) for v, p in zip(variances, parts, strict=True))
+    return float(special.stdtr(freedom, -lead / math.sqrt(variance)))
+
+
+def _estimates(values: Values, baseline: Values, *, is_paired: bool) -> Difference:
     found = _means(values, baseline, is_paired=is_paired)
     n, m = len(values), len(baseline)
     if min(n, m) < 2:
@@ -74,10 +138,7 @@ def difference_of(
     else:
         squares = (n - 1) * values.var(ddof=1) + (m - 1) * baseline.var(ddof=1)
         found = replace(found, sd=math.sqrt(squares / (n + m - 2)))
-    size = float(max(np.abs(values).max(), np.abs(baseline).max()))
-    if found.sd is not None and found.sd <= ROUNDING * size:
-        return _constant(found, size)
-    return _tested(found, values, baseline, alpha)
+    return found
 
 
 def holm(p_values: Sequence[float | None]) -> list[float | None]:
@@ -138,14 +199,51 @@ def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -
     return replace(found, test=method, ci_low=low, ci_high=high, p=p, effect_size=effect)
 
 
-def _constant(found: Difference, size: float) -> Difference:
-    """Test a difference between values that have no variance."""
-    if abs(found.difference or 0.0) <= ROUNDING * size:
-        equal = replace(found, test=Method.EQUAL, difference=0.0, sd=0.0, p=1.0)
-        return replace(equal, ci_low=0.0, ci_high=0.0)
-    # Exact sign test for pairs, exact permutation test otherwise.
-    ways = 2**found.n if found.is_paired else math.comb(found.n + found.n_baseline, found.n)
-    return replace(found, test=Method.SIGN, sd=0.0, p=min(1.0, 2 / ways))
+def _exact(found: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
+    """Test a difference of two shares: of events, or of the pairs that each side wins.
+
+    The interval combines the exact intervals of the two shares (Zou and Donner 2008).
+    """
+    from scipy import stats
+
+    n, m = found.n, found.n_baseline
+    if found.is_paired:
+        method, k, j = (
+            Method.MCNEMAR,
+            int((values > baseline).sum()),
+            int((values < baseline).sum()),
+        )
+        p = float(stats.binomtest(k, k + j).pvalue) if k + j else 1.0
+    else:
+        method, k, j = Method.FISHER, int(values.sum()), int(baseline.sum())
+        p = float(stats.fisher_exact(_counts(values, baseline)).pvalue)
+    (low, high), (other_low, other_high) = share_interval(k, n, alpha), share_interval(j, m, alpha)
+
+    def distance(end: float, other_end: float) -> float:
+        a, b = abs(end - k / n), abs(other_end - j / m)
+        # A pair that one side wins is lost to the other, so paired shares are opposed.
+        odds = end * other_end / max((1 - end) * (1 - other_end), ROUNDING)
+        correlation = -math.sqrt(min(odds, 1)) if found.is_paired else 0.0
+        return math.sqrt(a**2 + b**2 - 2 * correlation * a * b)
+
+    below, above = distance(low, other_high), distance(high, other_low)
+    centre = k / n - j / m
+    return replace(found, test=method, p=p, ci_low=centre - below, ci_high=centre + above)
+
+
+def _counts(*samples: Values) -> list[list[int]]:
+    return [[int(values.sum()), len(values) - int(values.sum())] for values in samples]
+
+
+def _constant(found: Difference, *, are_copies: bool) -> Difference:
+    """Test a difference that has no variance. Copies of one run are no evidence."""
+    found = replace(found, sd=0.0)
+    if abs(found.difference or 0.0) <= ROUNDING:
+        equal = replace(found, test=Method.EQUAL, difference=0.0)
+        return equal if are_copies else replace(equal, p=1.0, ci_low=0.0, ci_high=0.0)
+    if are_copies:
+        return replace(found, test=Method.COPIES)
+    return replace(found, test=Method.SIGN, p=2 * 0.5**found.n)
 
 
 POWER = 0.8

@@ -7,9 +7,14 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, probability
+from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, probability, with_interval
+from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
+from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
+from quorumlab.sim_core.analysis.comparison.effects import effect_sentences
+from quorumlab.sim_core.analysis.comparison.ranking import Ranking
+from quorumlab.sim_core.analysis.events import are_many
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Comparison, Verdict, round_up
+from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, MIN_MEAN, Comparison, Verdict, round_up
 
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""
@@ -73,9 +78,12 @@ def short_verdict(comparison: Comparison) -> str:
         return inconclusive(comparison.replicates_needed)
     if verdict == Verdict.TOO_FEW:
         return "inconclusive"
+    if verdict in EXPLAINED:
+        return str(verdict)
+    text = f"{verdict}, small" if comparison.is_finding and comparison.is_small else str(verdict)
     if verdict == Verdict.NO_DIFFERENCE:
-        return f"within ±{plain(comparison.smallest_effect)}"
-    return f"{verdict}, small" if comparison.is_finding and comparison.is_small else str(verdict)
+        text = f"within ±{plain(comparison.smallest_effect)}"
+    return f"{text} (caution)" if comparison.caution else text
 
 
 def inconclusive(n: int) -> str:
@@ -93,17 +101,44 @@ def inconclusive(n: int) -> str:
 def others(comparisons: Sequence[Comparison]) -> list[str]:
     """Describe the comparisons that are not significant, or count them if there are many."""
     rest = [c for c in comparisons if not c.is_finding]
+    lines = _without_findings(rest) if rest and len(rest) == len(comparisons) else []
     if len(rest) <= MAX_OTHERS:
-        return [comparison.sentence for comparison in rest]
+        return [*lines, *(comparison.sentence for comparison in rest)]
+    named = [c for c in rest if c.verdict == Verdict.INCOMPLETE][:MAX_OTHERS]
+    named += [c for c in rest if c.verdict == Verdict.UNTESTED][:1]
+    rest = [c for c in rest if c not in named]
     counts = Counter(c.verdict for c in rest)
     phrases = {
         Verdict.NO_DIFFERENCE: "with no relevant difference",
         Verdict.TOO_FEW: "inconclusive (too few replicates)",
+        Verdict.INCOMPLETE: "inconclusive (too many missing runs)",
         Verdict.EQUAL: "equal in every replicate",
+        Verdict.UNTESTED: "not tested (identical replicates)",
         Verdict.UNDEFINED: "undefined",
     }
-    summary = ", ".join(f"{counts[v]} {text}" for v, text in phrases.items() if counts[v])
-    return [f"{'other' if len(rest) < len(comparisons) else 'all'} comparisons: {summary}"]
+    counted = ", ".join(f"{counts[v]} {text}" for v, text in phrases.items() if counts[v])
+    if n := sum(c.verdict == Verdict.NO_DIFFERENCE and bool(c.caution) for c in rest):
+        counted += f"; {n} with a caution"
+    lines += [comparison.sentence for comparison in named]
+    which = "other" if len(rest) < len(comparisons) else "all"
+    return [*lines, f"{which} comparisons: {counted}"] if rest else lines
+
+
+def _without_findings(comparisons: Sequence[Comparison]) -> list[str]:
+    """Say that no test found a difference, or why there was no test."""
+    if any(c.found.p is not None for c in comparisons):
+        is_open = any(c.verdict in (Verdict.INCOMPLETE, Verdict.UNTESTED) for c in comparisons)
+        return [] if is_open else ["no significant difference"]
+    reasons = dict.fromkeys(map(_why_untested, comparisons))
+    return [f"nothing could be tested: {'; '.join(reasons)}"]
+
+
+def _why_untested(comparison: Comparison) -> str:
+    if comparison.verdict == Verdict.UNDEFINED:
+        return "values are missing"
+    if comparison.found.test == Method.NONE:
+        return "each point needs at least two replicates with a value"
+    return "all replicates of each point are identical"
 
 
 def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
@@ -124,14 +159,49 @@ def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
     if is_open or is_small:
         lines.append(
             f"Smallest relevant difference: {percent(report.smallest.relative)} of the baseline's "
-            f"mean (at least {least} for metrics from 0 to 1), unless set with --smallest-effect."
+            f"mean (for shares: of its distance from 0 or 1, at least {least}), unless set with --smallest-effect."
         )
     undirected = [c for c in report.findings if c.verdict in (Verdict.HIGHER, Verdict.LOWER)]
     if undirected:
         name = undirected[0].metric
-        lines.append(f"To say which direction is better, pass --metric {name}:higher or :lower.")
-    if report.saved:
+        aim = "find the best point" if report.n_points > 2 else "say which direction is better"
+        lines.append(f"To {aim}, pass --metric {name}:higher or :lower.")
+    if any(c.found.test in EXACT for c in report.comparisons):
+        lines.append("Metrics that are 0 or 1 get exact tests; [ ] is their interval.")
+    if report.saved and report.is_reproducible:
         saved = median(report.saved)
         verb = "reduced" if saved >= 0 else "increased"
         lines.append(f"Pairing {verb} the variance by {100 * abs(saved):.0f} % (median).")
-    return lines
+    return [*lines, *limits(report)]
+
+
+def limits(report: Report) -> list[str]:
+    """Return what no test can see with so few runs."""
+    tested = [c.found for c in report.comparisons if c.found.p is not None]
+    sizes = [min(found.n, found.n_baseline) for found in tested if found.test not in EXACT]
+    if not sizes or are_many(min(sizes)):
+        return []
+    return [f"In any test, {unseen_outcome(min(sizes), report.alpha)}."]
+
+
+RANKING_HEADS = ("point", "n", "mean", "difference", "verdict")
+
+
+def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
+    """Return the cells of a ranking. Differences are from its first point."""
+    rows: list[tuple[str, ...]] = []
+    for standing, mean in zip(ranking.standings, ranking.means, strict=True):
+        behind = with_interval(standing.behind, standing.low, standing.high) if rows else ""
+        is_winner = not rows and len(ranking.best) == 1 and not ranking.caution
+        status = "best" if is_winner else standing.status
+        rows.append((standing.label, f"{standing.n:,}", mean, behind, status))
+    return rows
+
+
+def summary(report: Report, limit: int) -> list[str]:
+    """Return the most important sentences of a report, the answer first."""
+    lines = [ranking.sentence for ranking in report.rankings]
+    for ranking in report.rankings[:1]:
+        lines += [f"{ranking.metric}: {text}" for text in effect_sentences(ranking.effects)]
+    rest = report.beside_rankings
+    return [*lines, *(c.sentence for c in rest.findings), *others(rest.comparisons)][:limit]

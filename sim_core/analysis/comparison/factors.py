@@ -10,7 +10,6 @@ from operator import ne
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.comparison.pairing import Result
 from quorumlab.sim_core.analysis.results import Interval, RunRecord, point_intervals
 from quorumlab.sim_core.runs.point_values import differing_settings
 
@@ -71,7 +70,10 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
     ['a', 'b']
     """
     keys = dict.fromkeys(key for point in points for key in point.values)
-    factors = [Factor(key, tuple(point.values.get(key) for point in points)) for key in keys]
+    factors = [
+        Factor(key.removeprefix("parameters."), tuple(point.values.get(key) for point in points))
+        for key in keys
+    ]
     kept = [factor for factor in factors if len(factor.levels) > 1]
     for factor in sorted(kept, key=lambda f: len(f.name), reverse=True):
         if any(other is not factor and _follows(factor, other) for other in kept):
@@ -79,17 +81,16 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
     return kept
 
 
-def baseline_hint(records: Sequence[Result], baseline: str) -> str:
+def factors_of_runs(labels: Sequence[str], records: Sequence[RunRecord]) -> list[Factor]:
+    """Return the factors that vary between the points of some runs."""
+    configs = {record.label: record.config for record in records}
+    settings = differing_settings([configs.get(label, {}) for label in labels])
+    return factors_of([PointResult("", values, {}) for values in settings])
+
+
+def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: str) -> str:
     """Suggest another baseline for a point that differs from this one in several factors."""
-    configs = {
-        record.label: record.config
-        if isinstance(record, RunRecord)
-        else {str(column): value for column, value in enumerate(record.label.split(","))}
-        for record in records
-    }
-    settings = differing_settings(list(configs.values()))
-    factors = factors_of([PointResult("", values, {}) for values in settings])
-    levels = {label: [f.values[index] for f in factors] for index, label in enumerate(configs)}
+    levels = {label: [f.values[index] for f in factors] for index, label in enumerate(labels)}
 
     def at_distance(label: str, n_factors: int) -> str | None:
         own = levels.get(label, [])

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import math
+from collections.abc import Sequence
 
-MAX_DIGITS = 8
+from quorumlab.sim_core.analysis.results import LARGEST_PLAIN, MAX_DIGITS, SMALLEST_PLAIN
+
+MAX_NAMED, MAX_NAMED_CHARACTERS = 4, 70
 
 
 def signed(value: float, half: float | None) -> str:
@@ -16,8 +19,54 @@ def signed(value: float, half: float | None) -> str:
     value = value or 0.0
     if half is None or half == 0:
         return f"{value:+,.4g}"
+    if half < SMALLEST_PLAIN or max(half, abs(value)) >= LARGEST_PLAIN:
+        return f"{value:+.4g} ± {half:.2g}"
     digits = digits_of(half)
     return f"{value:+,.{digits}f} ± {half:,.{digits}f}"
+
+
+def with_interval(value: float | None, low: float | None, high: float | None) -> str:
+    """Format a difference with its interval, which need not be symmetric.
+
+    >>> with_interval(2, 1, 3), with_interval(0.8, 0.07, 0.99), with_interval(None, None, None)
+    ('+2.0 ± 1.0', '+0.80 [0.07, 0.99]', '-')
+    """
+    if value is None or low is None or high is None:
+        return "-" if value is None else signed(value, None)
+    if math.isclose(value - low, high - value, rel_tol=0.01):
+        return signed(value, high - value)
+    digits = digits_of((high - low) / 2)
+    return f"{value:+.{digits}f} [{low:.{digits}f}, {high:.{digits}f}]"
+
+
+def apart(values: Sequence[float]) -> list[str]:
+    """Format numbers with the same decimals, enough to tell the typical ones apart.
+
+    >>> apart([100.04, 100.31]), apart([0.5, 0.5])
+    (['100.04', '100.31'], ['0.5', '0.5'])
+    """
+    gaps = sorted(abs(value - values[0]) for value in values if value != values[0])
+    gap = gaps[(len(gaps) - 1) // 2] if gaps else 0.0
+    if gap < SMALLEST_PLAIN or max(map(abs, values)) >= LARGEST_PLAIN:
+        return list(map(plain, values))
+    digits = digits_of(gap)
+    digits = max(digits, min(digits + 2, digits_of(abs(values[0]) / 10)))
+    return [f"{value:,.{digits}f}" for value in values]
+
+
+def some(labels: Sequence[str]) -> str:
+    """Name the first labels and count the rest.
+
+    >>> some(["a", "b", "c"]), some(list("abcdefg"))
+    ('a, b and c', 'a, b, c, d and 3 more')
+    """
+    named = list(labels[:MAX_NAMED])
+    while len(named) > 1 and sum(map(len, named)) > MAX_NAMED_CHARACTERS:
+        named.pop()
+    *first, last = (
+        named if len(named) == len(labels) else [*named, f"{len(labels) - len(named):,} more"]
+    )
+    return f"{', '.join(first)} and {last}" if first else last
 
 
 def digits_of(half: float) -> int:
@@ -39,7 +88,7 @@ def plain(value: float | None) -> str:
     """
     if value is None:
         return "-"
-    return f"{value:,.0f}" if abs(value) >= 1000 else f"{value:.3g}"
+    return f"{value:,.0f}" if 999.5 <= abs(value) < LARGEST_PLAIN else f"{value:.3g}"
 
 
 def probability(p: float | None) -> str:

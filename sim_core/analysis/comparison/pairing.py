@@ -2,23 +2,21 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.differences import Values
-from quorumlab.sim_core.analysis.results import RunRecord
-from quorumlab.sim_core.analysis.tables import TableRun
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.simulation import Metrics
 
-MAX_VALUE = 1e100
-"""Larger values count as undefined, because their squares may overflow."""
-
-Result = RunRecord | TableRun
-"""A run that may be compared."""
+LOST = ("failed", "quarantined")
 Key = tuple[int, int]
 """Root seed and replicate, which determine the random numbers of a run."""
+Outcomes = Mapping[Key, float | None]
+"""A metric in the runs of a point that have ended: NaN if undefined, None if the run is lost."""
 
 
 @dataclass(frozen=True)
@@ -29,6 +27,10 @@ class Sample:
     baseline: Values
     is_paired: bool
     n_undefined: int
+    """Finished runs, or pairs of them, without a finite value."""
+    all_values: Values
+    """The values before any were left out, with infinities and NaN."""
+    all_baseline: Values
 
 
 @dataclass(frozen=True)
@@ -43,7 +45,7 @@ class LeftOut:
         return f"{self.point}: {self.n} {'run' if self.n == 1 else 'runs'} {self.reason}"
 
 
-def finished_runs(records: Iterable[Result]) -> dict[str, dict[Key, Metrics]]:
+def finished_runs(records: Iterable[RunRecord]) -> dict[str, dict[Key, Metrics]]:
     """Return the metrics of finished runs, by label of their point, seed and replicate."""
     found: dict[str, dict[Key, Metrics]] = {}
     for record in records:
@@ -53,47 +55,61 @@ def finished_runs(records: Iterable[Result]) -> dict[str, dict[Key, Metrics]]:
     return found
 
 
-def sample(runs: Mapping[Key, Metrics], baseline: Mapping[Key, Metrics], metric: str) -> Sample:
+def outcomes_of(
+    records: Iterable[RunRecord], labels: Sequence[str], metric: str
+) -> dict[str, Outcomes]:
+    """Return the outcomes of each point."""
+    found: dict[str, dict[Key, float | None]] = {label: {} for label in labels}
+    for record in records:
+        own, key = found.get(record.label, {}), (record.seed, record.replicate)
+        if record.state == "finished":
+            own[key] = math.nan if (value := record.metrics.get(metric)) is None else value
+        elif record.state in LOST:
+            own[key] = None
+    return {label: dict(sorted(own.items())) for label, own in found.items()}
+
+
+def sample(runs: Outcomes, baseline: Outcomes) -> Sample:
     """Return the values to compare, paired if point and baseline share any replicate.
 
     Runs of one seed and replicate share their random numbers, and runs of another seed or
     replicate are independent; so points without common replicates are two samples.
     """
-    found, others = _known(runs, metric), _known(baseline, metric)
-    common = runs.keys() & baseline.keys()
-    if not common:
-        n_undefined = len(runs) - len(found) + len(baseline) - len(others)
-        return Sample(_array(found.values()), _array(others.values()), False, n_undefined)
-    pairs = [key for key in found if key in others]
-    values, their_values = ([part[key] for key in pairs] for part in (found, others))
-    return Sample(_array(values), _array(their_values), True, len(common) - len(pairs))
+    common = [key for key in runs if key in baseline]
+    own, other = (as_values(side[key] for key in common or side) for side in (runs, baseline))
+    has_own, has_other = np.isfinite(own), np.isfinite(other)
+    if common:
+        has_own = has_other = has_own & has_other
+        n_finished = sum(runs[key] is not None and baseline[key] is not None for key in common)
+        n_undefined = n_finished - has_own.sum()
+    else:
+        n_finished = sum(value is not None for side in (runs, baseline) for value in side.values())
+        n_undefined = n_finished - has_own.sum() - has_other.sum()
+    return Sample(own[has_own], other[has_other], bool(common), int(n_undefined), own, other)
 
 
-def _known(runs: Mapping[Key, Metrics], metric: str) -> dict[Key, float]:
-    """Return the values of a metric that are defined, by seed and replicate."""
-    values = ((key, runs[key].get(metric)) for key in sorted(runs))
-    return {key: value for key, value in values if value is not None and abs(value) < MAX_VALUE}
+def as_values(outcomes: Iterable[float | None]) -> Values:
+    """Return outcomes as an array, with NaN for a lost run."""
+    return np.array([*outcomes], dtype=np.float64)
 
 
-def _array(values: Iterable[float]) -> Values:
-    return np.array([*values], dtype=np.float64)
-
-
-def left_out(records: Sequence[Result], baseline: str) -> list[LeftOut]:
+def left_out(
+    records: Sequence[RunRecord], baseline: str, *, with_unpaired: bool = True
+) -> list[LeftOut]:
     """Return the runs that are not compared, and why, in order of points."""
-    found: dict[tuple[str, str], list[Result]] = {}
+    found: dict[tuple[str, str], list[RunRecord]] = {}
     for record in records:
         if record.state != "finished":
             found.setdefault((record.label, record.state), []).append(record)
     gaps = [
         LeftOut(label, len(runs), _reason(state, runs)) for (label, state), runs in found.items()
     ]
-    return gaps + _without_partner(finished_runs(records), baseline)
+    return gaps + _without_partner(finished_runs(records), baseline) if with_unpaired else gaps
 
 
-def _reason(state: str, runs: Sequence[Result]) -> str:
+def _reason(state: str, runs: Sequence[RunRecord]) -> str:
     error = next((run.error for run in runs if run.error), None)
-    word = state if state in ("failed", "quarantined") else f"not finished ({state})"
+    word = state if state in LOST else f"not finished ({state})"
     return f"{word}: {error}" if error else word
 
 

@@ -2,24 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from dataclasses import asdict, dataclass, field
-from typing import Any
+from collections.abc import Iterator, Sequence
+from dataclasses import asdict, dataclass, field, replace
+from typing import Any, NamedTuple
 
+from quorumlab.sim_core.analysis.comparison.cautions import (
+    Evidence,
+    could_be_turned,
+    fold_caution,
+    missing_runs,
+    shape_caution,
+    unseen_outcome,
+)
 from quorumlab.sim_core.analysis.comparison.differences import (
     POWER,
-    difference_of,
     holm,
 )
-from quorumlab.sim_core.analysis.comparison.factors import baseline_hint
+from quorumlab.sim_core.analysis.comparison.effects import factor_effects
+from quorumlab.sim_core.analysis.comparison.factors import Factor, baseline_hint, factors_of_runs
 from quorumlab.sim_core.analysis.comparison.pairing import (
     LeftOut,
-    Result,
-    finished_runs,
+    Outcomes,
     left_out,
-    sample,
+    outcomes_of,
 )
+from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking, rank_points
 from quorumlab.sim_core.analysis.comparison.verdicts import (
+    FINDINGS,
     MIN_MEAN,
     Comparison,
     SmallestEffect,
@@ -28,13 +37,24 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
     verdict_of,
 )
 from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.analysis.results import metric_names
+from quorumlab.sim_core.analysis.results import (
+    RunRecord,
+    is_binary_metric,
+    metric_names,
+    run_warnings,
+)
+from quorumlab.sim_core.analysis.selection import Race
+from quorumlab.sim_core.analysis.stopping import race_of
+from quorumlab.sim_core.compat.labels import current_label
+from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.messages import expect_known
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.metrics.meanings import Direction, directed
 from quorumlab.sim_core.simulation import Metric
 
 ALPHA = 0.05
 """Default family-wise error rate."""
+FEW_POINTS = 4
+"""With more points, a ranking replaces the sentences against a baseline that nobody chose."""
 
 
 @dataclass(frozen=True)
@@ -48,8 +68,24 @@ class Question:
     alpha: float = ALPHA
     """Family-wise error rate."""
     smallest: SmallestEffect = field(default_factory=SmallestEffect)
-    meaning_of: Callable[[str], Metric] | None = None
-    """Describes the metrics of runs that do not carry their meanings."""
+    race: Race | None = None
+    """The selection that decided on the number of each point's replicates."""
+    n_folds: int | None = None
+    """Number of folds, if the runs are those of a cross-validation."""
+    expects_all_seeds: bool = False
+    """Whether a seed that only one of two points has suggests a lost run."""
+
+    @classmethod
+    def of(cls, config: ExperimentConfig) -> Question:
+        """Return the question in an experiment's settings."""
+        settings = config.comparison
+        return cls(
+            baseline=settings.baseline,
+            metrics=settings.metrics,
+            alpha=settings.alpha,
+            smallest=SmallestEffect(settings.smallest_effect),
+            race=race_of(config.experiment.until, config.experiment.replicates),
+        )
 
 
 @dataclass(frozen=True)
@@ -64,6 +100,38 @@ class Report:
     left_out: tuple[LeftOut, ...]
     hint: str = ""
     """Advice on choosing another baseline, if several factors vary."""
+    rankings: tuple[Ranking, ...] = ()
+    """One for each metric that has a direction, if there are three or more points."""
+    warnings: tuple[str, ...] = ()
+    """What the model's runs say against trusting the results."""
+    is_baseline_chosen: bool = False
+    is_reproducible: bool = True
+    """False if the model gave different results for the same seed."""
+
+    @property
+    def n_points(self) -> int:
+        """Number of points, with the baseline."""
+        return 1 + len({c.point for c in self.comparisons})
+
+    @property
+    def best(self) -> dict[str, list[str]]:
+        """By metric, the points that could be the best, best mean first."""
+        return {ranking.metric: ranking.best for ranking in self.rankings}
+
+    @property
+    def beside_rankings(self) -> Report:
+        """The report with only the comparisons that are worth showing after its rankings."""
+        if self.is_baseline_chosen or self.n_points <= FEW_POINTS:
+            return self
+        ranked = self.best
+        return replace(
+            self, comparisons=tuple(c for c in self.comparisons if c.metric not in ranked)
+        )
+
+    @property
+    def pairs(self) -> str:
+        """What the paired runs are known to share."""
+        return f"pairs with the same {'random numbers' if self.is_reproducible else 'replicate number'}"
 
     @property
     def n_tests(self) -> int:
@@ -98,6 +166,18 @@ class Report:
             },
             "left_out": [asdict(gap) for gap in self.left_out],
             "comparisons": self.rows(),
+            "best": self.best,
+            "rankings": [
+                {
+                    "metric": ranking.metric,
+                    "sentence": ranking.sentence,
+                    "caution": ranking.caution or None,
+                    "points": [standing._asdict() for standing in ranking.standings],
+                    "effects": [asdict(e) | {"means": dict(e.means)} for e in ranking.effects],
+                }
+                for ranking in self.rankings
+            ],
+            "warnings": list(self.warnings),
         }
 
     def rows(self) -> list[dict[str, Any]]:
@@ -114,51 +194,129 @@ class Report:
                 "smallest_effect": c.smallest_effect,
                 "replicates_needed": c.replicates_needed,
                 "n_undefined": c.n_undefined,
+                "caution": c.caution or None,
             }
             for c in self.comparisons
         ]
 
 
-def compare(records: Sequence[Result], labels: Sequence[str], question: Question) -> Report:
+class _Column(NamedTuple):
+    """One metric at all points."""
+
+    metric: str
+    meaning: Metric
+    points: dict[str, Outcomes]
+    is_binary: bool
+
+
+def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Question) -> Report:
     """Return the comparisons of all points, given by their labels, with the baseline.
 
     Raises:
         UserError: a point or a metric is unknown.
     """
-    baseline = question.baseline or labels[0]
+    baseline = current_label(question.baseline or labels[0], labels)
     expect_known("point", [baseline], labels)
-    known = metric_names(records)
-    directions = directed(question.metrics)
-    expect_known("metric", directions, known)
-    expect_known("metric", [*question.smallest.absolute, *question.smallest.shares], known)
-    meanings = meanings_of(records)
-    metrics = list(directions) or meanings.main(known)
-    finished = finished_runs(records)
-    base = finished.get(baseline, {})
-    places = [(label, metric) for label in labels if label != baseline for metric in metrics]
-    samples = [sample(finished.get(label, {}), base, metric) for label, metric in places]
+    columns = list(_columns(records, labels, question))
+    places = [(label, column) for label in labels if label != baseline for column in columns]
     found = [
-        difference_of(s.values, s.baseline, is_paired=s.is_paired, alpha=question.alpha)
-        for s in samples
+        Evidence.of(column.points, (label, baseline), question.alpha, is_binary=column.is_binary)
+        for label, column in places
     ]
-    adjusted = holm([difference.p for difference in found])
+    adjusted = holm([evidence.found.p for evidence in found])
     n_tests = sum(p is not None for p in adjusted)
-    comparisons = []
-    for (label, metric), d, p, part in zip(places, found, adjusted, samples, strict=True):
-        meaning = (question.meaning_of or meanings.of)(metric)
-        if (better := directions.get(metric)) is not None:
-            meaning = meaning._replace(better=better)
-        least = question.smallest.of(metric, d.baseline_mean, is_share=meaning.is_share)
-        verdict = verdict_of(d, p, least, meaning.better, question.alpha)
-        is_open = verdict == Verdict.TOO_FEW
-        plan = needed(d, least, question.alpha, n_tests) if is_open else None
-        comparisons.append(
-            Comparison(
-                label, baseline, metric, d, part.n_undefined, p, least, plan, verdict, meaning
-            )
-        )
-    gaps = left_out(records, baseline)
-    hint = baseline_hint(records, baseline)
+    factors = factors_of_runs(labels, records)
     return Report(
-        baseline, question.alpha, question.smallest, tuple(comparisons), tuple(gaps), hint
+        baseline=baseline,
+        alpha=question.alpha,
+        smallest=question.smallest,
+        comparisons=tuple(
+            _judged(column, evidence, p, n_tests, question)
+            for (_, column), evidence, p in zip(places, found, adjusted, strict=True)
+        ),
+        left_out=tuple(left_out(records, baseline, with_unpaired=question.race is None)),
+        hint=baseline_hint(labels, factors, baseline),
+        rankings=tuple(filter(None, (_ranking(column, factors, question) for column in columns))),
+        warnings=tuple(run_warnings(records)),
+        is_baseline_chosen=question.baseline is not None,
+        is_reproducible=all(r.details.get("reproducible") is not False for r in records),
+    )
+
+
+def _columns(
+    records: Sequence[RunRecord], labels: Sequence[str], question: Question
+) -> Iterator[_Column]:
+    known, meanings = metric_names(records), meanings_of(records)
+    asked = directed(question.metrics)
+    raced = directed([question.race.metric] if question.race and known else [])
+    expect_known("metric", [*asked, *question.smallest.absolute, *question.smallest.shares], known)
+    for metric in asked or raced or meanings.main(known):
+        meaning = meanings.of(metric)
+        meaning = meaning._replace(better=asked.get(metric) or raced.get(metric) or meaning.better)
+        points = outcomes_of(records, labels, metric)
+        yield _Column(metric, meaning, points, is_binary_metric(records, metric))
+
+
+def _judged(
+    column: _Column, evidence: Evidence, p: float | None, n_tests: int, question: Question
+) -> Comparison:
+    found, part, meaning = evidence.found, evidence.sample, column.meaning
+    least = question.smallest.of(
+        column.metric,
+        found.baseline_mean,
+        is_share=meaning.is_share or column.is_binary,
+        is_bounded=all(((v >= 0) & (v <= 1)).all() for v in (part.values, part.baseline)),
+    )
+    verdict = verdict_of(found, p, least, meaning.better, question.alpha)
+    cautions = [missing_runs(evidence)]
+    if verdict in (*FINDINGS, Verdict.NO_DIFFERENCE, Verdict.EQUAL):
+        claim = evidence if verdict in FINDINGS else replace(evidence, margin=least or 0.0)
+        if could_be_turned(claim):
+            verdict = Verdict.INCOMPLETE
+        else:
+            cautions += _doubts(column, claim, question)
+    elif verdict == Verdict.UNTESTED:
+        cautions.append(
+            "all replicates of each point are identical. Most likely the seed has no effect on it, "
+            f"but {unseen_outcome(evidence.n, question.alpha)}"
+        )
+    plan = needed(found, least, question.alpha, n_tests) if verdict == Verdict.TOO_FEW else None
+    caution = "; ".join(filter(None, cautions))
+    return Comparison(
+        *evidence.labels,
+        column.metric,
+        found,
+        part.n_undefined,
+        p,
+        least,
+        plan,
+        verdict,
+        meaning,
+        caution,
+    )
+
+
+def _doubts(column: _Column, claim: Evidence, question: Question) -> Iterator[str]:
+    if question.expects_all_seeds and claim.sample.is_paired:
+        for label, other in (claim.labels, claim.labels[::-1]):
+            seeds = column.points[other].keys()
+            if n := len(seeds - column.points[label].keys()):
+                yield f"{label} has no run for {n} of the {len(seeds)} seeds of {other}"
+    yield fold_caution(claim.found, question.n_folds) if question.n_folds else shape_caution(claim)
+
+
+def _ranking(column: _Column, factors: Sequence[Factor], question: Question) -> Ranking | None:
+    better, race = column.meaning.better, question.race
+    if race and race.metric not in (column.metric, f"{column.metric}:{better}"):
+        race = None
+    if better == Direction.NEITHER or (len(column.points) < MIN_POINTS and race is None):
+        return None
+    ranking = rank_points(column.points, column.metric, column.meaning, question.alpha, race)
+    if ranking is None:
+        return None
+    overlap = "folds overlap, so this is too certain" if question.n_folds else ""
+    return replace(
+        ranking,
+        caution="; ".join(filter(None, [overlap, ranking.caution])),
+        effects=factor_effects(factors, list(column.points.values()), question.alpha),
     )

@@ -8,12 +8,13 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 
 from quorumlab.sim_core.analysis.comparison.differences import (
+    EXACT,
     MAX_REPLICATES,
     Difference,
     Method,
     replicates_needed,
 )
-from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, probability, signed
+from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, plain, probability, with_interval
 from quorumlab.sim_core.simulation import Direction, Metric
 
 
@@ -30,6 +31,10 @@ class Verdict(StrEnum):
     """Any difference is smaller than the smallest relevant effect."""
     TOO_FEW = "too few replicates"
     """A relevant difference is neither detected nor ruled out."""
+    INCOMPLETE = "too many missing runs"
+    """The runs with a value give a verdict, but the others could overturn it."""
+    UNTESTED = "not tested"
+    """The points differ, but all replicates of each are identical."""
     UNDEFINED = "undefined"
     """The metric has no values to compare."""
 
@@ -37,6 +42,8 @@ class Verdict(StrEnum):
 MIN_MEAN = 0.2
 """Floor on the baseline's mean when computing a relative effect for a metric from 0 to 1."""
 FINDINGS = frozenset([Verdict.BETTER, Verdict.WORSE, Verdict.HIGHER, Verdict.LOWER])
+EXPLAINED = frozenset([Verdict.INCOMPLETE, Verdict.UNTESTED, Verdict.UNDEFINED])
+"""Their caution is the reason for the verdict."""
 
 
 @dataclass(frozen=True)
@@ -51,9 +58,12 @@ class SmallestEffect:
     """Relative sizes by metric. They override `relative` and ignore `MIN_MEAN`."""
 
     def of(
-        self, metric: str, baseline_mean: float | None, *, is_share: bool = False
+        self, metric: str, baseline_mean: float | None, *, is_share: bool = False, is_bounded: bool = False
     ) -> float | None:
         """Return the absolute size for a metric, or None if it is relative to a baseline of 0.
+
+        Near 1, a share is measured by its distance from 1. So is a metric that only looks like
+        one, because its values lie between 0 and 1 (`is_bounded`).
 
         >>> SmallestEffect(absolute={"f1": 0.01}).of("f1", 0.8), SmallestEffect().of("mcc", -0.5)
         (0.01, 0.025)
@@ -65,6 +75,8 @@ class SmallestEffect:
         mean = abs(baseline_mean or 0.0)
         if metric in self.shares:
             return mean * self.shares[metric] or None
+        if is_share or is_bounded:
+            mean = min(mean, max(1 - mean, MIN_MEAN))
         return self.relative * (max(mean, MIN_MEAN) if is_share else mean) or None
 
 
@@ -85,6 +97,8 @@ class Comparison:
     """Replicates needed to detect the smallest effect, if the comparison is inconclusive."""
     verdict: Verdict
     meaning: Metric = field(default=Metric(), repr=False)
+    caution: str = ""
+    """What speaks against the verdict, or why there is none."""
 
     @property
     def is_finding(self) -> bool:
@@ -100,12 +114,19 @@ class Comparison:
         found = self.found
         if found.difference is None:
             return "-"
-        half = None if found.ci_high is None else scale * (found.ci_high - found.difference)
-        return signed(scale * found.difference, half)
+        ends = (None if end is None else scale * end for end in (found.ci_low, found.ci_high))
+        return with_interval(scale * found.difference, *ends)
 
     @property
     def sentence(self) -> str:
-        """The comparison as a sentence."""
+        """The comparison as a sentence, with its caution."""
+        if self.caution and self.verdict not in EXPLAINED:
+            return f"{self.claim}. Caution: {self.caution}"
+        return self.claim
+
+    @property
+    def claim(self) -> str:
+        """The sentence without its caution."""
         if self.is_finding:
             return f"{self.point} is {self.verdict}: {self._finding()}"
         return f"{self.point} against {self.baseline}: {self.metric} {self._predicate()}"
@@ -118,6 +139,10 @@ class Comparison:
             percent(value) if is_share and value is not None else plain(value)
             for value in (self.found.mean, self.found.baseline_mean)
         )
+        if mean == other and not is_share:
+            mean, other = apart([self.found.mean or 0.0, self.found.baseline_mean or 0.0])
+        if self.meaning.unit and self.meaning.unit not in self.meaning.phrase.split():
+            mean, other = (f"{text} {self.meaning.unit}" for text in (mean, other))
         joint = " vs" if phrase.endswith("{}") else ", vs"
         scale, unit = (100, " percentage points") if is_share else (1, "")
         amount = self._amount(scale) + unit
@@ -132,7 +157,18 @@ class Comparison:
         found, p = self.found, probability(self.p_adjusted)
         units = f"{found.n} pairs" if found.is_paired else "values"
         if self.verdict == Verdict.UNDEFINED:
-            return "cannot be compared: it is undefined in all replicates of one or the other"
+            return f"cannot be compared: {self.caution or 'one of them has no finished run'}"
+        if self.verdict == Verdict.INCOMPLETE:
+            return f"is inconclusive, because {self.caution}. The other runs give {self.amount}, {p}"
+        if self.verdict == Verdict.UNTESTED:
+            return f"differs by {self.amount}, but cannot be tested: {self.caution}"
+        if self.verdict == Verdict.TOO_FEW and self._is_one_outcome:
+            risk = percent(max(found.ci_high or 0.0, -(found.ci_low or 0.0)))
+            other = "a 0" if found.mean else "an event"
+            return (
+                f"is inconclusive: it is {plain(found.mean)} in all {units}, which only rules out "
+                f"a chance above {risk} of {other}"
+            )
         if self.verdict == Verdict.EQUAL:
             return f"is equal in all {units}"
         if self.verdict == Verdict.NO_DIFFERENCE:
@@ -141,6 +177,11 @@ class Comparison:
                 f"{self.amount}, {p}"
             )
         return f"is inconclusive: {self.amount}, {p}; {self.advice}"
+
+    @property
+    def _is_one_outcome(self) -> bool:
+        found = self.found
+        return found.test in EXACT and found.mean in (0, 1) and found.mean == found.baseline_mean
 
     @property
     def advice(self) -> str:
@@ -153,6 +194,8 @@ class Comparison:
         if self.replicates_needed is None:
             return f"more than {MAX_REPLICATES:,} replicates are needed to detect a difference of {plain(self.smallest_effect)}"
         needed = round_up(self.replicates_needed)
+        if found.sd == 0 and found.difference:
+            return f"about {needed:,} replicates are needed if all of them agree"
         return f"about {needed:,} replicates are needed to detect a difference of {plain(self.smallest_effect)}"
 
     @property
@@ -196,6 +239,8 @@ def verdict_of(
         return Verdict.UNDEFINED
     if found.test == Method.EQUAL:
         return Verdict.EQUAL
+    if found.test == Method.COPIES:
+        return Verdict.UNTESTED
     if p_adjusted is not None and p_adjusted < alpha:
         return _direction(found.difference, better)
     return Verdict.NO_DIFFERENCE if excludes(found, smallest) else Verdict.TOO_FEW
@@ -223,6 +268,10 @@ def needed(found: Difference, smallest: float | None, alpha: float, n_tests: int
     if smallest is None or found.sd is None or found.p is None:
         return None
     level = alpha / max(n_tests, 1)
+    if found.test in EXACT and (found.sd or not found.difference):
+        # Shares that differ by d have at least this spread, however few events were seen.
+        sd = max(found.sd, math.sqrt(min(smallest, 1) / (1 if found.is_paired else 2)))
+        return replicates_needed(smallest, sd, alpha=level, is_paired=found.is_paired)
     if found.sd == 0:  # differences that never vary are tested by their sign
         return math.ceil(1 + math.log2(1 / level))
     return replicates_needed(smallest, found.sd, alpha=level, is_paired=found.is_paired)

@@ -8,7 +8,7 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
-from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect, Verdict
+from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, SmallestEffect, Verdict
 from quorumlab.sim_core.analysis.optimisation.trials import (
     Aim,
     Trial,
@@ -173,7 +173,7 @@ def _describe_best(found: Optimisation, trial: Trial) -> str:
         return f"{headline}: {_describe_value(found, trial, metric)}."
     (comparison,) = found.comparison.comparisons
     replicates = f"{comparison.found.n} fresh replicates"
-    if comparison.is_finding:
+    if comparison.is_finding or comparison.verdict in EXPLAINED:
         return f"{headline}. On {replicates}, {comparison.sentence}."
     if comparison.verdict == Verdict.TOO_FEW:
         return f"{headline}, but {replicates} are too few to distinguish it from the start. {comparison.sentence}."

@@ -67,6 +67,7 @@ ELSEWHERE = {
     "DashboardStale": "test_page_keeps_its_figures_while_the_ledger_is_away",
     "Interrupted": "test_stopped_experiment_goes_on",
     "MlflowUndeleted": "test_experiment_whose_mlflow_is_away_is_deleted_and_says_so",
+    "MlflowUnread": "test_mlflow_that_cannot_be_read_says_so",
     "PrefectLost": "test_server_may_stay_away",
     "ValidationFailed": "test_query_that_cannot_be_asked_is_an_error",
 }

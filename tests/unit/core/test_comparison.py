@@ -165,7 +165,7 @@ def test_equal_values_are_equal() -> None:
     found = paired_difference(same, same)
     assert (found.test, found.difference, found.p) == (Method.EQUAL, 0.0, 1.0)
     assert verdict_of(found, 1.0, None, Direction.HIGHER, 0.05) == Verdict.EQUAL
-    assert unpaired_difference(np.ones(4), np.ones(5)).test == Method.EQUAL
+    assert unpaired_difference(np.full(4, 3.0), np.full(5, 3.0)).test == Method.EQUAL
 
 
 def test_constant_differences_are_tested_by_their_sign() -> None:
@@ -173,7 +173,7 @@ def test_constant_differences_are_tested_by_their_sign() -> None:
     found = paired_difference(base + 0.1, base)
     assert (found.test, found.p) == (Method.SIGN, stats.binomtest(6, 6).pvalue)
     assert (found.ci_low, found.effect_size) == (None, None)
-    assert unpaired_difference(np.full(3, 2.0), np.full(4, 1.0)).p == pytest.approx(2 / 35)
+    assert unpaired_difference(np.full(3, 2.0), np.full(4, 1.0)).p is None
 
 
 def test_samples_of_which_one_hardly_varies_are_compared_without_a_warning() -> None:

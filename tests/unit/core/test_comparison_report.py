@@ -60,7 +60,7 @@ def test_planted_effect_has_the_verdict_of_its_metric(
 def test_small_differences_are_shown_as_small_or_excluded() -> None:
     excluded = compared(BASE, BASE + NOISE)
     assert (excluded.verdict, excluded.replicates_needed) == (Verdict.NO_DIFFERENCE, None)
-    shown = compared(BASE, BASE + NOISE + 0.01)
+    shown = compared(BASE, BASE + NOISE / 2 + 0.005)
     assert (shown.verdict, shown.is_small) == (Verdict.BETTER, True)
 
 

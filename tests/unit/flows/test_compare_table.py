@@ -91,12 +91,14 @@ def test_untidy_rows_are_accepted_or_pointed_out(table: pd.DataFrame) -> None:
     assert re.search(r"warning: data row 3: f1.*\nwarning: zscore,5 and ZScore,5", call(*argv).out)
 
 
+@pytest.mark.parametrize("store", ["sqlite:///{}/mlflow.db", "{}/mlruns"])
 def test_runs_in_mlflow_are_compared(
-    table: pd.DataFrame, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    store: str, table: pd.DataFrame, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     from mlflow import MlflowClient
 
-    monkeypatch.setenv("MLFLOW_TRACKING_URI", f"sqlite:///{tmp_path}/mlflow.db")
+    monkeypatch.setenv("MLFLOW_TRACKING_URI", store.format(tmp_path))
+    monkeypatch.setenv("MLFLOW_ALLOW_FILE_STORE", "true")
     client = MlflowClient()
     experiment = client.create_experiment("mine")
     for row in table.to_dict("records"):
@@ -105,8 +107,17 @@ def test_runs_in_mlflow_are_compared(
             client.log_param(run, name, row[name])
         client.log_metric(run, "f1", row["f1"])
         client.set_terminated(run)
+    for status in ("FINISHED", "KILLED"):  # without parameters, like the parent of a sweep
+        client.set_terminated(client.create_run(experiment).info.run_id, status)
+    monkeypatch.delenv("MLFLOW_ALLOW_FILE_STORE")
     argv = ("--seed", "seed", "--metric", "f1", "--baseline", "zscore,5")
     assert compared("mlflow:mine", *argv) == compared("results.csv", *argv)
+
+
+def test_mlflow_that_cannot_be_read_says_so(tmp_path: Path) -> None:
+    (tmp_path / "mlflow.db").write_text("not a database" * 20)
+    done = call("compare", "mlflow:mine", "--workspace", str(tmp_path))
+    assert "cannot read runs from MLflow" in done.err
 
 
 @pytest.mark.parametrize(
@@ -114,7 +125,7 @@ def test_runs_in_mlflow_are_compared(
     [
         (["results.csv"], "same seed.*add it to --point"),
         (["steps.csv"], "several rows per run"),
-        (["gap.csv"], "--point is missing.* p, s, m"),
+        (["numbers.csv"], "--point is missing.* p, seed, m"),
         (["results.csv", "--point", "detectr"], "did you mean detector"),
         (["results.csv", "--point", "detector", "--seed", "seed"], "same seed.*add it to --point"),
         (["results.csv", "--point", "window", "--metric", "detector"], "only numbers: .*zscore"),
@@ -128,6 +139,7 @@ def test_runs_in_mlflow_are_compared(
 @pytest.mark.usefixtures("table")
 def test_mistakes_are_explained(argv: list[str], reason: str) -> None:
     Path("steps.csv").write_text("p,step,m\na,1,2\na,2,3\n")
+    Path("numbers.csv").write_text("p,seed,m\n1,1,2\n2,1,3\n")
     Path("gap.csv").write_text("p,s,m\nNone,1,2\nNone,,3\n")
     done = call("compare", *argv)
     assert done.code == 2

@@ -97,7 +97,9 @@ def test_each_kind_of_experiment_has_its_charts(
 ) -> None:
     curves = {"curve_f1", "curve_true_confirmations", "curve_false_confirmations"}
     found = [picture for part in pictures_of(make_subject(points)).values() for picture in part]
-    assert {picture.name for picture in found} == names | curves
+    assert {picture.name for picture in found} == names | curves | (
+        {"ranking"} if len(points) > 2 else set()
+    )
     for picture in found:
         vector, bitmap = picture.save(tmp_path)
         assert len(list(ElementTree.parse(vector).iter())) > 50
@@ -125,7 +127,7 @@ def test_one_replicate_has_charts_without_intervals() -> None:
     found = gallery(
         point_results(list(GRID), records), records, report, lambda _: make_steps(records)
     )
-    assert len(found) == 4
+    assert len(found) == 5
 
 
 def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
@@ -136,7 +138,7 @@ def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
     assert subject.report is not None
     assert subject.report.findings
     assert subject.report.findings[0].sentence in unescape(text)
-    assert text.count("<figure>") == 7
+    assert text.count("<figure>") == 8
 
 
 def test_report_runs_no_script_and_loads_nothing(tmp_path: Path) -> None:

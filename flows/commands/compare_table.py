@@ -1,0 +1,87 @@
+"""The `compare` command for tables from other programs. It works without `quorumlab[all]`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+from rich.console import Console
+
+from quorumlab.flows.commands.compare import parse_smallest
+from quorumlab.flows.terminal.comparison import show_report
+from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
+from quorumlab.sim_core.analysis.tables.roles import Request
+from quorumlab.sim_core.analysis.tables.runs import TableResults, results_of_table
+from quorumlab.sim_core.escaping import for_terminal
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.tasks.read_table import read_table
+
+
+def compare_table(
+    source: str,
+    workspace: Path,
+    console: Console,
+    request: Request,
+    *,
+    sheet: str | None = None,
+    baseline: str | None = None,
+    metrics: Sequence[str] = (),
+    alpha: float | None = None,
+    smallest_effect: Sequence[str] = (),
+    html_file: Path | None = None,
+) -> tuple[Report, dict[str, Any]]:
+    """Print the comparison of a table's points, and return the report and its metadata.
+
+    `baseline` is the comma-separated values of one point.
+
+    Raises:
+        UserError: the table cannot be read, or has no such column or point.
+    """
+    request = replace(request, metrics=tuple(directed(metrics)))
+    keys = [*request.points, *request.seeds, *request.columns]
+    table = results_of_table(read_table(source, keys, workspace, sheet), request)
+    with_commas = {label.replace(".", ","): label for label in table.labels}
+    question = Question(
+        baseline=baseline
+        if baseline in table.labels
+        else with_commas.get(baseline or "", baseline),
+        metrics=tuple(metrics or table.metrics),
+        alpha=alpha or ALPHA,
+        smallest=parse_smallest(smallest_effect),
+        n_folds=table.n_folds,
+        expects_all_seeds=True,
+    )
+    report = replace(compare(table.runs, table.labels, question), warnings=tuple(table.warnings))
+    notes = list(table.notes)
+    if any(not c.found.is_paired and c.found.n for c in report.comparisons):
+        reason = "without common seeds" if table.seeds else "without --seed"
+        notes.append(f"{reason}, points are compared as independent samples")
+    for note in () if report.rankings else notes:
+        console.print(for_terminal(note))
+    show_report(report, console, title=source, notes=notes if report.rankings else ())
+    if html_file is not None:
+        _write_page(source, table, report, notes, html_file)
+        console.print(for_terminal(f"report: {html_file}"), soft_wrap=True)
+    return report, {"source": source, "notes": notes + table.warnings}
+
+
+def _write_page(
+    source: str, table: TableResults, report: Report, notes: Sequence[str], file: Path
+) -> None:
+    from quorumlab.tasks.report.page import ReportData, write_report
+
+    title = Path(source).name
+    subject = ReportData(
+        title, [], table.labels, table.runs, report, lambda _: pd.DataFrame(), notes
+    )
+    try:
+        from quorumlab.tasks.charts.gallery import gallery
+
+        pictures = gallery(subject.points, table.runs, report, subject.steps_of)
+    except ModuleNotFoundError:
+        missing = "Charts need more packages: pip install 'quorumlab[all]'"
+        subject, pictures = replace(subject, notes=[*notes, missing]), {}
+    write_report(subject, pictures, file)

@@ -1,0 +1,205 @@
+"""Reasons to doubt a verdict that its p-value does not show: missing runs and odd distributions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.differences import (
+    EXACT,
+    Difference,
+    Method,
+    difference_of,
+)
+from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, probability
+from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, Sample, sample
+from quorumlab.sim_core.analysis.events import (
+    RARE,
+    Values,
+    are_many,
+    is_constant,
+    scale_of,
+    unseen_share,
+)
+
+MANY_MISSING = 0.2
+"""With this share of runs missing, no finding stands, whatever the other runs show."""
+SHAPE_LEVEL = 0.01
+"""Level of Shapiro and Wilk's test for each sample."""
+SKEW_LEVEL, UNEQUAL_SPREAD = 0.15, 2.0
+"""One-sided level of the test for skewness, for a point that scatters this much more."""
+WIDE_SPREAD = 0.6
+"""Positive values whose standard deviation exceeds this share of their mean cannot be normal."""
+REACH = 2.0
+"""An outcome that no run has shown is taken to lie up to this many ranges away."""
+MIN_FOR_SHAPE, MIN_FOR_SKEW, MAX_FOR_SHAPE = 4, 8, 5_000
+
+
+@dataclass(frozen=True)
+class Evidence:
+    """The values of two points, and what was computed from them."""
+
+    labels: tuple[str, str]
+    """Of the point and of the baseline."""
+    sample: Sample
+    found: Difference
+    alpha: float
+    margin: float | None = None
+    """If set, the claim is that the difference is smaller. Otherwise, that it is not 0."""
+
+    @classmethod
+    def of(
+        cls,
+        points: Mapping[str, Outcomes],
+        labels: tuple[str, str],
+        alpha: float,
+        *,
+        is_binary: bool,
+    ) -> Evidence:
+        """Return the difference between two of the points."""
+        part = sample(points[labels[0]], points[labels[1]])
+        found = difference_of(
+            part.values, part.baseline, is_paired=part.is_paired, alpha=alpha, is_binary=is_binary
+        )
+        return cls(labels, part, found, alpha)
+
+    @property
+    def n(self) -> int:
+        """Size of the smaller sample."""
+        return min(self.found.n, self.found.n_baseline)
+
+
+def missing_runs(evidence: Evidence) -> str:
+    """Name the runs without a finite value, if there are any."""
+    sides = (evidence.sample.all_values, evidence.sample.all_baseline)
+    if all(np.isfinite(side).all() for side in sides):
+        return ""
+    named = sorted(zip(evidence.labels, sides, strict=True), key=lambda s: np.isfinite(s[1]).mean())
+    (label, side), (other, others) = named
+    n_others = int((~np.isfinite(others)).sum())
+    what = "finite value" if np.isinf(np.concatenate(sides)).any() else "value"
+    return f"{lacking(label, side, what)}, and {n_others} of {len(others)} of {other}"
+
+
+def lacking(label: str, values: Values, what: str) -> str:
+    """Say how many runs of a point have no finite value."""
+    n = int((~np.isfinite(values)).sum())
+    return f"{n} of {len(values)} runs of {label} {'has' if n == 1 else 'have'} no {what}"
+
+
+def could_be_turned(evidence: Evidence) -> bool:
+    """Return whether the missing runs could overturn the claim.
+
+    They could if they are many, or if the most extreme values seen would do it in their place.
+    Pairs in which neither run has a value favour neither point.
+    """
+    part, margin = evidence.sample, evidence.margin
+    own, other = part.all_values, part.all_baseline
+    if part.is_paired:
+        is_alike = (np.isnan(own) & np.isnan(other)) | (np.isinf(own) & (own == other))
+        own, other = own[~is_alike], other[~is_alike]
+    both = np.concatenate([own, other])
+    if np.isfinite(both).all():
+        return False
+    unknown = max(np.isnan(own).mean(), np.isnan(other).mean())
+    if unknown >= (MANY_MISSING if margin is None else RARE):
+        return True
+    seen = both[np.isfinite(both)]
+    with np.errstate(invalid="ignore", over="ignore"):  # infinity on both sides decides nothing
+        low, high = (
+            np.where(np.isnan(own), a, own).mean() - np.where(np.isnan(other), b, other).mean()
+            for a, b in ((seen.min(), seen.max()), (seen.max(), seen.min()))
+        )
+    if margin is not None:
+        return not -margin <= low <= high <= margin
+    return not (low > 0 if (evidence.found.difference or 0) > 0 else high < 0)
+
+
+def unseen_outcome(n: int, alpha: float) -> str:
+    """Say how common an outcome can be that no run has shown.
+
+    >>> unseen_outcome(5, 0.05)
+    '5 runs can miss an outcome with a chance of up to 52 %'
+    """
+    return (
+        f"{n:,} runs can miss an outcome with a chance of up to {percent(unseen_share(n, alpha))}"
+    )
+
+
+def shape_caution(evidence: Evidence) -> str:
+    """Return a caution if the values suggest that an outcome yet unseen could overturn the claim."""
+    found, part = evidence.found, evidence.sample
+    sides = dict(zip(evidence.labels, (part.values, part.baseline), strict=True))
+    constant = [label for label, values in sides.items() if is_constant(values)]
+    unseen = unseen_outcome(evidence.n, evidence.alpha)
+    if found.test in EXACT:
+        copies = "all replicates of each point are identical, so check that the seed has an effect"
+        return copies if len(constant) == len(sides) else ""
+    if found.test == Method.EQUAL:
+        return unseen
+    if constant and not are_many(evidence.n):
+        return f"it is {plain(float(sides[constant[0]][0]))} in every run of {constant[0]}, but {unseen}"
+    scale = scale_of(part.values, part.baseline)
+    own, other = part.values / scale, part.baseline / scale
+    reach = REACH * max(np.ptp(own), np.ptp(other)) * unseen_share(evidence.n, evidence.alpha)
+    if _room(evidence) / scale > reach:
+        return ""
+    samples = (own, other, own - other) if part.is_paired else (own, other)
+    shape = next(filter(None, map(_odd_shape, samples)), "")
+    if shape or _has_tail_against(own, other):
+        return f"the values are {shape or 'skewed'}, and {unseen}"
+    return ""
+
+
+def _room(evidence: Evidence) -> float:
+    """Return how far the interval could move before the claim falls."""
+    found = evidence.found
+    ends = [abs(e) for e in (found.ci_low, found.ci_high, found.difference) if e is not None]
+    return min(ends) if evidence.margin is None else evidence.margin - max(ends)
+
+
+def _odd_shape(values: Values) -> str:
+    """Name the shape of values near 1 in size, if they are evidently not normal."""
+    from scipy import stats
+
+    if len(values) < MIN_FOR_SHAPE or is_constant(values + 4):
+        return ""
+    standard = (values - values.mean()) / values.std()
+    if stats.shapiro(standard[:MAX_FOR_SHAPE]).pvalue >= SHAPE_LEVEL:
+        return ""
+    if np.diff(np.sort(values)).max() > 0.6 * np.ptp(values):
+        return "in two separate groups"
+    return "skewed" if abs(np.mean(standard**3)) > 0.5 else ""
+
+
+def _has_tail_against(own: Values, other: Values) -> bool:
+    """Return whether the more scattered point may have a long tail towards the other.
+
+    A sample that misses the far end of that tail has both a wrong mean and a narrow interval.
+    """
+    from scipy import stats
+
+    for wide, narrow in ((own, other), (other, own)):
+        towards = wide * np.sign(narrow.mean() - wide.mean())
+        if is_constant(towards + 4):
+            continue
+        is_bounded = towards.min() >= 0 and np.median(towards) < towards.mean()
+        if is_bounded and towards.std(ddof=1) > WIDE_SPREAD * towards.mean():
+            return True
+        if len(wide) >= MIN_FOR_SKEW and wide.std() > UNEQUAL_SPREAD * narrow.std():
+            return bool(stats.skewtest(towards, alternative="greater").pvalue < SKEW_LEVEL)
+    return False
+
+
+def fold_caution(found: Difference, n_folds: int) -> str:
+    """Return the caution for a cross-validation, with the p-value of Nadeau and Bengio (2003)."""
+    from scipy import stats
+
+    text = "folds overlap, so this is too certain"
+    if found.test != Method.PAIRED_T or not found.sd or found.difference is None:
+        return text
+    error = found.sd * (1 / found.n + 1 / (n_folds - 1)) ** 0.5
+    p = 2 * float(stats.t.sf(abs(found.difference) / error, found.n - 1))
+    return f"{text} (corrected for overlap alone, {probability(p)})"

@@ -1,0 +1,132 @@
+"""The effect of each factor of a grid, and whether two factors interact.
+
+The F tests do not assume equal variances or correlations. They are those of Greenhouse and
+Geisser (1959) for shared seeds, and of Brunner, Dette and Munk (1997) for independent runs.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+from functools import reduce
+from itertools import combinations
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.differences import holm
+from quorumlab.sim_core.analysis.comparison.factors import Factor
+from quorumlab.sim_core.analysis.comparison.formatting import apart, probability
+from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, as_values
+from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
+
+MAX_POINTS = 1_000
+MAX_LEVELS_SHOWN = 4
+
+
+@dataclass(frozen=True)
+class Effect:
+    """The effect of one factor, or the interaction of two."""
+
+    factors: tuple[str, ...]
+    means: tuple[tuple[str, float], ...]
+    """Of one factor: each value, with the mean over all other factors."""
+    p: float | None
+    """None if the effect is the same in every replicate."""
+    p_holm: float | None
+    is_shown: bool
+
+    @property
+    def sentence(self) -> str:
+        """The effect in words."""
+        p = "alike in all replicates" if self.p is None else probability(self.p_holm)
+        names = " and ".join(self.factors)
+        if not self.means:
+            if self.is_shown:
+                return f"{names} interact ({p}): the effect of one depends on the other"
+            return f"no interaction of {names} is shown ({p})"
+        means, joint = list(self.means), ", "
+        if len(means) > MAX_LEVELS_SHOWN:
+            means.sort(key=lambda pair: pair[1])
+            means, joint = [means[0], means[-1]], " to "
+        texts = zip(means, apart([mean for _, mean in means]), strict=True)
+        course = joint.join(f"{text} at {level}" for (level, _), text in texts)
+        return f"{names} {'matters' if self.is_shown else 'shows no effect'} ({p}): {course}"
+
+
+def factor_effects(
+    factors: Sequence[Factor], points: Sequence[Outcomes], alpha: float
+) -> tuple[Effect, ...]:
+    """Return the effects, or none unless the points are a full grid without missing values."""
+    shape = [len(factor.levels) for factor in factors]
+    if len(factors) < 2 or math.prod(shape) != len(points) or len(points) > MAX_POINTS:
+        return ()
+    cells = {
+        tuple(factor.levels.index(factor.values[index]) for factor in factors): own
+        for index, own in enumerate(points)
+    }
+    common = sorted(set(points[0]).intersection(*points))
+    is_independent = len(set().union(*points)) == sum(map(len, points))
+    samples = [
+        as_values(own[key] for key in (own if is_independent else common))
+        for _, own in sorted(cells.items())
+    ]
+    if len(cells) < len(points) or any(len(s) < 2 or not np.isfinite(s).all() for s in samples):
+        return ()
+    scale = scale_of(*samples)
+    samples = [values / scale for values in samples]
+    means = np.array([values.mean() for values in samples])
+    terms = [term for size in (1, 2) for term in combinations(range(len(factors)), size)]
+    tests = [
+        _test(_projection(shape, term), samples, is_paired=not is_independent) for term in terms
+    ]
+    effects = []
+    for term, (size, p), adjusted in zip(terms, tests, holm([p for _, p in tests]), strict=True):
+        first = factors[term[0]]
+        course = np.moveaxis(means.reshape(shape), term[0], 0).reshape(shape[term[0]], -1).mean(1)
+        levels = tuple(zip(map(first.text, first.levels), (course * scale).tolist(), strict=True))
+        is_shown = size > ROUNDING if adjusted is None else adjusted < alpha
+        names = tuple(factors[index].name for index in term)
+        effects.append(Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown))
+    return tuple(effects)
+
+
+def effect_sentences(effects: Sequence[Effect]) -> list[str]:
+    """Return a sentence per effect, but only one for all interactions that are not shown."""
+    absent = [effect for effect in effects if not effect.means and not effect.is_shown]
+    if len(absent) < 2:
+        return [effect.sentence for effect in effects]
+    rest = [effect.sentence for effect in effects if effect not in absent]
+    return [*rest, f"no interaction is shown for {len(absent)} pairs of factors"]
+
+
+def _projection(shape: Sequence[int], term: Sequence[int]) -> Values:
+    """Return the matrix `[k, k]` that keeps only one effect of the points' means."""
+    parts = [
+        np.eye(n) - 1 / n if axis in term else np.full((n, n), 1 / n)
+        for axis, n in enumerate(shape)
+    ]
+    return np.asarray(reduce(np.kron, parts), dtype=np.float64)
+
+
+def _test(
+    projection: Values, samples: Sequence[Values], *, is_paired: bool
+) -> tuple[float, float | None]:
+    """Return the size of an effect and its p-value."""
+    from scipy.special import fdtrc
+
+    effect = projection @ np.array([values.mean() for values in samples])
+    sizes = np.array([len(values) for values in samples])
+    if is_paired:
+        noise = np.cov(projection @ np.array(samples)) / sizes[0]
+    else:
+        noise = projection * np.array([values.var(ddof=1) for values in samples]) / sizes
+    size, total = float(np.abs(effect).max()), float(np.trace(noise))
+    if total <= ROUNDING**2:
+        return size, None
+    upper = total**2 / np.sum(noise * noise.T)
+    if is_paired:
+        lower = upper * (sizes[0] - 1)
+    else:
+        lower = total**2 / np.sum(np.diag(noise) ** 2 / (sizes - 1))
+    return size, float(fdtrc(upper, lower, effect @ effect / total))

@@ -1,0 +1,107 @@
+"""Give replicates only to the points that can still be the best (Kim and Nelson 2001).
+
+The rule looks at complete batches only, so interruptions do not change its decisions.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+from numpy.typing import NDArray
+
+from quorumlab.sim_core.analysis.events import (
+    ROUNDING,
+    Values,
+    are_events,
+    are_many,
+    is_constant,
+    scale_of,
+)
+
+
+@dataclass(frozen=True)
+class Race:
+    """The settings of a selection."""
+
+    metric: str
+    """NAME, NAME:higher or NAME:lower."""
+    within: float
+    """A point that is less far behind the best is as good an answer."""
+    batch: int
+    """Replicates of the first round."""
+    maximum: int
+    step: int | None = None
+    """Replicates of each further round. Defaults to `batch`."""
+    alpha: float = 0.05
+
+
+@dataclass(frozen=True)
+class Selection:
+    """The state of a selection. Points are given by their index."""
+
+    counts: list[int]
+    """Replicates that each point should have."""
+    remaining: list[int]
+    """Points that can still win."""
+    waiting: list[int]
+    """Those of them that lack a result of the current round."""
+
+
+def select_best(scores: Sequence[Mapping[int, float]], race: Race) -> Selection:
+    """Replay a selection on each point's scores by replicate. Higher is better.
+
+    A point leaves when a score is not finite, because it then has no mean.
+
+    >>> scores = [{0: 1.0, 1: 1.1, 2: 0.9}, {0: 5.0, 1: 5.2, 2: 4.7}, {0: 6.0, 1: 4.0, 2: 5.0}]
+    >>> select_best(scores, Race("score", within=1, batch=3, maximum=100))
+    Selection(counts=[3, 6, 6], remaining=[1, 2], waiting=[1, 2])
+    """
+    n, remaining = max(2, race.batch), list(range(len(scores)))
+    n_first, counts = n, [n] * len(scores)
+    series = list(map(_without_gaps, scores))
+    while not (waiting := [point for point in remaining if len(series[point]) < n]):
+        remaining = [point for point in remaining if np.isfinite(series[point][:n]).all()]
+        if len(remaining) > 1:
+            values = np.array([series[point][:n] for point in remaining])
+            stays = _can_win(values, n_first, len(scores), race)
+            remaining = [point for point, keep in zip(remaining, stays, strict=True) if keep]
+        if len(remaining) <= 1 or n >= race.maximum:
+            break
+        n = min(n + (race.step or race.batch), race.maximum)
+        for point in remaining:
+            counts[point] = n
+    return Selection(counts, remaining, waiting)
+
+
+def _without_gaps(scores: Mapping[int, float]) -> Values:
+    n = next(replicate for replicate in range(len(scores) + 1) if replicate not in scores)
+    return np.array([scores[replicate] for replicate in range(n)], dtype=np.float64)
+
+
+def _can_win(values: Values, n_first: int, n_points: int, race: Race) -> NDArray[np.bool_]:
+    """Return which of the points `[k, n]` no other leads by more than their allowance."""
+    n, scale = values.shape[1], scale_of(values)
+    is_binary = are_events(np.abs(values).flat)
+    values, within = values / scale, race.within / scale
+    h_squared = (n_first - 1) * (math.pow(2 * race.alpha / (n_points - 1), -2 / (n_first - 1)) - 1)
+    means, stays = values.mean(axis=1), np.full(len(values), True)
+    is_flat = np.array([is_constant(row) for row in values])
+    order = np.argsort(-means, kind="stable")
+    for place, point in enumerate(order[1:], 1):
+        ahead = order[:place]
+        gaps, lead = values[ahead] - values[point], means[ahead] - means[point]
+        variance = gaps[:, :n_first].var(axis=1, ddof=1)
+        # The first round may have missed an event. Later rounds then tell its variance.
+        if (is_unknown := is_binary | (variance <= ROUNDING**2)).any():
+            variance = np.where(
+                is_unknown, np.maximum(variance, gaps.var(axis=1, ddof=1)), variance
+            )
+        is_beaten = lead >= h_squared * variance / (2 * within * n) - within / 2
+        if not are_many(n):  # nothing is decided on the mere absence of variance
+            is_tie = np.abs(gaps).max(axis=1) <= ROUNDING
+            is_beaten &= ~(is_tie | (is_flat[ahead] & is_flat[point]))
+        stays[point] = not is_beaten.any()
+    return stays

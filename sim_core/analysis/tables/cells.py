@@ -1,0 +1,215 @@
+"""Find the table among the rows of a file: its header and data, without titles and totals."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+
+import pandas as pd
+
+from quorumlab.sim_core.analysis.tables.numbers import decimal_signs, is_number, is_numeric
+from quorumlab.sim_core.delimited import is_filled
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.messages import expect_known, listed, shown
+
+SAMPLE = 500
+"""Rows that decide how a table is read."""
+TOTAL = re.compile(
+    r"((grand |sub)?totals?|sum|summe|gesamt|overall|mean|average|avg|median|std|sd|stdev|min|max)\W*",
+    re.IGNORECASE,
+)
+RULE = re.compile(r"[-+:=]{3,}")
+PREFIX = re.compile(r"(params?|metrics|tags|config|summary|values|user_attrs)[._/]")
+"""What tracking tools put before a user's names."""
+NETLOGO_RUN = "[run number]"
+Row = list[str]
+
+
+@dataclass(frozen=True, eq=False)
+class Cells:
+    """A table as text."""
+
+    frame: pd.DataFrame
+    """Its index has the numbers of the rows, from 1 below the header."""
+    notes: tuple[str, ...] = ()
+    """How it was read."""
+    usual_decimal: str | None = "."
+    """Decimal sign of such files, if no cell proves one."""
+    settings: tuple[str, ...] = ()
+    """Columns that the source declares as parameters."""
+
+    @property
+    def names(self) -> list[str]:
+        """Names of the columns."""
+        return list(self.frame.columns)
+
+    @cached_property
+    def _samples(self) -> dict[str, list[str]]:
+        """Some non-empty cells of each column, from all over the table."""
+        given = {name: self.frame[name][self.frame[name] != ""] for name in self.names}
+        return {name: c.iloc[:: 1 + len(c) // SAMPLE].tolist() for name, c in given.items()}
+
+    @cached_property
+    def numeric(self) -> list[str]:
+        """Names of the columns that hold mostly numbers."""
+        return [name for name, cells in self._samples.items() if is_numeric(cells)]
+
+    @cached_property
+    def decimal(self) -> str | None:
+        """The decimal sign, unless it is unclear."""
+        signs = decimal_signs(cell for name in self.numeric for cell in self._samples[name])
+        if len(signs) == 1:
+            return next(iter(signs))
+        has_comma = any("," in cell for name in self.numeric for cell in self._samples[name])
+        return self.usual_decimal if has_comma else "."
+
+    def find(self, asked: str) -> str | None:
+        """Return the column that a user means, who need not match its case, spaces or prefix."""
+        if asked in self.names:
+            return asked
+        found = [name for name in self.names if folded(name) == folded(asked)]
+        return found[0] if len(found) == 1 else None
+
+    def columns(self, asked: Iterable[str]) -> list[str]:
+        """Return the columns that a user means.
+
+        Raises:
+            UserError: there is no such column.
+        """
+        found = [self.find(name) or name for name in asked]
+        expect_known("column", found, self.names)
+        return list(dict.fromkeys(found))
+
+
+def folded(name: str) -> str:
+    """Return a column's name without a tool's prefix, in lower case and with underscores.
+
+    >>> folded("params.Random Seed"), folded("[run number]")
+    ('random_seed', '[run_number]')
+    """
+    name = name.strip().lower()
+    prefix = PREFIX.match(name)
+    return re.sub(r"[\s_-]+", "_", name[prefix.end() :] if prefix else name)
+
+
+def as_text(value: object) -> str:
+    """Return a cell as text without surrounding spaces."""
+    if value is None:
+        return ""
+    text = str(value)
+    if not text.isascii():
+        text = unicodedata.normalize("NFC", re.sub("[\ufeff\u200b]", "", text)).replace("\xa0", " ")
+    return text.strip()
+
+
+def cells_of_frame(frame: pd.DataFrame) -> Cells:
+    """Return a data frame as text. A named index becomes columns."""
+    if any(frame.index.names) and not set(frame.index.names) & set(frame.columns):
+        frame = frame.reset_index()
+    text = frame.astype(object).where(frame.notna(), "").map(as_text)
+    text.columns = pd.Index(_unique([as_text(name) for name in frame.columns]))
+    text.index = pd.RangeIndex(1, len(text) + 1)
+    return Cells(text)
+
+
+def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cells:
+    """Return the table in the rows of a text or a sheet. `keys` are columns that the user named.
+
+    Raises:
+        UserError: there is no header, or rows do not fit it.
+    """
+    rows = [_trimmed(row) for row in given]
+    start = _header_index(rows, keys)
+    header, notes = rows[start], []
+    if any(rows[:start]):
+        notes.append(f"the header is in line {start + 1}")
+    data = {
+        number: row
+        for number, row in enumerate(rows[start + 1 :], 1)
+        if row and row != header and not RULE.fullmatch(row[-1] if len(row) < 2 else "".join(row))
+    }
+    if remarks := _remarks(data):
+        first = [f"{n} ({shown(next(filter(None, data.pop(n))))})" for n in remarks]
+        notes.append(f"skipped as a total or remark: data row {listed(first)}")
+    if _has_row_names(header, list(data.values())):
+        header = ["", *header]
+    if long := next((n for n, row in data.items() if len(row) > len(header)), None):
+        raise UserError(
+            f"data row {long} has more cells than the header. Check for decimal commas, and give "
+            "every column a name"
+        )
+    names = _unique([header[0].removeprefix("# "), *header[1:]])
+    padded = [row + [""] * (len(names) - len(row)) for row in data.values()]
+    return Cells(pd.DataFrame(padded, index=list(data), columns=names, dtype=object), tuple(notes))
+
+
+def _trimmed(row: Sequence[object]) -> Row:
+    cells = list(map(as_text, row))
+    while cells and not cells[-1]:
+        cells.pop()
+    return cells
+
+
+def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
+    """Return the index of the row that has the named columns, or of the fullest above the data."""
+    head, wanted = rows[:SAMPLE], set(map(folded, keys))
+    if not any(head):
+        raise UserError("it is empty")
+    for index, row in enumerate(head):
+        if NETLOGO_RUN in map(str.lower, row):
+            return index
+    ((width, _),) = Counter(len(row) for row in reversed(head) if row).most_common(1)
+    best, most = None, 0
+    for index, row in enumerate(head):
+        n_cells = sum(map(bool, row))
+        if wanted and len(row) >= width and wanted <= set(map(folded, row)):
+            return index
+        if len(row) >= width and is_filled(row) and any(map(is_number, row)):
+            break
+        is_after_gap = index > 0 and not head[index - 1]
+        if n_cells > most or (n_cells == most > 0 and is_after_gap):
+            best, most = index, n_cells
+    if best is None:
+        raise UserError(
+            "its first row has numbers, so it has no header. Add a row with the names of the "
+            "columns. If these are the names, pass --point or --columns"
+        )
+    return best
+
+
+def _remarks(data: dict[int, Row]) -> list[int]:
+    """Return the numbers of comments, and of the totals and footnotes at the end."""
+    firsts = {number: next(filter(None, row)) for number, row in data.items()}
+    counts = Counter(firsts.values())
+    found = {number for number, first in firsts.items() if first.startswith("# ")}
+    for number in reversed(data):
+        first = firsts[number]
+        is_footnote = sum(map(bool, data[number])) == 1 and not is_number(first)
+        is_remark = counts[first] == 1 and (is_footnote or TOTAL.fullmatch(first))
+        if not is_remark and number not in found:
+            break
+        found.add(number)
+    return sorted(found)
+
+
+def _has_row_names(header: Row, rows: Sequence[Row]) -> bool:
+    """Return whether rows start with a number that has no heading, as R's write.table saves them."""
+    return (
+        max(map(len, rows), default=0) == len(header) + 1
+        and all(row[0] == str(number) for number, row in enumerate(rows, 1))
+        and not all(row[-1].isdigit() and row[-2].lstrip("-").isdigit() for row in rows if row[1:])
+    )
+
+
+def _unique(names: Sequence[str]) -> list[str]:
+    """Name empty and repeated headings as pandas does."""
+    found: list[str] = []
+    for index, name in enumerate(names):
+        own = " ".join(name.split()) or f"Unnamed: {index}"
+        choices = (f"{own}.{copy}" if copy else own for copy in range(len(names)))
+        found.append(next(choice for choice in choices if choice not in found))
+    return found

@@ -1,0 +1,179 @@
+"""Read the bytes of a file as a table: delimited text, JSON, a workbook or Parquet."""
+
+from __future__ import annotations
+
+import codecs
+import csv
+import gzip
+import io
+import json
+import re
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from itertools import islice
+from statistics import median_high
+from typing import Any
+
+import pandas as pd
+
+from quorumlab.sim_core.analysis.tables.cells import SAMPLE, Cells, cells_of_frame, cells_of_rows
+from quorumlab.sim_core.analysis.tables.numbers import is_number
+from quorumlab.sim_core.delimited import FALLBACK_ENCODING, SEPARATORS
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.messages import expect_known, listed
+
+SEPARATOR_NAMES = {"\t": "tabs", ";": "semicolons", "|": "bars", " ": "spaces"}
+WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
+HEAD_CHARACTERS = 200_000
+
+
+def read_cells(content: bytes, keys: Sequence[str] = (), sheet: str | None = None) -> Cells:
+    r"""Return the table in a file. Its content decides the format, not its name.
+
+    >>> read_cells(b"Results\n\nplan;cost\na;1,5\na;2,5\n").notes
+    ('separated by semicolons', 'the header is in line 3')
+
+    Raises:
+        UserError: it holds no table, or several.
+        ValueError: it is damaged.
+    """
+    if content.startswith(b"\x1f\x8b"):
+        content = gzip.decompress(content)
+    if content.startswith(WORKBOOKS):
+        return _workbook(content, keys, sheet)
+    if sheet is not None:
+        raise UserError("it is not a workbook. Leave out --sheet")
+    if content.startswith(b"PAR1"):
+        return cells_of_frame(pd.read_parquet(io.BytesIO(content)))
+    text, notes = _decoded(content)
+    is_json = re.match(r"\s*(\{|\[\s*[\[\]{])", text)
+    cells = _json(text, keys) if is_json else _delimited(text, keys)
+    return replace(cells, notes=(*notes, *cells.notes))
+
+
+def _decoded(content: bytes) -> tuple[str, list[str]]:
+    encoding = json.detect_encoding(content)  # by the byte order mark, or by the zero bytes
+    try:
+        text, notes = content.decode(encoding), [] if "8" in encoding else [encoding.upper()]
+    except UnicodeDecodeError:
+        text = content.removeprefix(codecs.BOM_UTF8).decode(FALLBACK_ENCODING, "backslashreplace")
+        notes = ["not UTF-8, read as Windows-1252"]
+    text = text.rstrip("\x1a\0")
+    if "\0" in text:
+        raise UserError("it is not text, JSON, a workbook or Parquet. Save it as CSV")
+    return text, notes
+
+
+def _delimited(text: str, keys: Sequence[str]) -> Cells:
+    # A cell may hold a list with a value for each agent.
+    csv.field_size_limit(max(csv.field_size_limit(), len(text)))
+    if declared := re.match(r'"?sep=(.)"?[^\w\r\n]*(?=[\r\n])', text, re.IGNORECASE):
+        separator, text = declared[1], text[declared.end() :]
+    else:
+        separator = _separator(text[:HEAD_CHARACTERS])
+    rows = list(_rows(text, separator))
+    if text.count('"') % 2 and (broken := [r for r in rows if "\n" in "".join(r).strip()]):
+        raise UserError(f"a quote in line {rows.index(broken[0]) + 1} is not closed. Remove it")
+    cells = cells_of_rows(rows, keys)
+    name = SEPARATOR_NAMES.get(separator, repr(separator))
+    notes = () if separator == "," else (f"separated by {name}",)
+    usual = "," if separator == ";" else None
+    return replace(cells, notes=(*notes, *cells.notes), usual_decimal=usual)
+
+
+def _rows(text: str, separator: str) -> Iterator[list[str]]:
+    return csv.reader(io.StringIO(text, newline=None), delimiter=separator, skipinitialspace=True)
+
+
+def _separator(head: str) -> str:
+    """Return the separator that finds the most numbers in a typical row."""
+
+    def score(separator: str) -> tuple[bool, int]:
+        rows = [row for row in islice(_rows(head, separator), SAMPLE) if row] or [[]]
+        rows = rows[len(rows) // 2 :]  # below any titles
+        numbers = median_high(sum(is_number(cell.strip()) for cell in row) for row in rows)
+        return median_high(map(len, rows)) > 1, numbers
+
+    best = max(SEPARATORS, key=score)
+    if score(best)[0]:
+        return best
+    return " " if score(" ")[0] else ","
+
+
+def _workbook(content: bytes, keys: Sequence[str], sheet: str | None) -> Cells:
+    from python_calamine import CalamineError, CalamineWorkbook
+
+    try:
+        book = CalamineWorkbook.from_filelike(io.BytesIO(content))
+        expect_known("sheet", [sheet] if sheet else [], book.sheet_names)
+        sheets = {
+            name: book.get_sheet_by_name(name).to_python()
+            for name in ([sheet] if sheet else book.sheet_names)
+        }
+    except CalamineError as error:
+        raise UserError(f"it cannot be read as a workbook ({error}). Save it as CSV") from error
+    tables = [
+        name
+        for name, rows in sheets.items()
+        if sum(any(is_number(str(cell)) for cell in row) for row in rows[:SAMPLE]) > 1
+    ] or list(sheets)
+    if len(tables) != 1:
+        raise UserError(f"it has several sheets. Pass --sheet with one of: {listed(tables)}")
+    rows = [
+        [str(cell).removesuffix(".0") if isinstance(cell, float) else cell for cell in row]
+        for row in sheets[tables[0]]
+    ]
+    cells = cells_of_rows(rows, keys)
+    return replace(cells, notes=(f"sheet {tables[0]}", *cells.notes), usual_decimal=None)
+
+
+def _json(text: str, keys: Sequence[str]) -> Cells:
+    """Read one document, or a document per line. Numbers stay text, so they keep every digit."""
+    decoder = json.JSONDecoder(parse_float=str, parse_int=str, parse_constant=str)
+    documents, position, visible = [], 0, re.compile(r"\S")
+    while start := visible.search(text, position):
+        try:
+            document, position = decoder.raw_decode(text, start.start())
+        except json.JSONDecodeError as error:
+            raise UserError(f"it is not valid JSON: {error}") from error
+        documents.append(document)
+    found = documents[0] if len(documents) == 1 else documents
+    if isinstance(found, dict):
+        found = _rows_of_object(found)
+    if _is_list_of(list, found):
+        return cells_of_rows(found, keys)
+    if not _is_list_of(dict, found):
+        raise UserError("it holds no table. Save a list with an object for each run")
+    if all({"command", "times"} <= row.keys() for row in found):
+        timed = cells_of_frame(pd.DataFrame(_timed_runs(found)))
+        return replace(timed, notes=("timings of hyperfine",))
+    return cells_of_frame(pd.json_normalize(found))
+
+
+def _is_list_of(kind: type, value: object) -> bool:
+    return isinstance(value, list) and bool(value) and all(isinstance(v, kind) for v in value)
+
+
+def _rows_of_object(document: dict[str, Any]) -> list[Any]:
+    """Return the rows of an object that wraps a list of runs, or has an entry per row or column."""
+    if _is_list_of(list, document.get("data")) and "columns" in document:
+        return [document["columns"], *document["data"]]
+    lists = {name: value for name, value in document.items() if _is_list_of(dict, value)}
+    if len(lists) == 1:
+        return list(*lists.values())
+    if lists:
+        return [{"group": name, **row} for name, rows in lists.items() for row in rows]
+    if not all(isinstance(value, list | dict) for value in document.values()):
+        return []
+    if all(isinstance(v, dict) and not all(map(str.isdigit, v)) for v in document.values()):
+        return [{"index": name, **row} for name, row in document.items()]
+    columns = {name: pd.Series(value, dtype=object) for name, value in document.items()}
+    return pd.DataFrame(columns).to_dict("records")
+
+
+def _timed_runs(results: Sequence[dict[str, Any]]) -> Iterator[dict[str, str]]:
+    for result in results:
+        codes = result.get("exit_codes") or ["0"] * len(result["times"])
+        for seconds, code in zip(result["times"], codes, strict=True):
+            status = "finished" if code == "0" else "failed"
+            yield {"command": result["command"], "times": seconds, "status": status}

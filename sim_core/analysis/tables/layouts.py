@@ -1,0 +1,138 @@
+"""What the names of columns say about a table. Patterns match whole names in `folded` form."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
+
+from quorumlab.sim_core.analysis.tables.cells import folded
+
+SEEDS = r"(.*[_.])?seed|replicate|random_state|rng"
+FOLDS = r"(cv_)?fold(_id)?"
+BLOCKS = rf"(data_?set|instance|problem|benchmark|task|subject|block)(_name|_id)?|{FOLDS}"
+"""Conditions that all points were tried on. Like seeds, they pair the runs."""
+RUNS = r"(run|trial|rep|repeat|repetition|replication|sim|simulation)_?(id|no|nr|number)?"
+"""They tell runs apart, but equal numbers do not imply shared random numbers."""
+STEPS = r"\[step\]|(_|global_|time_?)?step|epoch|tick|generation|training_iteration"
+COUNTERS = r"iter(ation)?|episode|round|t|time|day|week|month|year|period|(time_?)?steps|ticks"
+"""They may count steps, but also replicates, or be a result."""
+IDENTIFIERS = (
+    rf"{SEEDS}|{BLOCKS}|{RUNS}|(.*[_.])?(uu)?id|unnamed:_[\d.]+|index|#|no\.?|iteration"
+    r"|date|timestamp|(start|end)_time|created(_at)?|notes?|comments?"
+)
+POINTS = r"(method|model|algo(rithm)?|variant|policy|strategy|optimi[sz]er|config|label)(_name)?"
+METRICS = (
+    r"(.*[_./])?(acc|accuracy|loss|f1|auc|precision|recall|score|error|r?mse|mae|r2|cost|reward"
+    r"|time|seconds|mean|std|value|lr|rate|size)([_./].*)?"
+)
+"""Names that are not those of methods, so a table that has them has no column per method."""
+STATES = r"state|status"
+FINISHED = ("finished", "complete", "completed")
+UNFINISHED = ("running", "scheduled", "waiting", "pending", "planned")
+FAILED = ("failed", "fail", "killed", "crashed", "pruned", "preempted", "quarantined")
+PARENT = r"mlflow\.parentrunid|parent_run_id"
+
+
+@dataclass(frozen=True)
+class Layout:
+    """The columns that a tool writes."""
+
+    name: str = ""
+    marks: tuple[str, ...] = ()
+    """A table is this tool's if it has a column for each of these patterns."""
+    run: str = RUNS
+    ignored: str = ""
+    """Columns that are neither settings nor metrics."""
+    settings_prefix: str = ""
+    settings_between: tuple[str, str] | None = None
+    settings_after: str = ""
+    """The settings follow this column, and the metrics follow them without a mark."""
+    agent: str = ""
+    scores: str = ""
+    """Metrics in which higher is better."""
+    has_optional_settings: bool = False
+    """Whether a run may lack a setting that others have."""
+    refusal: str = ""
+    """What to save instead, if the layout cannot be compared."""
+
+
+LAYOUTS = (
+    Layout(
+        "NetLogo's BehaviorSpace",
+        marks=(r"\[run_number\]", r"\[step\]"),
+        run=r"\[run_number\]",
+        settings_between=(r"\[run_number\]", r"\[step\]"),
+    ),
+    Layout(
+        "a BehaviorSpace spreadsheet",
+        marks=(r"\[run_number\]", "1"),
+        refusal="Run the experiment with table output instead",
+    ),
+    Layout(
+        "Mesa's batch_run",
+        marks=("runid", "iteration", "step"),
+        run="runid",
+        ignored="agentid",
+        settings_after="step",
+        agent="agentid",
+    ),
+    Layout(
+        "scikit-learn's cv_results",
+        marks=("params", "rank_test_.*"),
+        ignored=r"params|(mean|std|rank)_.*|train_.*|iter|n_resources",
+        settings_prefix="param_",
+        scores="(mean_)?(test|train)_.*",
+        has_optional_settings=True,
+    ),
+    Layout(
+        "MLflow's runs",
+        marks=("run_id", "status", "start_time"),
+        run="run_id",
+        ignored=r"duration|name|source_(type|name)|user|artifact_uri|mlflow\..*",
+        settings_prefix="params.",
+        has_optional_settings=True,
+    ),
+    Layout(
+        "a chart of W&B",
+        marks=(".+_step_min", ".+_step_max"),
+        refusal="Export the table of runs instead, which has their settings",
+    ),
+    Layout(
+        "W&B's runs",
+        marks=("name", "state|created|sweep|_wandb", "runtime|user|tags|_wandb"),
+        run="name",
+        ignored=r"user|tags|runtime|sweep|updated|hostname|job_type|description|commit|_.*",
+        has_optional_settings=True,
+    ),
+    Layout(
+        "Optuna's trials",
+        marks=("number", "state", "value|datetime_start"),
+        run="number",
+        ignored=r"datetime_.*|duration|system_attrs_.*",
+        settings_prefix="params_",
+        has_optional_settings=True,
+    ),
+    Layout(
+        "Ray Tune's results",
+        marks=("trial_id", "training_iteration"),
+        run="trial_id",
+        ignored=r"done|pid|hostname|node_ip|logdir|time_.*_s|.*_since_restore|checkpoint_dir_name",
+        settings_prefix="config/",
+    ),
+)
+
+
+def named(pattern: str, names: Iterable[str]) -> list[str]:
+    """Return the names that match a pattern.
+
+    >>> named(SEEDS, ["Random Seed", "seeds_planted"])
+    ['Random Seed']
+    """
+    return [name for name in names if pattern and re.fullmatch(pattern, folded(name))]
+
+
+def layout_of(names: Sequence[str]) -> Layout:
+    """Return the layout of the tool that writes such columns, or a plain one."""
+    known = (each for each in LAYOUTS if all(named(mark, names) for mark in each.marks))
+    return next(known, Layout())

@@ -1,0 +1,128 @@
+"""Read the numbers in a column of text, whatever its decimal sign."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterable
+from decimal import Decimal
+
+import pandas as pd
+
+from quorumlab.sim_core.delimited import SPACES, grouped_number, thousands_separator
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.messages import shown
+
+MISSING = frozenset(
+    ["", "-", "--", "–", "—", "?", ".", "na", "n/a", "n.a.", "<na>", "nan", "-nan", "none", "null"]
+)
+SPREADSHEET_ERROR = re.compile(r"#(N/A|NA|NV|[A-ZÄÖÜ/0]+[!?])")
+TRUTH = {"true": 1.0, "false": 0.0, "yes": 1.0, "no": 0.0}
+PLAIN = {
+    sign: re.compile(rf"[+-]?(?:(?:\d+[{sign}]?\d*|[{sign}]\d+)(?:e[+-]?\d{{1,3}})?|inf|infinity)")
+    for sign in ".,"
+}
+GROUPED = {sign: re.compile(rf"(?![+-]?0){grouped_number(sign)}") for sign in ".,"}
+SPELLINGS = str.maketrans({"−": "-", "∞": "inf", "'": " ", "’": " "} | dict.fromkeys("$€£¥", ""))
+
+
+def number_in(cell: str, decimal: str) -> float | None:
+    """Return the number that a cell holds if it has this decimal sign.
+
+    >>> number_in("1.234,5", ","), number_in("83.3 %", "."), number_in("0,833", ".")
+    (1234.5, 0.833, None)
+    """
+    text = cell.lower().translate(SPELLINGS).removesuffix("%").strip(SPACES)
+    if not PLAIN[decimal].fullmatch(text):
+        if not GROUPED[decimal].fullmatch(text):
+            return None
+        text = re.sub(thousands_separator(decimal), "", text)
+    text = text.replace(decimal, ".")
+    return float(Decimal(text) / 100) if cell.endswith("%") else float(text)
+
+
+def is_number(cell: str) -> bool:
+    """Return whether a cell is a number with either decimal sign."""
+    return number_in(cell, ".") is not None or number_in(cell, ",") is not None
+
+
+def is_missing(cell: str) -> bool:
+    """Return whether a cell stands for no value."""
+    return cell.lower() in MISSING or bool(SPREADSHEET_ERROR.fullmatch(cell))
+
+
+def is_numeric(cells: Iterable[str]) -> bool:
+    """Return whether at least half of the cells that have a value are numbers or truth values."""
+    given = [is_number(cell) or cell.lower() in TRUTH for cell in cells if not is_missing(cell)]
+    return 2 * sum(given) >= len(given) > 0
+
+
+def decimal_signs(cells: Iterable[str]) -> dict[str, str]:
+    """Return the decimal signs that cells prove, each with an example.
+
+    >>> decimal_signs(["1,234", "0,5", "7"])
+    {',': '0,5'}
+    """
+    found: dict[str, str] = {}
+    for cell in cells:
+        possible = [sign for sign in ".," if number_in(cell, sign) is not None]
+        if len(possible) == 1:
+            found.setdefault(possible[0], cell)
+    return found
+
+
+def numbers_of(column: pd.Series[str], decimal: str | None) -> pd.Series[float]:
+    """Return a column as numbers, NaN where it has none. `decimal` is the table's sign, if known.
+
+    Raises:
+        UserError: a cell is not a number, or could be either of two.
+    """
+    cells = column.unique().tolist()
+    sign = _decimal_sign(column, cells, decimal)
+    values: dict[str, float] = {}
+    for cell in cells:
+        value = math.nan if is_missing(cell) else TRUTH.get(cell.lower(), number_in(cell, sign))
+        if value is None:
+            raise UserError(
+                f"column {column.name!r} must contain only numbers: {_place(column, cell)}. "
+                "Correct or empty the cells with text, or choose other columns with --metric"
+            )
+        values[cell] = value
+    return column.map(values).astype(float)
+
+
+def _decimal_sign(column: pd.Series[str], cells: list[str], of_table: str | None) -> str:
+    if of_table != "," and not any("," in cell for cell in cells):
+        return "."
+    proven = decimal_signs(cells)
+    if len(proven) > 1:
+        raise UserError(
+            f"column {column.name!r} mixes decimal signs: {_place(column, proven['.'])}, but "
+            f"{_place(column, proven[','])}. Use one of them"
+        )
+    sign = next(iter(proven), of_table)
+    if sign == "." or (sign == "," and any("," in cell and "." in cell for cell in cells)):
+        return sign
+    # Among decimal commas, 1.230 is often a number that a spreadsheet has failed to convert.
+    mark = "." if sign == "," else ","
+    if unclear := next((cell for cell in cells if mark in cell and is_number(cell)), None):
+        raise UserError(
+            f"column {column.name!r}, data row {(column == unclear).idxmax()}: {unclear} is "
+            f"ambiguous, because {mark!r} may mark decimals or thousands. Save the numbers with "
+            "decimal points and without thousands separators"
+        )
+    return sign or "."
+
+
+def _place(column: pd.Series[str], cell: str) -> str:
+    return f"data row {(column == cell).idxmax()} has {shown(cell)}"
+
+
+def canonical(cell: str) -> str:
+    """Return one spelling for equal seeds. A float would lose the digits of a large one.
+
+    >>> canonical("01"), canonical("1,00"), canonical("s1")
+    ('1', '1', 's1')
+    """
+    whole = re.fullmatch(r"\+?0*(\d+)(?:[.,]0{1,2})?", cell)
+    return whole[1] if whole else cell

@@ -1,0 +1,236 @@
+"""Make the runs of a table, and point out its likely mistakes."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
+from statistics import median
+
+import pandas as pd
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.tables import layouts
+from quorumlab.sim_core.analysis.tables.cells import PREFIX, Cells
+from quorumlab.sim_core.analysis.tables.layouts import Layout, layout_of, named
+from quorumlab.sim_core.analysis.tables.numbers import PLAIN, canonical, is_number, number_in
+from quorumlab.sim_core.analysis.tables.roles import Request, Roles, roles_of
+from quorumlab.sim_core.analysis.tables.steps import Reduced, clash, reduce_steps
+from quorumlab.sim_core.analysis.tables.wide import long_form
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric
+
+OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
+"""An outlier is this many times as far from the median as any other run of its point."""
+MAX_ROWS_NAMED = 6
+UNSET = "None"
+NOT_SIMULATED = RunRecord(
+    run_id="", number=0, point_index=0, label="", point={}, replicate=0, seed=0, state="finished",
+    steps=0, steps_executed=0, resumed_from_step=0, horizon=0, ledger_head=None, ledger_rows=0,
+    metrics={}, wall_seconds=0.0, claimed_at=0.0, config={},
+)  # fmt: skip
+"""What a row of a table leaves open."""
+
+
+@dataclass(frozen=True)
+class TableResults:
+    """The runs in a table, and how it was read."""
+
+    runs: list[RunRecord]
+    metrics: list[str]
+    seeds: list[str]
+    """Columns that pair the runs."""
+    n_folds: int | None
+    """Number of folds, if the runs are those of a cross-validation."""
+    notes: list[str]
+    warnings: list[str]
+
+    @property
+    def labels(self) -> list[str]:
+        """Labels of the points, in order of first appearance."""
+        return list(dict.fromkeys(run.label for run in self.runs))
+
+
+def results_of_table(cells: Cells, request: Request) -> TableResults:
+    """Return the runs in a table.
+
+    Raises:
+        UserError: a column is missing, incomplete or not numeric, or rows are ambiguous.
+    """
+    layout = layout_of(cells.names)
+    if layout.refusal:
+        raise UserError(f"this is {layout.name}, with a column per run. {layout.refusal}")
+    cells, request = long_form(_without_parents(cells, layout), layout, request)
+    roles = roles_of(cells, layout, request)
+    how = [layout.name, *cells.notes, "decimal commas" if cells.decimal == "," else ""]
+    cells, left_out = _with_keys(cells, layout, roles)
+    reduced = reduce_steps(cells, layout, roles, request)
+    how = [note for note in (*how, *reduced.notes) if note]
+    notes = [f"read as: {'; '.join(how)}"] if how else []
+    if not request.points:
+        notes.append(f"assumed {roles.options}")
+    runs, metrics = _runs(reduced, roles, layout), list(reduced.values)
+    folds = named(layouts.FOLDS, roles.runs)
+    n_folds = reduced.rows[folds[0]].nunique() if folds else 0
+    warnings = [
+        *reduced.warnings,
+        *_unused_columns(cells, reduced.rows, roles, request),
+        *_doubtful_values(runs, metrics),
+    ]
+    return TableResults(
+        runs, metrics, roles.seeds, n_folds if n_folds > 1 else None, notes + left_out, warnings
+    )
+
+
+def _without_parents(cells: Cells, layout: Layout) -> Cells:
+    parent, run = named(layouts.PARENT, cells.names), named(layout.run, cells.names)
+    if not parent or not run:
+        return cells
+    is_parent = cells.frame[run[0]].isin(cells.frame[parent[0]])
+    notes = [f"without {_count(int(is_parent.sum()), 'parent')}"] if is_parent.any() else []
+    return replace(cells, frame=cells.frame[~is_parent], notes=(*cells.notes, *notes))
+
+
+def _with_keys(cells: Cells, layout: Layout, roles: Roles) -> tuple[Cells, list[str]]:
+    """Return the rows that belong to a point, with tidy keys, and notes on runs that do not count."""
+    frame, notes = cells.frame, []
+    is_unset = frame[[*roles.points, *roles.seeds]] == ""
+    is_dropped = pd.Series(False, index=frame.index)
+    if roles.state:
+        is_unfinished = ~frame[roles.state].str.lower().isin(["", *layouts.FINISHED])
+        others = frame[is_unfinished]
+        others = others.drop_duplicates([*roles.points, *roles.runs]) if roles.runs else others
+        notes += [f"left out: {_count(n, s)}" for s, n in Counter(others[roles.state]).items()]
+        is_dropped = is_unfinished & is_unset.any(axis=1)
+    if layout.has_optional_settings:
+        lacking = is_unset[roles.seeds].any(axis=1) | is_unset.all(axis=1)
+        if n := int((lacking & ~is_dropped).sum()):
+            names = listed(roles.seeds or roles.points)
+            notes.append(f"left out: {_count(n)} without {names}, such as the parent of a sweep")
+        is_dropped |= lacking
+    frame = frame[~is_dropped.to_numpy()].copy()
+    if frame.empty:
+        raise UserError(f"no run has values for {roles.options}. Pass other columns")
+    for name in (*roles.points, *roles.seeds):
+        if not layout.has_optional_settings and (is_empty := frame[name] == "").any():
+            raise UserError(
+                f"column {name!r} has no value in row {is_empty.idxmax()}: fill it in, or remove the row"
+            )
+        tidy = canonical if name in roles.seeds else lambda cell: _level(cell, cells.decimal)
+        frame[name] = frame[name].map({cell: tidy(cell) for cell in frame[name].unique()})
+    return replace(cells, frame=frame, usual_decimal=cells.decimal), notes
+
+
+def _level(cell: str, decimal: str | None) -> str:
+    """Return a point's value with a decimal point, because commas separate the values in labels."""
+    return (
+        cell.replace(",", ".") if decimal == "," and PLAIN[","].fullmatch(cell) else cell or UNSET
+    )
+
+
+def _count(n: int, kind: str = "") -> str:
+    return f"{n:,} {kind}".rstrip() + (" run" if n == 1 else " runs")
+
+
+def _runs(reduced: Reduced, roles: Roles, layout: Layout) -> list[RunRecord]:
+    scores = named(layout.scores, reduced.values)
+    meanings = Meanings(dict.fromkeys(scores, Metric(Direction.HIGHER)), tuple(reduced.values))
+    rows = reduced.rows
+    seeds = rows.groupby(roles.seeds).ngroup().tolist() if roles.seeds else range(len(rows))
+    states = rows[roles.state].str.lower().tolist() if roles.state else [""] * len(rows)
+    factors = [PREFIX.sub("", name, 1) if PREFIX.match(name) else name for name in roles.points]
+    runs: dict[tuple[str, int], tuple[int, RunRecord]] = {}
+    for index, (row, *levels) in enumerate(rows[roles.points].itertuples(name=None)):
+        state = _state(states[index])
+        values = {metric: column[index] for metric, column in reduced.values.items()}
+        point = dict(zip(factors, map(_value, levels), strict=True))
+        run = replace(
+            NOT_SIMULATED,
+            run_id=str(index),
+            label=",".join(levels),
+            seed=seeds[index],
+            metrics={
+                m: None if math.isnan(v) or state != "finished" else v for m, v in values.items()
+            },
+            number=row,
+            state=state,
+            point=point,
+            config={"parameters": point},
+            meanings=meanings,
+        )
+        position, earlier = runs.get((run.label, run.seed), (index, None))
+        if earlier is None or _is_empty(earlier):  # a failed run may have been repeated
+            runs[run.label, run.seed] = index, run
+        elif not _is_empty(run):
+            what = f"both belong to point {run.label} with the same {listed(roles.seeds)}"
+            raise clash(rows.iloc[[position, index]], what)
+    return [run for _, run in runs.values()]
+
+
+def _is_empty(run: RunRecord) -> bool:
+    return all(value is None for value in run.metrics.values())
+
+
+def _state(word: str) -> str:
+    if word in layouts.FAILED:
+        return "failed"
+    return word if word in layouts.UNFINISHED else "finished"
+
+
+def _value(cell: str) -> float | str:
+    number = number_in(cell, ".")
+    if number is None or not math.isfinite(number):
+        return cell
+    return int(number) if number.is_integer() else number
+
+
+def _unused_columns(
+    cells: Cells, rows: pd.DataFrame, roles: Roles, request: Request
+) -> Iterator[str]:
+    """Yield warnings about columns that make the rows of a point more than plain replicates."""
+    points = rows.groupby(roles.points)
+    if mixed := [name for name in roles.settings if points[name].nunique().max() > 1]:
+        yield (
+            f"runs of one point differ in {listed(mixed)}, but count as replicates. "
+            "Add settings to --point, or to --seed to pair by them"
+        )
+    shared = named(f"{layouts.SEEDS}|{layouts.BLOCKS}", roles.runs)
+    if shared and not roles.seeds and not mixed and rows.duplicated([*roles.points, *shared]).any():
+        yield f"rows of one point have the same {listed(shared)}, so they may not be independent"
+    for name in [] if request.metrics else cells.names:
+        is_unused = name not in (*cells.numeric, *roles.points, *roles.runs)
+        if is_unused and not named(layouts.IDENTIFIERS, [name]) and any(map(is_number, rows[name])):
+            yield f"column {name!r} is not compared, because most of its cells are not numbers"
+
+
+def _doubtful_values(runs: Sequence[RunRecord], metrics: Sequence[str]) -> Iterator[str]:
+    """Yield warnings about cells without a value, two spellings of a point, and extreme outliers."""
+    points: dict[str, list[RunRecord]] = {}
+    for run in runs:
+        points.setdefault(run.label, []).append(run)
+    for metric in metrics:
+        empty = sorted(
+            {r.number for r in runs if r.state == "finished" and r.metrics[metric] is None}
+        )
+        if empty:
+            rest = len(empty) - MAX_ROWS_NAMED
+            rows = ", ".join(map(str, empty[:MAX_ROWS_NAMED])) + f" and {rest} more" * (rest > 0)
+            yield f"{metric} has no value in data row{'s' * (len(empty) > 1)} {rows}"
+    spellings: dict[object, str] = {}
+    for label, own in points.items():
+        first = spellings.setdefault(tuple(map(_value, label.lower().split(","))), label)
+        if first != label:
+            yield f"{first} and {label} count as two points. If they are one, spell them alike"
+        for metric in metrics:
+            given = ((run.number, run.metrics[metric]) for run in own)
+            values = {row: v for row, v in given if v is not None and math.isfinite(v)}
+            if len(values) < MIN_RUNS_FOR_OUTLIER:
+                continue
+            centre = median(values.values())
+            *_, (second, _), (largest, row) = sorted(
+                (abs(v - centre), r) for r, v in values.items()
+            )
+            if largest > OUTLIER_FACTOR * second > 0:
+                yield f"data row {row}: {metric} is {values[row]:g}, far from the other runs of {label}"
