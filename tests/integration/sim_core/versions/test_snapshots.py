@@ -4,6 +4,7 @@ import hashlib
 import random
 import runpy
 import sqlite3
+import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -12,6 +13,7 @@ import pytest
 from quorumlab.sim_core.models.external.model import seed_of
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.inline import OutcomeListener, call, heads
+from tests.killed_models import check_resumes
 from tests.projects import first_run, run, write
 
 MODEL = """
@@ -248,3 +250,7 @@ def test_function_has_no_time_limit_and_says_that_it_has_no_checkpoints():
     spec = first_run("m.py:f", *EVERY)
     assert spec.max_seconds == float("inf")
     assert "checkpoint.every needs a class" in next(simulate(spec)).details["warnings"][0]
+
+
+def test_killed_mesa_model_with_scheduled_events_resumes():
+    check_resumes("mesa.examples.advanced.wolf_sheep.model:WolfSheep", sys.executable)

@@ -1,0 +1,39 @@
+"""Whatever a run does to its copy of the project, the next one finds it as it was."""
+
+import hashlib
+import shutil
+
+from quorumlab.sim_core.versions.checkout import Checkout
+from quorumlab.sim_core.versions.store import VersionStore, hold
+from quorumlab.sim_core.versions.version import File, Version
+
+
+def test_reset_restores_the_copy_and_leaves_the_project_alone(tmp_path):
+    root, sha256 = tmp_path / "project", hashlib.sha256(b"1").hexdigest()
+    root.mkdir()
+    for file in (root / "plot.png", tmp_path / "outside"):
+        file.write_text("1")
+    files = dict.fromkeys(("a", "data/raw/b"), File(sha256=sha256, meaning="", is_copied=True))
+    version = Version(
+        root=root,
+        start=root,
+        workspace=root / "w",
+        files=files,
+        folders=("data", "data/raw"),
+        others=("plot.png",),
+    )
+    hold(version, {sha256: b"1"})
+    copy = Checkout(version, VersionStore(root / "w"))
+    written = ("a", "plot.png", "new/c", "../d")
+    for _ in range(2):
+        shutil.rmtree(copy.cwd / "data")
+        (copy.cwd / "new").mkdir()
+        for name in written:
+            (copy.cwd / name).write_text("22")
+        assert set(copy.changes()) == {(copy.cwd / name).resolve() for name in written}
+        copy.reset()
+        assert copy.changes() == []
+        assert {(copy.cwd / n).read_text() for n in (*files, "plot.png", "../outside")} == {"1"}
+    copy.close()
+    assert not copy.top.exists()
+    assert [path.read_text() for path in tmp_path.rglob("*") if path.is_file()] == ["1", "1"]
