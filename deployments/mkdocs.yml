@@ -104,6 +104,7 @@ nav:
       - guides/analyse.md
       - guides/python.md
       - guides/your-own-model.md
+      - guides/reuse-and-checkpoints.md
       - guides/model-options.md
       - guides/traffic.md
       - guides/plugins.md

@@ -98,7 +98,11 @@ def _conflicts(existing: Experiment, plan: Plan, config: ExperimentConfig) -> li
                 missing.append(label)
                 now = by_label.get(label, parts)
                 keys |= {key for key in parts if parts[key] != now.get(key)}
-        if missing:
+        if keys == {"steps"}:
+            conflicts.append(
+                "this model's runs cannot get more steps, as it is told their number or ignores its seed"
+            )
+        elif missing:
             differences = f" in {', '.join(sorted(keys))}" if keys else ""
             conflicts.append(f"its points {', '.join(missing)} are missing or differ{differences}")
     return conflicts

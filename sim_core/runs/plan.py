@@ -90,7 +90,8 @@ def plan_runs(
     if config.comparison.baseline is not None:
         baseline = current_label(config.comparison.baseline, labels)
         expect_known("point", [baseline], labels, "comparison.baseline")
-    configs = tuple(config.with_settings(point.settings).model_part() for point in points)
+    place = {"workspace": config.workspace}  # a point from a form must not choose another
+    configs = tuple(config.with_settings(point.settings | place).model_part() for point in points)
     rule = dump_for_key(section, include={"until", "replicates"})
     key = experiment_key(configs, section.seed, rule)
     return Plan(
