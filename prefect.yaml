@@ -40,6 +40,13 @@ deployments:
     work_pool: *pool
     concurrency_limit: *one_at_a_time
 
+  - name: study
+    description: Run a study, and compare it with the last time that it passed or was accepted.
+    entrypoint: quorumlab.flows.study.study
+    tags: [quorumlab, experiment]
+    work_pool: *pool
+    concurrency_limit: *one_at_a_time
+
   - name: compare
     description: Compare the points of one or more experiments with a baseline, and write a report.
     entrypoint: quorumlab.flows.sweep.compare

@@ -15,13 +15,16 @@ from prefect import get_run_logger
 from prefect.artifacts import create_markdown_artifact
 from rich.console import Console
 
+from quorumlab.flows.commands.optimise import named, points_so_far
 from quorumlab.flows.commands.run import check_before_start
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.config.compose import IsOptimisation, compose_experiment, compose_optimisation
 from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
 from quorumlab.flows.prefect_flow import call_flow
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
+from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
+from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect_artifacts import show_results
@@ -38,11 +41,28 @@ def run_from_form(overrides: list[str]) -> str:
         UserError: the configuration cannot be used, or exceeds the limits.
         RunFailed: a run failed.
     """
+    return run_composed(*compose_for_worker(overrides))
+
+
+def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Point]]:
+    """Return an experiment or a search with the worker's workspace and overrides, on Ray by default.
+
+    Raises:
+        UserError: the configuration cannot be used.
+    """
     folder = workspace_folder()
     prepare_environment(folder)
     everything = [*worker_overrides(), *overrides, f"workspace={folder}"]
-    config, points = compose_experiment(everything, multirun=True)
-    config = config.model_copy(update={"executor": preferring_ray(config.executor)})
+    try:
+        config, points = compose_experiment(everything, multirun=True)
+    except IsOptimisation:
+        config = named(compose_optimisation(everything))
+        points = points_so_far(config)
+    return config.model_copy(update={"executor": preferring_ray(config.executor)}), points
+
+
+def run_composed(config: ExperimentConfig, points: list[Point]) -> str:
+    """Do what `run_from_form` does, for an experiment of `compose_for_worker`."""
     plan, _ = check_before_start(config, points)
     get_run_logger().info("%s: %d points, %d runs", plan.name, len(plan.labels), len(plan.runs))
     listener = OutcomeListener()
@@ -54,7 +74,7 @@ def run_from_form(overrides: list[str]) -> str:
         if listener.outcome is not None:
             links: dict[str, str] = {}
             with suppress(ServiceUnavailable):
-                links = mlflow_links(plan.name, folder)
+                links = mlflow_links(plan.name, config.workspace)
             _show_results(listener.outcome, links)
     return plan.name
 

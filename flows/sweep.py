@@ -6,7 +6,6 @@ runs. There is no free text: names have a pattern, choices are listed, numbers h
 
 from __future__ import annotations
 
-import json
 from collections.abc import Sequence
 from typing import Annotated, Any, Literal, NamedTuple
 
@@ -17,9 +16,10 @@ from pydantic_core import CoreSchema, core_schema
 from rich.console import Console
 
 from quorumlab.flows.commands.compare import compare_experiments
-from quorumlab.flows.config.overrides import choices_of, quoted
+from quorumlab.flows.config.overrides import choices_of, override_value
+from quorumlab.flows.config.registered import WORD, registration
 from quorumlab.flows.deployed import run_command, run_from_form
-from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.environment import worker_overrides, workspace_folder
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.prefect_artifacts import verdict_rows
 
@@ -47,6 +47,7 @@ Dissemination = Annotated[str, ChoiceOf("dissemination")]
 Consensus = Annotated[str, ChoiceOf("consensus")]
 Adversary = Annotated[str, ChoiceOf("adversary")]
 
+MAX_STEPS = 100_000
 MAX_VALUES = 20
 """Maximum length of a list in a form."""
 MANY = Field(max_length=MAX_VALUES)
@@ -54,13 +55,13 @@ MANY = Field(max_length=MAX_VALUES)
 Name = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$")]
 NameOrEmpty = Annotated[str, Field(pattern=r"^([A-Za-z0-9][A-Za-z0-9_-]{0,63})?$")]
 """A form sends an empty string for a field that was filled in and cleared."""
-Word = Annotated[str, Field(pattern=r"^[A-Za-z0-9 _.-]{0,100}$")]
+Word = Annotated[str, Field(pattern=WORD)]
 Parameters = dict[
     Annotated[str, Field(pattern=r"^[A-Za-z_]\w{0,63}$")],
     Annotated[list[bool | int | float | Word], MANY],
 ]
 Nodes = Annotated[int, Field(ge=2, le=10_000)]
-Steps = Annotated[int, Field(ge=1, le=100_000)]
+Steps = Annotated[int, Field(ge=1, le=MAX_STEPS)]
 Replicates = Annotated[int, Field(ge=1, le=1_000)]
 Seed = Annotated[int, Field(ge=0, le=2**63 - 1)]
 AdversaryShare = Annotated[float, Field(ge=0, le=1)]
@@ -141,9 +142,14 @@ def sweep(
         "simulation.steps": steps,
     }
     overrides = [f"{key}={value}" for key, value in single.items() if value is not None]
+    if parameters:
+        chosen = registration([*worker_overrides(), *overrides])
+        for key, values in parameters.items():
+            for value in values:
+                chosen.check(key, value)
     overrides += [f"{key}={','.join(map(str, values))}" for key, values in lists.items() if values]
     overrides += [
-        f"parameters.{k}={','.join(map(_override_value, v))}" for k, v in parameters.items()
+        f"parameters.{k}={','.join(map(override_value, v))}" for k, v in parameters.items()
     ]
     run_from_form(overrides)
 
@@ -171,8 +177,3 @@ def compare(
         create_table_artifact(verdict_rows(report), key="verdicts", description=description)
 
     run_command("comparison", work)
-
-
-def _override_value(value: object) -> str:
-    """Format a value for a Hydra override."""
-    return quoted(value) if isinstance(value, str) else json.dumps(value)

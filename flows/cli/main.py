@@ -12,7 +12,7 @@ from typing import Any
 import typer
 from typer.exceptions import TyperException
 
-from quorumlab.flows.cli import experiments, results, services
+from quorumlab.flows.cli import experiments, project, results, services
 from quorumlab.flows.cli.application import app
 from quorumlab.flows.cli.data import data_app
 from quorumlab.flows.cli.library_errors import describe
@@ -21,7 +21,7 @@ from quorumlab.flows.extras import explain_missing_extra
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
 
-MODULES = (experiments, results, services)
+MODULES = (experiments, project, results, services)
 """Importing them adds their commands."""
 app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
 SIGNALS = (signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)

@@ -31,6 +31,10 @@ from quorumlab.sim_core.runs.plan import Point
 MAX_LABEL = 100
 
 
+class IsOptimisation(ConfigurationError):
+    """The configuration is one for `compose_optimisation`."""
+
+
 def compose_experiment(
     overrides: Sequence[str], *, config_name: str = "config", multirun: bool = False
 ) -> tuple[ExperimentConfig, list[Point]]:
@@ -47,7 +51,7 @@ def compose_experiment(
         base, study = _base(config_name, common, sweeps[0])
         config = experiment_config(base)
         if config.optimise.factors:
-            raise ConfigurationError(
+            raise IsOptimisation(
                 "optimise.factors: quorumlab optimise chooses the points of an optimisation"
             )
         if config.design.kind == "none":

@@ -5,6 +5,7 @@ Configuration is data: it cannot run code or read variables, and its size is lim
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shlex
@@ -105,6 +106,23 @@ def quoted(text: str) -> str:
     """
     whole = re.sub(r"\\+(?='|\Z)", lambda found: found[0] * 2, text)
     return "'" + whole.replace("'", "\\'") + "'"
+
+
+def override_value(value: object) -> str:
+    """Return a value in Hydra's grammar. Keys of mappings must be words.
+
+    >>> print(override_value({"a": [1.5, "x,y", None]}))
+    {a:[1.5,'x,y',null]}
+    """
+    if isinstance(value, dict):
+        if odd := [key for key in value if not re.fullmatch(r"[\w-]+", str(key))]:
+            raise ConfigurationError(f"{shown(odd[0])}: expected a key of letters and digits")
+        return "{" + ",".join(f"{key}:{override_value(part)}" for key, part in value.items()) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join(map(override_value, value)) + "]"
+    if isinstance(value, float):
+        return repr(value)
+    return quoted(value) if isinstance(value, str) else json.dumps(value)
 
 
 def choose_model(model: str | None, python: Path | None = None) -> list[str]:

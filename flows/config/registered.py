@@ -19,6 +19,8 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import expect_known, shown
 from quorumlab.sim_core.model_registry import experiment_config, load_model, model_names
+from quorumlab.sim_core.models.external.pool import described, host_of
+from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.project import project_folder
 from quorumlab.sim_core.runs.plan import Point
 
@@ -46,6 +48,10 @@ class Registration:
     """All its parameters, with their defaults."""
     choices: Mapping[str, Sequence[Any]]
     """The values that a form offers for a parameter."""
+    needed: Sequence[str]
+    """The parameters that have no value yet."""
+    types: Mapping[str, str]
+    """Names of the plain types that parameters are annotated with."""
 
     def check(self, name: str, value: Any) -> None:
         """Check the value that a form gives to a parameter.
@@ -59,12 +65,17 @@ class Registration:
         for key, part in leaves(value, name):
             if part in (defaults.get(key), *self.choices.get(key, ())):
                 continue
-            is_text = isinstance(part, str) and (is_path(part) or not re.fullmatch(WORD, part))
+            is_text = isinstance(part, str) and not is_word(part)
             if is_text or is_path(defaults.get(key)) or key in self.choices or name in self.choices:
                 raise ConfigurationError(
                     f"parameters.{key}={shown(part)}: a form cannot choose this value. To allow it, list "
                     f"it under choices.{key} in the model's file in conf/model"
                 )
+
+
+def is_word(text: str) -> bool:
+    """Return whether a form may give this text to a parameter without choices."""
+    return bool(re.fullmatch(WORD, text)) and not is_path(text)
 
 
 def is_path(value: object) -> bool:
@@ -99,7 +110,11 @@ def registration(overrides: Sequence[str]) -> Registration:
                 "choices: expected parameters with lists of values, such as `data: [a.csv, b.csv]`"
             )
         expect_known("parameter", choices, list(parameters | dict(leaves(parameters))), "choices")
-        return Registration(experiment_config(values), parameters, choices)
+        config = experiment_config(values)
+        found = described(host_of(config)) if isinstance(config, ExternalSettings) else {}
+    needed = [name for name in found.get("needed", []) if parameters.get(name, "") is None]
+    choices = found.get("choices", {}) | choices
+    return Registration(config, parameters, choices, needed, found.get("types", {}))
 
 
 def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) -> None:

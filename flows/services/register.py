@@ -1,4 +1,4 @@
-"""Register the work pool and the deployments of prefect.yaml with Prefect's server.
+"""Register the work pool and the deployments, quorumlab's and the current folder's, with Prefect's server.
 
     python -m quorumlab.flows.services.register [--type TYPE] [--template FILE]
 
@@ -8,16 +8,22 @@ It also sets up crash detection. You can safely run it again.
 from __future__ import annotations
 
 import sys
+from contextlib import redirect_stdout
+from io import StringIO
 from pathlib import Path
+from tempfile import NamedTemporaryFile
 from typing import Annotated
 
 import typer
+import yaml  # type: ignore[import-untyped]
 from prefect.cli import app
 from prefect.settings import get_current_settings
 from typer import BadParameter, Option
 
 from quorumlab.flows.services.heartbeats import register_crash_detection
-from quorumlab.flows.services.start_stop import POOL
+from quorumlab.flows.services.project_deployments import project_deployments
+from quorumlab.flows.services.start_stop import POOL, REPORT
+from quorumlab.sim_core.messages import MAX_REASON, shortened
 
 PACKAGE = Path(__file__).parents[2]
 TEMPLATE = PACKAGE / "work_pool.json"
@@ -27,7 +33,9 @@ def register(
     kind: Annotated[str, Option("--type", help="Type of the work pool.")] = "process",
     template: Annotated[Path, Option(exists=True, help="Its base job template.")] = TEMPLATE,
 ) -> None:
-    """Register the work pool and the deployments of prefect.yaml. Flows run in the current folder.
+    """Register the work pool and the deployments. Flows run in the current folder.
+
+    A deployment of the project that has a mistake is reported and left out.
 
     Raises:
         SystemExit: a Prefect command failed and printed the reason.
@@ -40,6 +48,31 @@ def register(
     _prefect("work-pool", "create", POOL, *pool)
     _prefect("--no-prompt", "deploy", "--all", "--prefect-file", str(PACKAGE / "prefect.yaml"))
     register_crash_detection()
+    register_project()
+
+
+def register_project() -> None:
+    """Register the project's deployments one by one, so that a mistake stops no other."""
+    built_in = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())["deployments"]
+    for deployment in project_deployments(_warn):
+        if deployment.entry in built_in:
+            continue
+        said = StringIO()
+        try:
+            deployment.check()
+            with NamedTemporaryFile("w", suffix=".yaml") as file, redirect_stdout(said):
+                print(deployment.to_yaml(), file=file, flush=True)
+                _prefect("--no-prompt", "deploy", "--all", "--prefect-file", file.name)
+        except SystemExit:
+            _warn(f"{deployment.place} is not registered: {said.getvalue()[-MAX_REASON:]}")
+        except Exception as error:  # noqa: BLE001 - the user's flow is imported
+            _warn(f"{deployment.place} is not registered: {error}")
+        else:
+            print(f"{REPORT}registered {deployment.entry['name']}")
+
+
+def _warn(text: str) -> None:
+    print(f"{REPORT}warning: {shortened(text, 2 * MAX_REASON)}")
 
 
 def _prefect(*argv: str) -> None:

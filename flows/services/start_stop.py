@@ -49,6 +49,8 @@ from quorumlab.tasks.mlflow_client import mlflow_client
 from quorumlab.tasks.mlflow_database import DATABASE
 
 POOL = "quorumlab"
+REPORT = "project: "
+"""Start of the lines in which registration reports on the user's deployments."""
 WORKER_PORT = 4280
 PAGES = {
     PREFECT: "start experiments (click Deployments)",
@@ -117,10 +119,12 @@ def _start_all(
             pass  # opening upgrades it, and tells it where the workspace is now
     start(MLFLOW)
     _await_answer(running[PREFECT], console)
-    if WORKER not in running:
-        with console.status("registering deployments"):
-            _register(programs[WORKER].environment)
-        start(WORKER)
+    with console.status("registering deployments"):
+        for line in _register(programs[WORKER].environment):
+            console.out(
+                line, style="yellow" if line.startswith("warning") else None, highlight=False
+            )
+    start(WORKER)
     for name in (MLFLOW, WORKER, DASHBOARD):
         _await_answer(running[name], console)
 
@@ -195,13 +199,16 @@ def _programs(folder: Path, addresses: Mapping[str, str], password: str) -> dict
     }
 
 
-def _register(environment: Mapping[str, str]) -> None:
-    """Register the work pool and the deployments with Prefect's server."""
+def _register(environment: Mapping[str, str]) -> list[str]:
+    """Register the work pool and the deployments, and return what became of the project's."""
     call = program_call(["quorumlab.flows.services.register"], environment)
     done = subprocess.run(**call, capture_output=True, text=True, check=False)
     if done.returncode:
         lines = (done.stderr or done.stdout).strip().splitlines()[-LOG_LINES:]
         raise ServiceUnavailable("registering deployments failed:\n" + "\n".join(lines))
+    return [
+        line.removeprefix(REPORT) for line in done.stdout.splitlines() if line.startswith(REPORT)
+    ]
 
 
 def _streamlit(port: str) -> list[str]:

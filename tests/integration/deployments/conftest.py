@@ -1,5 +1,5 @@
-"""The browser."""
+"""The wheel."""
 
-from tests.integration.browser.conftest import chromium, page, picture
+from tests.integration.deployments.installed import wheel
 
-__all__ = ["chromium", "page", "picture"]
+__all__ = ["wheel"]

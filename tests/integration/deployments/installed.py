@@ -9,9 +9,20 @@ import venv
 from importlib.metadata import Distribution, distribution, distributions
 from pathlib import Path
 
+import pytest
 from packaging.requirements import Requirement
 
+from tests.pages import ROOT
 from tests.program import Program
+
+
+@pytest.fixture(scope="module")
+def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return the wheel, built from the source distribution."""
+    folder = tmp_path_factory.mktemp("dist")
+    build = [sys.executable, "-m", "build", "--no-isolation", "--outdir", folder, ROOT]
+    subprocess.run(build, check=True)
+    return next(folder.glob("*.whl"))
 
 
 def install(wheel: Path, folder: Path, extra: str = "") -> Program:

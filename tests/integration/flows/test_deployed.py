@@ -24,7 +24,7 @@ from quorumlab.sim_core.ledger.access import opened
 
 ROOT = Path(__file__).parents[3]
 DEPLOYMENTS = yaml.safe_load((ROOT / "prefect.yaml").read_text())["deployments"]
-REQUIRED = {"config": {}, "points": [], "experiments": ["one"]}
+REQUIRED = {"config": {}, "points": [], "experiments": ["one"], "study": "quickstart"}
 TOO_MANY = {
     "nodes": list(range(5_000, 5_020)),
     "replicates": 1_000,

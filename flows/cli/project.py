@@ -1,0 +1,48 @@
+"""Commands for the user's project."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+from rich.console import Console
+from typer import Argument
+
+from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
+from quorumlab.flows.cli.experiments import PANEL, ModelOption, PythonOption
+from quorumlab.sim_core.errors import ServiceUnavailable
+
+
+@app.command(rich_help_panel=PANEL)
+def init(
+    folder: Annotated[Path, Argument(help="Folder of the project.")] = Path(),
+    model: ModelOption = None,
+    python: PythonOption = None,
+) -> None:
+    """Start a project: a model, a study, a form and a schedule.
+
+    Without --model, writes a small example. Existing files are kept.
+    """
+    from quorumlab.flows.commands.init import init_project
+
+    init_project(folder, Console(), model=model, python=python)
+
+
+@app.command(rich_help_panel=PANEL)
+def accept(
+    experiment: Annotated[str, Argument(help="Dated experiment of a scheduled study.")],
+    workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+) -> None:
+    """Make a night the reference of its scheduled study."""
+    from quorumlab.flows.environment import prepare_environment
+    from quorumlab.sim_core.ledger.access import opened
+    from quorumlab.tasks.nights import accept_night, publish_night
+
+    prepare_environment(workspace)
+    with opened(workspace) as (place, ledger):
+        night = accept_night(place, ledger, experiment)
+        print(f"The next night of {night.study} will be compared with {night.name}")
+        try:
+            publish_night(ledger, night)
+        except ServiceUnavailable as error:
+            Console(stderr=True).out(f"quorumlab: warning: {error}", highlight=False)

@@ -1,0 +1,164 @@
+"""`quorumlab init`: the files of a new project, with an example or with the user's model."""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+import sys
+from collections.abc import Mapping
+from contextlib import chdir
+from pathlib import Path
+from typing import Any
+
+from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
+from rich.console import Console
+
+from quorumlab.flows.config.overrides import as_name, choose_model
+from quorumlab.flows.config.registered import registration
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.escaping import yaml_text
+from quorumlab.sim_core.model_registry import model_names
+from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.worker.loading import parts_of
+
+STUDY = "example"
+MAX_NAME = 40
+
+
+def init_project(
+    folder: Path, console: Console, *, model: str | None = None, python: Path | None = None
+) -> None:
+    """Write the files that a project lacks, and say what to do next. Nothing is overwritten.
+
+    Raises:
+        UserError: the model cannot be loaded, or the folder cannot be written.
+    """
+    if python is not None and model is None:
+        raise UserError("--python belongs to a model of your own. Add --model FILE.py:NAME")
+    files, advice = _example(folder) if model is None else _own(folder, model, python)
+    for name, text in (files | {".gitignore": "workspace/\n__pycache__/\n"}).items():
+        file = folder / name
+        if os.path.lexists(file):
+            console.out(f"kept     {file}", highlight=False)
+            continue
+        try:
+            file.parent.mkdir(parents=True, exist_ok=True)
+            with file.open("x", encoding="utf-8") as new:
+                new.write(text)
+        except OSError as error:
+            raise UserError(
+                f"cannot write {file}: {error.strerror}. Choose another folder"
+            ) from error
+        console.out(f"created  {file}", highlight=False)
+    enter = [] if folder.samefile(".") else [f"cd {shlex.quote(str(folder))}"]
+    console.out("\n  ".join(["\nNext:", *enter, *advice, "quorumlab up"]), highlight=False)
+
+
+def _example(folder: Path) -> tuple[dict[str, str], list[str]]:
+    """Return the example's files by name, and the next steps."""
+    code, registered = folder / "model.py", sorted(folder.glob("conf/model/*.yaml"))
+    earlier = [
+        file.stem for file in registered if b"program: model.py:Fishery" in file.read_bytes()
+    ]
+    if code.exists() and not earlier:
+        raise UserError(
+            f"{code} exists. Use it with --model {code}:NAME, or put the example into a new folder: "
+            "quorumlab init fishery"
+        )
+    name = earlier[0] if earlier else _model_name(folder.name or "fishery")
+    points = {"loose": "parameters.quota=10.0", "strict": "parameters.quota=4.0"}
+    question, sweep = "Does a stricter quota pay?", "parameters.boats: 10,20,30"
+    return {
+        "model.py": _render("model.py"),
+        "data/growth.csv": _render("growth.csv"),
+        f"conf/model/{name}.yaml": _render("example_model.yaml", name=name),
+        f"conf/study/{STUDY}.yaml": _render(
+            "study.yaml", name=name, study=STUDY, question=question, points=points, sweep=sweep
+        ),
+        "prefect.yaml": _render("prefect.yaml", name=name, study=STUDY),
+    }, [f"quorumlab run +study={STUDY}"]
+
+
+def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str], list[str]]:
+    """Return the files for a user's model by name, and the next steps."""
+    parts = parts_of(model)
+    is_in_folder = parts is not None and (folder / parts[0]).is_file()
+    with chdir(folder if is_in_folder else "."):
+        found = registration(choose_model(model, python))
+    if not isinstance(found.config, ExternalSettings):
+        raise UserError(f"--model {model} is installed already. Name yours as FILE.py:NAME")
+    name = _model_name(parts[1] if parts else folder.resolve().name)
+    needed = dict.fromkeys(found.needed)
+    defaults = {key: value for key, value in found.parameters.items() if key not in needed}
+    model_file = _render(
+        "own_model.yaml",
+        name=name,
+        source=yaml_text(_source(found.config, folder.resolve())),
+        needed=yaml_text(needed).rstrip() if needed else "",
+        defaults=yaml_text(defaults) if defaults else "NAME: VALUE",
+    )
+    example = folder / "conf" / "study" / f"{STUDY}.yaml"
+    is_taken = example.exists() and f'/model: "{name}"'.encode() not in example.read_bytes()
+    study = name if is_taken else STUDY
+    advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
+    return {
+        f"conf/model/{name}.yaml": model_file,
+        f"conf/study/{study}.yaml": _render(
+            "study.yaml",
+            name=name,
+            study=study,
+            sweep="parameters.NAME: 1,2,3",
+            **_first_question(defaults),
+        ),
+        "prefect.yaml": _render("prefect.yaml", name=name, study=study),
+    }, [*advice, f"quorumlab run +study={study}"]
+
+
+def _source(settings: ExternalSettings, project: Path) -> dict[str, str]:
+    """Return `program`, and `python` unless it is quorumlab's, with paths from the project."""
+    source = {"program": settings.program}
+    if (parts := parts_of(settings.program)) and parts[0].endswith(".py"):
+        source["program"] = f"{os.path.relpath(parts[0], project)}:{parts[1]}"
+    python = Path(settings.python or sys.executable)
+    if python.parent != Path(sys.executable).parent:
+        source["python"] = str(
+            python.relative_to(project) if python.is_relative_to(project) else python
+        )
+    return source
+
+
+def _first_question(defaults: Mapping[str, Any]) -> dict[str, Any]:
+    """Return two points: the defaults, and one parameter halved or switched. Sizes are tried last."""
+    for kind in (float, bool, int):
+        for key, value in defaults.items():
+            if type(value) is not kind or not key.isidentifier():
+                continue
+            other = not value if kind is bool else kind(value / 2)
+            if other != value and (other or kind is bool):
+                labels = {"default": value, "switched" if kind is bool else "halved": other}
+                points = {label: f"parameters.{key}={each}" for label, each in labels.items()}
+                return {"question": f"Does {key} matter?", "points": points}
+    return {"question": "What does the model give?", "points": {}}
+
+
+def _model_name(text: str) -> str:
+    """Return a name for a file in `conf/model` that hides no installed model.
+
+    >>> _model_name("WolfSheep"), _model_name("network"), _model_name("2024 study")
+    ('wolf_sheep', 'my_network', 'my_2024_study')
+    """
+    name = re.sub(r"(?<=[a-z])(?=[A-Z])|-", "_", as_name(text)).lower()[:MAX_NAME]
+    is_taken = name in (*model_names(), "null", "true", "false", "inf", "nan")
+    return f"my_{name}" if is_taken or name[0].isdigit() else name
+
+
+def _render(template: str, **values: Any) -> str:
+    templates = Environment(
+        loader=PackageLoader("quorumlab.flows"),
+        autoescape=select_autoescape(),
+        undefined=StrictUndefined,
+        keep_trailing_newline=True,
+        trim_blocks=True,
+    )
+    return templates.get_template(f"{template}.jinja").render(values)

@@ -1,0 +1,153 @@
+"""A flow whose form has the parameters of a registered model, with their types and defaults."""
+
+from __future__ import annotations
+
+import inspect
+import keyword
+import math
+from collections.abc import Container, Iterator, Mapping
+from typing import Annotated, Any, Literal, NamedTuple
+
+from prefect import Flow, flow
+from pydantic import BaseModel, Field
+
+from quorumlab.flows.config.overrides import as_name, override_value
+from quorumlab.flows.config.project_files import leaves
+from quorumlab.flows.config.registered import Registration, is_word, registered_models, registration
+from quorumlab.flows.deployed import run_from_form
+from quorumlab.flows.environment import worker_overrides
+from quorumlab.flows.sweep import MANY, MAX_STEPS, NameOrEmpty, Replicates, Seed, Word
+from quorumlab.sim_core.messages import expect_known
+
+RESERVED = {
+    "self",
+    "cls",
+    "args",
+    "kwargs",
+    "return_state",
+    "wait_for",
+    *keyword.kwlist,
+    *dir(BaseModel),
+}
+"""Names that Python, Prefect or Pydantic do not allow for a flow's parameter."""
+TYPES: dict[str, Any] = {"bool": bool, "int": int, "float": float, "str": Word}
+
+
+class FormField(NamedTuple):
+    """A field of a form, and the key that it sets."""
+
+    key: str
+    annotation: Any
+    default: Any
+    help: str
+
+
+def model_form(model: str) -> Flow[..., None]:
+    """Return the flow of a model in `conf/model`.
+
+    Raises:
+        ConfigurationError: there is no such model, or it cannot be loaded.
+    """
+    expect_known("model", [model], registered_models(), "conf/model")
+    found = registration([*worker_overrides(), f"model={model}"])
+    fields = _fields(found)
+
+    def form(**given: Any) -> None:
+        run_from_form([f"model={model}", *_overrides(found, fields, given)])
+
+    parameters = [
+        inspect.Parameter(
+            name, inspect.Parameter.KEYWORD_ONLY, default=each.default, annotation=each.annotation
+        )
+        for name, each in fields.items()
+    ]
+    form.__signature__ = inspect.Signature(parameters)  # type: ignore[attr-defined]
+    form.__annotations__ = {name: each.annotation for name, each in fields.items()}
+    summary = f"Run {model}. Give a field a list to compare its values."
+    helps = [f"    {name}: {each.help}" for name, each in fields.items() if each.help]
+    form.__doc__ = "\n".join([summary, "", "Args:", *helps])
+    return flow(name="model", description=summary, persist_result=False)(form)
+
+
+def _fields(model: Registration) -> dict[str, FormField]:
+    """Return the fields by name: the model's parameters, then the size of the experiment."""
+    fields: dict[str, FormField] = {}
+    for key, default in _flat(model.parameters, model.choices):
+        name = key if key.isidentifier() and key[0] != "_" else as_name(key).replace("-", "_")
+        while name in RESERVED or name in fields or not name.isidentifier():
+            name = f"parameter_{name}"
+        fields[name] = _parameter_field(model, key, default, "" if name == key else f"Sets {key}.")
+    section, steps = model.config.experiment, model.config.simulation.steps
+    general = [
+        FormField("experiment.replicates", Replicates, section.replicates, "Runs per point."),
+        FormField("experiment.seed", Seed, section.seed, "Random seed of the experiment."),
+        FormField(
+            "experiment.name", NameOrEmpty, "", "Name of the experiment. Generated if empty."
+        ),
+    ]
+    if steps > 1:
+        longest = Annotated[int, Field(ge=1, le=max(steps, MAX_STEPS))]
+        general.insert(0, FormField("simulation.steps", longest, steps, "Length of each run."))
+    for field in general:
+        name = field.key.partition(".")[2]
+        while name in fields:
+            name = f"experiment_{name}"
+        fields[name] = field
+    return fields
+
+
+def _flat(
+    parameters: Mapping[str, Any], whole: Container[str], prefix: str = ""
+) -> Iterator[tuple[str, Any]]:
+    """Yield the dotted keys and defaults that an override can set and JSON can hold."""
+    for name, default in parameters.items():
+        key = f"{prefix}{name}"
+        if not name.replace("-", "_").isidentifier():
+            continue
+        if isinstance(default, dict) and key not in whole:
+            yield from _flat(default, whole, f"{key}.")
+        else:
+            is_finite = all(math.isfinite(v) for _, v in leaves(default) if isinstance(v, float))
+            yield key, default if is_finite else None  # an empty field leaves the default
+
+
+def _parameter_field(model: Registration, key: str, default: Any, text: str) -> FormField:
+    """Return a field that takes one value, or a list of values to sweep."""
+    choices = model.choices.get(key, ())
+    literal: Any = Literal
+    one: Any = int | float | bool | Word
+    if any(isinstance(each, list | dict) for each in (default, *choices)):
+        text = f"{text} Each item is one whole value.".strip()
+        return FormField(
+            f"parameters.{key}",
+            Annotated[list[list[Any] | dict[str, Any] | None], MANY],
+            [default],
+            text,
+        )
+    if choices or (isinstance(default, str) and not is_word(default)):
+        one = literal[tuple(each for each in (default, *choices) if each is not None)]
+    else:
+        kind = type(default).__name__
+        if default is None or (kind == "int" and model.types.get(key) == "float"):
+            kind = model.types.get(key, kind)
+        one = TYPES.get(kind, one)
+    annotation = one | Annotated[list[one], MANY]
+    if key in model.needed:
+        return FormField(f"parameters.{key}", annotation, inspect.Parameter.empty, text)
+    return FormField(
+        f"parameters.{key}", annotation | None if default is None else annotation, default, text
+    )
+
+
+def _overrides(
+    model: Registration, fields: Mapping[str, FormField], given: Mapping[str, Any]
+) -> Iterator[str]:
+    for name, value in given.items():
+        field = fields[name]
+        if value in (field.default, []):
+            continue
+        values = value if isinstance(value, list) else [value]
+        if field.key.startswith("parameters."):
+            for each in values:
+                model.check(field.key.removeprefix("parameters."), each)
+        yield f"{field.key}={','.join(map(override_value, values))}"

@@ -1,0 +1,119 @@
+"""The deployments of the user's project, each checked on its own."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from typing import Any
+
+import yaml  # type: ignore[import-untyped]
+from prefect.cli.deploy._models import DeploymentConfig
+from prefect.exceptions import ParameterTypeError
+from prefect.flows import load_flow_from_entrypoint
+from pydantic import ValidationError
+
+from quorumlab.flows.config.overrides import quoted
+from quorumlab.flows.config.project_files import unreadable
+from quorumlab.flows.config.registered import registered_models
+from quorumlab.flows.deployed import compose_for_worker
+from quorumlab.flows.services.start_stop import POOL
+from quorumlab.flows.study import study
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import describe_validation, expect_known
+from quorumlab.sim_core.project import project_folder
+from quorumlab.tasks.plan import plan_experiment
+
+FILE = "prefect.yaml"
+FORMS = "quorumlab.flows.forms"
+
+
+@dataclass(frozen=True)
+class Deployment:
+    """One entry of `deployments`, as the user wrote it."""
+
+    place: str
+    """Its file and key, for messages."""
+    entry: Any
+    shared: dict[str, Any]
+    """The rest of its file, such as pull steps."""
+
+    def to_yaml(self) -> str:
+        """Return a prefect.yaml with this deployment alone."""
+        return str(yaml.safe_dump(self.shared | {"deployments": [self.entry]}, sort_keys=False))
+
+    def check(self) -> None:
+        """Check what Prefect would ignore, or only notice when the flow runs.
+
+        Raises:
+            ConfigurationError: with the key that is wrong.
+            Exception: whatever importing the user's flow raises.
+        """
+        entry = self.entry
+        try:
+            DeploymentConfig.model_validate(entry)
+        except ValidationError as error:
+            raise ConfigurationError(describe_validation(error)) from error
+        expect_known("key", map(str, entry), list(DeploymentConfig.model_fields))
+        for key in ("name", "entrypoint"):
+            if not entry.get(key):
+                raise ConfigurationError(f"{key}: this needs a value")
+        if (entry.get("work_pool") or {}).get(
+            "name"
+        ) != POOL:  # its steps may build and push images
+            raise ConfigurationError(
+                f"work_pool.name: expected {POOL}. Use `prefect deploy` for other pools"
+            )
+        flow = load_flow_from_entrypoint(entry["entrypoint"], use_placeholder_flow=False)
+        schedules = entry.get("schedules") or [entry.get("schedule") or {}]
+        for schedule in schedules:
+            parameters = entry.get("parameters", {}) | (schedule.get("parameters") or {})
+            _check_parameters(flow, parameters, is_scheduled=bool(schedule))
+
+
+def _check_parameters(flow: Any, parameters: dict[str, Any], *, is_scheduled: bool) -> None:
+    if not inspect.getfullargspec(flow.fn).varkw:
+        expect_known("parameter", parameters, list(flow.parameters.properties), "parameters")
+    missing = [name for name in flow.parameters.required if name not in parameters]
+    if missing and is_scheduled:
+        raise ConfigurationError(f"parameters.{missing[0]}: a schedule needs a value for this")
+    if missing or "{{" in str(parameters):  # a form or a template supplies the rest
+        return
+    try:
+        flow.validate_parameters(parameters)
+    except ParameterTypeError as error:
+        raise ConfigurationError(f"parameters: {error}") from error
+    if flow is study:
+        plan_experiment(*compose_for_worker([f"+study={quoted(parameters['study'])}"]))
+
+
+def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
+    """Yield the deployments of the project's prefect.yaml, and a form for each model that it leaves out."""
+    try:
+        content = _read()
+    except ConfigurationError as error:
+        warn(str(error))
+        content = {}
+    entrypoints = []
+    for number, entry in enumerate(content.get("deployments") or [], 1):
+        known = entry if isinstance(entry, dict) else {}
+        entrypoints.append(known.get("entrypoint"))
+        yield Deployment(f"{FILE}: deployment {known.get('name', number)}", entry, content)
+    for name in registered_models():
+        if (entrypoint := f"{FORMS}.{name}") not in entrypoints:
+            entry = {"name": name, "entrypoint": entrypoint, "work_pool": {"name": POOL}}
+            yield Deployment(f"the form of conf/model/{name}.yaml", entry, {})
+
+
+def _read() -> dict[str, Any]:
+    file = project_folder() / FILE
+    try:
+        with file.open("rb") as stream:
+            content = yaml.safe_load(stream) or {"deployments": []}
+    except FileNotFoundError:
+        return {}
+    except (OSError, ValueError, yaml.YAMLError, RecursionError) as error:
+        raise unreadable(file, error) from error
+    if not isinstance(content, dict) or not isinstance(content.get("deployments", ""), list | None):
+        raise ConfigurationError(f"{FILE}: deployments: expected a list")
+    return content

@@ -1,0 +1,87 @@
+"""The flow `study`: run a study as a dated experiment, and compare it with its earlier nights."""
+
+from __future__ import annotations
+
+import time
+
+from prefect import flow, get_run_logger
+from prefect.artifacts import create_markdown_artifact
+
+from quorumlab.flows.config.overrides import quoted
+from quorumlab.flows.deployed import compose_for_worker, run_composed
+from quorumlab.flows.services.heartbeats import heartbeats
+from quorumlab.flows.sweep import Study
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import QuorumlabError, RunFailed, ServiceUnavailable
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.workspace import Workspace
+from quorumlab.tasks.monitoring.issues import Alerts, Issue
+from quorumlab.tasks.nights import (
+    Night,
+    Status,
+    accept_night,
+    dated_names,
+    judge_night,
+    name_for_tonight,
+    publish_night,
+)
+from quorumlab.tasks.plan import plan_experiment
+
+
+@flow(name="study", flow_run_name="{study}", persist_result=False)
+def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) -> None:
+    """Run a study, and compare it with the last time that it passed or was accepted.
+
+    Args:
+        study: A file in conf/study.
+        fail_on_worse: Fail if a metric is significantly worse, by more than the smallest effect.
+        accept: Make these results the new reference, even if they are worse.
+    """
+    alerts = Alerts(study, get_run_logger().warning)
+    try:
+        with heartbeats():
+            night = _run_night(study, accept=accept)
+    except QuorumlabError as error:
+        issue = Issue("study", "high", f"the study failed: {error}", "see its flow run in Prefect")
+        alerts.report([issue], time.time())
+        raise
+    if night is not None and night.status == Status.WORSE:
+        alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
+        if fail_on_worse:
+            raise RunFailed(f"{night.headline} {night.advice}")
+
+
+def _run_night(study: str, *, accept: bool) -> Night | None:
+    """Return the verdict; None for a search, which chooses other points after each change."""
+    config, points = compose_for_worker([f"+study={quoted(study)}"])
+    if config.optimise.factors:
+        run_composed(config, points)
+        return None
+    config = _dated(config, points)
+    run_composed(config, points)
+    with opened(config.workspace) as (workspace, ledger):
+        night = judge_night(workspace, ledger, study, config)
+        if accept:
+            night = accept_night(workspace, ledger, night.name)
+        get_run_logger().info("%s", night.headline)
+        create_markdown_artifact(
+            night.to_markdown(), key="regression", description=f"{night.name}: {night.status}"
+        )
+        try:
+            publish_night(ledger, night)
+        except ServiceUnavailable as error:
+            get_run_logger().warning("%s", str(error))
+    return night
+
+
+def _dated(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
+    title = config.experiment.name or config.experiment.title
+    name = next(dated_names(title))
+    if Workspace(config.workspace).has_ledger:
+        key = plan_experiment(config, points).key
+        with opened(config.workspace) as (workspace, ledger):
+            name = name_for_tonight(workspace, ledger, title, key)
+    return config.model_copy(
+        update={"experiment": config.experiment.model_copy(update={"name": name})}
+    )
