@@ -30,9 +30,11 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.models.network.sources import Source, top_sources
 from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.run_files import RunFiles
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -140,6 +142,19 @@ class Results:
                 records = with_expressions(ledger, records, metrics)
                 expect_named(ledger, records, metrics)
         return compare(records, self._results.labels, question)
+
+    def files(self, run_id: str) -> dict[str, Path]:
+        """Return what a run of your own model printed and wrote, and its tables, by name.
+
+        Args:
+            run_id: The run, as in column `run_id` of `runs`.
+
+        Raises:
+            UserError: there is no such run.
+        """
+        horizons = {record.run_id: record.horizon for record in self._results.records}
+        expect_known("run", [run_id], list(horizons))
+        return RunFiles(self.folder.parents[1]).paths(run_id, horizons[run_id])
 
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None

@@ -8,7 +8,7 @@ python: null # interpreter that has the model's dependencies; null: quorumlab's
 parameters: {} # model arguments; omitted ones keep their defaults
 classes: {} # what builds an argument from nested parameters, such as {scenario: Scenario}
 seed_parameter: null # the parameter that takes the seed; null: one with a usual name
-seed_type: null # int, numpy, random or random_state; null: as annotated, or int
+seed_type: null # int, int31, numpy, random or random_state; null: as annotated, or int
 check_seed: true # repeat one run in a fresh interpreter
 isolation: null # fork, process or none; null: fork where that is safe
 checkpoints: null # null: true for a class with step(); a program that can save its state needs true

@@ -66,6 +66,8 @@ class ExternalRun:
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
         self._step, self._results = self._saved.step, self._saved.results
         self._seed = seed_of(replicate.seed, replicate.number)
+        if settings.seed_type == "int31":
+            self._seed %= 2**31
         self._after_step: Callable[[int], None] = lambda _: None
         self._host = host_of(settings)
         self._process = self._host.process()
@@ -253,6 +255,10 @@ class ExternalRun:
             )
             if call.seed_parameter and "'int' object has no attribute" in text:
                 text += f"\n  If {call.seed_parameter} must be a generator, set seed_type=numpy or seed_type=random"
+            if "'dict' object has no attribute" in text:
+                text += (
+                    "\n  If an argument must be an object, name its class: classes.ARGUMENT=CLASS"
+                )
             if isolation == "fork" and any(name in text for name in ("SIGSEGV", "SIGABRT", "fork")):
                 text += "\n  If a library does not survive a fork, set isolation=process"
             raise ModelFailed(text) from error

@@ -43,8 +43,8 @@ class ExternalSettings(ModelSettings):
     model's module, or `MODULE:NAME`. Defaults to the class of its annotation or default."""
     seed_parameter: str | None = None
     """The parameter that takes the seed, such as `config.run_number`. Usual names are detected."""
-    seed_type: Literal["int", "numpy", "random", "random_state"] | None = None
-    """Pass the seed as an integer, a NumPy `Generator`, a `random.Random` or a `RandomState`.
+    seed_type: Literal["int", "int31", "numpy", "random", "random_state"] | None = None
+    """Pass the seed as an integer below 2**32 or 2**31, a NumPy `Generator`, a `random.Random` or a `RandomState`.
     Defaults to the parameter's annotation, or an integer."""
     check_seed: bool = True
     """Whether one run is repeated in a fresh interpreter, to check that its seed decides its result."""

@@ -28,6 +28,12 @@ from .text import ResultFile, read_printed
 NOT_FORKED = ("duckdb", "grpc", "jax", "jpype", "juliacall", "mpi4py", "polars", "tensorflow")
 """Libraries whose threads a fork would lose."""
 STOPS = re.compile(r"\.running = (?!True)|(?:self|model)\.stop\(\)")
+SEEDING = re.compile(
+    r"(?:seed|default_rng|random_no|\bRandom\b|RandomState)\w* ?[(=]([^,)\n]*)", re.IGNORECASE
+)
+"""Code that makes a seed of something."""
+EXIT_CODE = ("main", {"result": 0})
+"""A function and its metrics, if it probably returns only that it has succeeded."""
 PRINTED = 2
 """Descriptor of the file that takes what the model prints."""
 WRAPPER = """{reason}.
@@ -77,6 +83,7 @@ class PythonModel:
             "isolation": "fork" if can_fork else "process",
             "starts_slowly": not (can_fork and is_shared) or "numba" in sys.modules,
             "words": sorted(set(re.findall(r"\w+", source))),
+            "seed_words": re.findall(r"\w+", " ".join(SEEDING.findall(source))),
             "stops": bool(STOPS.search(source)),
             "libraries": library_versions(),
         }
@@ -120,10 +127,13 @@ class PythonModel:
             is_call = isinstance(started, Finished)
             if file is not None:
                 metrics.update(report.flatten(file.read(report), has_series=is_call))
-            elif not metrics and is_call:
+            elif is_call and (not metrics or (self.name, metrics) == EXIT_CODE):
                 printed = read_printed(PRINTED, printed_from, report)
-                metrics = report.flatten(printed, has_series=True)
-                report.warn("The model returns no number, so metrics are read from what it prints.")
+                metrics = {**report.flatten(printed, has_series=True), **metrics}
+                if printed:
+                    report.warn(
+                        "The model returns no results, so they are read from what it prints."
+                    )
             if not metrics:
                 raise NeedsWrapper(
                     f"{self.name} reported no number. If its results are in attributes or in a file, "

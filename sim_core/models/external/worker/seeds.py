@@ -26,7 +26,7 @@ GENERATORS = {
 
 def seed_as(kind: str, seed: int) -> Any:
     """Return the seed, or a generator of the kind that `seed_type` names."""
-    if kind == "int":
+    if kind not in GENERATORS:
         return seed
     module, name = GENERATORS[kind]
     return getattr(importlib.import_module(module), name)(seed)

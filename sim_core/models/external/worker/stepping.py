@@ -38,6 +38,7 @@ class Driver:
         self.length = 0
         """Steps that the model has taken."""
         self.collectors: list[Collector] = []
+        self.returned: Mapping[str, Any] = {}
         self.reported: Values | None = None
         """What `metrics()` and the named attributes gave after the last step."""
 
@@ -57,7 +58,8 @@ class Driver:
         elif hasattr(self.model, "run_for") and is_from(type(self.model), "mesa"):
             self.model.run_for(1)
         else:
-            self.model.step()
+            returned = self.model.step()
+            self.returned = returned if isinstance(returned, Mapping) else {}
         self.length += 1
         self.reported = self._reported()
         return self._metrics({each.name: each.after_step() for each in self._find_collectors()})
@@ -89,8 +91,8 @@ class Driver:
                 raise NeedsWrapper(
                     f"metrics(): expected a dict of numbers, such as {{'sheep': 120}}, not {returned!r:.100}"
                 )
-        elif isinstance(own, Mapping) and not self.collectors:
-            values = self.report.flatten(own)
+        elif not self.collectors:
+            values = self.report.flatten(own if isinstance(own, Mapping) else self.returned)
         return {**self.report.flatten(named_attributes(self.model, self.attributes)), **values}
 
     def _has_model_numbers(self) -> bool:

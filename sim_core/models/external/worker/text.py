@@ -28,6 +28,7 @@ END_OF_PAIR = re.compile(
 )
 """A value, and its unit, after which the line goes on with another name."""
 SPACED_PAIR = re.compile(rf"\s*([^\W\d][\w./-]*(?: [^\W\d][\w./-]*)*)\s+({NUMBER})(?=\s|$)")
+PLURAL = re.compile(r"(?<=\w\w)s\b")
 NUMPY_SCALAR = re.compile(r"np\.\w+\(([^()]*)\)")
 DECORATION = re.compile(r"\x1b\[[\d;]*m|^(?:\[[^\]]*\])+(?: -)? ")
 """Colours, and the prefixes of Hydra's log and R's print."""
@@ -72,7 +73,7 @@ def parse_printed(text: str, report: Report) -> Values:
     for name, printed in (pair for line in lines for pair in _pairs(line)):
         value = VALUE.fullmatch(printed)
         series.setdefault(name, []).append(float(value[1]) if value else None)
-        units.setdefault(name, set()).add((value[2] or "").rstrip("s.") if value else "")
+        units.setdefault(name, set()).add(PLURAL.sub("", value[2] or "") if value else "")
     if len(series) > MAX_NESTED:
         report.warn(f"The model prints many named numbers. Only the last {MAX_NESTED} are kept.")
         series = dict(list(series.items())[-MAX_NESTED:])
@@ -156,6 +157,7 @@ def parse_file(content: bytes, suffix: str, report: Report) -> Any:
 
 def _table(text: str) -> Values:
     """Return the columns of a CSV file. If the first one has names, it names the rows."""
+    text = re.sub(r"\A# (?=.*\n[-\d])", "", text)  # the header of numpy.savetxt
     text = re.sub(r"\A(?:\s*# .*\n)*\s*?(?=[\S\t])", "", text)
     delimiter = max("\t;,", key=re.sub(r'"[^"]*"', "", text.partition("\n")[0]).count)
     reader = csv.reader(io.StringIO(text, newline=""), delimiter=delimiter, skipinitialspace=True)
