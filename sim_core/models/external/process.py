@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import fcntl
 import json
 import os
 import shlex
@@ -60,6 +61,7 @@ class ModelProcess:
         """
         self._first_mb = self._growth_mb = 0.0
         self._output = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with the process
+        fcntl.fcntl(self._output, fcntl.F_SETFL, os.O_APPEND)  # tempfile ignores the "a"
         environment = DEFAULTS | os.environ | {"PYTHONHASHSEED": "0"} | (variables or {})
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python)

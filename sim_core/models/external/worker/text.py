@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import csv
-import glob
 import io
 import json
 import os
@@ -112,13 +111,13 @@ class ResultFile:
     """The file that `collect.file` names. Make this before the run, to tell new files from old."""
 
     def __init__(self, pattern: str) -> None:
+        if Path(pattern).is_absolute():
+            raise Unusable(f"collect.file={pattern} must be relative, or runs would share the file")
         self.pattern, self.folder = pattern, Path.cwd()
         self.before = self._matches()
 
     def _matches(self) -> set[tuple[str, int]]:
-        pattern = str(Path(glob.escape(str(self.folder)), self.pattern))
-        paths = glob.glob(pattern, recursive=True)  # noqa: PTH207 - it may be absolute
-        return {(path, Path(path).stat().st_mtime_ns) for path in paths}
+        return {(str(path), path.stat().st_mtime_ns) for path in self.folder.glob(self.pattern)}
 
     def read(self, report: Report) -> Any:
         """Return the values in the file.

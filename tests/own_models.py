@@ -1,0 +1,38 @@
+"""Execute the runs of a user's model without a ledger."""
+
+import sys
+from contextlib import chdir
+from dataclasses import replace
+from pathlib import Path
+
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.config.overrides import choose_model
+from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.simulate import simulate
+
+SEEDS = (996108454, 1553053142)
+"""Of the first two replicates."""
+
+
+class Project:
+    """A folder with a user's files."""
+
+    def __init__(self, folder, files, python=sys.executable):
+        self.folder, self.python = folder, Path(python)
+        for name, text in files.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(text)
+
+    def runs(self, model, *overrides, n=2, is_checked=False):
+        """Return the last segment of each replicate."""
+        with chdir(self.folder):
+            chosen = [*choose_model(model, self.python), f"workspace={self.folder}/workspace"]
+            runs = plan_runs(*compose_experiment([*chosen, *overrides])).runs[:n]
+            return [list(simulate(replace(run.spec, is_checked=is_checked)))[-1] for run in runs]
+
+    def run(self, model, *overrides, **options):
+        return self.runs(model, *overrides, n=1, **options)[0]
+
+
+def warnings_of(segment):
+    return " ".join(segment.details.get("warnings", ()))
