@@ -44,12 +44,16 @@ class Checkout:
         self.version, self._store = version, store
         self.top, lock = _new_folder()
         self.close = weakref.finalize(self, _remove, self.top, lock, os.getpid())
-        self.root = self.mirrored(store.root_of(version))
-        self.cwd = self.mirrored(store.start_of(version))
+        self.project, self.start = store.root_of(version), store.start_of(version)
+        self.root, self.cwd = self.mirrored(self.project), self.mirrored(self.start)
+        self.covered = {str(self.root / name): name for name in version.files}
+        """The names of the version's files, by their paths in the copy."""
         self._entries: dict[str, set[str]] = {}
         self._stamps: dict[str, Stamp | None] = {}
         self._from_import: dict[Path, bytes] = {}
         self._live_copies: set[Path] = set()
+        self.differing: set[Path] = set()
+        """Files that the workspace does not keep, and that had changed when they were copied here."""
         try:
             self._fill()
         except OSError as error:
@@ -61,7 +65,7 @@ class Checkout:
 
     def original(self, path: Path) -> Path:
         """Return the place outside that a path in the copy stands for."""
-        return "/" / path.relative_to(self.top) if path.is_relative_to(self.top) else path
+        return Path(str(path).removeprefix(str(self.top)) or "/")
 
     def path_of(self, frozen: Path) -> Path:
         """Return the copy of a file, given its absolute path when the version was made."""
@@ -139,6 +143,8 @@ class Checkout:
         elif (is_inside or path.parent == self.cwd) and self._may_copy(original):
             shutil.copy2(original, path)
             self._live_copies.add(original)
+            if file is not None and fingerprint(path) != file.meaning:
+                self.differing.add(path)
         else:
             path.symlink_to(original)
 

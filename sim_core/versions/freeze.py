@@ -72,7 +72,7 @@ def freeze(
         ConfigurationError: a pattern of `inputs` matches nothing.
     """
     root, ignore = project.root, GitIgnoreSpec.from_lines(project.ignore)
-    whole = _list(project, ignore)
+    whole = _list(project, ignore, [name for name, known in histories.items() if not known.is_read])
     listing, declared = whole or _Listing(), _declared(project)
     required = {path for path in declared | mentions.sources if path.is_relative_to(root)}
     named_inside, named = _named(project, mentions, listing.files)
@@ -112,9 +112,10 @@ def _names(paths: Collection[Path], root: Path) -> tuple[str, ...]:
     return tuple(sorted(str(path.relative_to(root)) for path in paths))
 
 
-def _list(project: Project, ignore: GitIgnoreSpec) -> _Listing | None:
+def _list(project: Project, ignore: GitIgnoreSpec, outputs: Sequence[str]) -> _Listing | None:
     """Return the files and folders of a project, or None as soon as they are too many or too large."""
-    listing, pending, n_bytes = _Listing(), [project.root], 0
+    listing, pending, n_entries, n_bytes = _Listing(), [project.root], 0, 0
+    uncounted = {part for name in outputs for part in (Path(name), *Path(name).parents)}
     while pending:
         folder = pending.pop()
         for path in folder.iterdir():
@@ -123,13 +124,15 @@ def _list(project: Project, ignore: GitIgnoreSpec) -> _Listing | None:
                 continue
             if path.is_file() and not ignore.match_file(name):
                 listing.files.add(path)
-                n_bytes += path.stat().st_size
+                if name not in uncounted:
+                    n_entries, n_bytes = n_entries + 1, n_bytes + path.stat().st_size
             elif path.is_dir() and not ignore.match_file(f"{name}/") and not is_foreign(path):
                 target = path.resolve()
                 if target != project.workspace and not folder.resolve().is_relative_to(target):
                     listing.folders.add(path)
                     pending.append(path)
-            if len(listing.files) + len(listing.folders) > MAX_FILES or n_bytes > MAX_PROJECT_BYTES:
+                    n_entries += name not in uncounted
+            if n_entries > MAX_FILES or n_bytes > MAX_PROJECT_BYTES:
                 return None
     return listing
 
@@ -159,7 +162,9 @@ def _named(project: Project, mentions: Mentions, listed: set[Path]) -> tuple[set
         is_inside = path.is_relative_to(project.root) and not os.path.isabs(name)
         if project.workspace.is_relative_to(path):
             continue
-        if is_inside and (files <= listed or files == {path}):
+        between = (folder for folder in path.parents if project.root in folder.parents)
+        is_single = files == {path} and not any(map(is_foreign, between))
+        if is_inside and (files <= listed or is_single):
             inside |= files
         else:
             others.add(name)

@@ -75,7 +75,7 @@ class RunInputs:
     def __init__(self, checkout: Checkout, parameters: Any, expected: dict[str, str]) -> None:
         """`expected` has the hashes that the driver and earlier runs saw. This run adds its own."""
         self._checkout, self._expected = checkout, expected
-        self._start, self._root = checkout.original(checkout.cwd), checkout.original(checkout.root)
+        self._start, self._root = checkout.start, checkout.project
         self._named = named_inputs(checkout.version, parameters, self._start, self._root)
 
     def manifest(self, opened: Opened, changes: Iterable[Path]) -> dict[str, str]:
@@ -86,10 +86,13 @@ class RunInputs:
         """
         checkout, version = self._checkout, self._checkout.version
         written = {*map(Path, opened.written), *changes}
-        if names := outdated(version, checkout.root, written):
+        misread = {path for path in checkout.differing if str(path) in opened.read}
+        if names := outdated(version, checkout.root, written - misread):
             raise ModelFailed(no_copy_of(names))
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
         for text, stamp in opened.read.items():
+            if text in checkout.covered:
+                continue
             path = Path(text)
             name = (
                 os.path.relpath(path, checkout.cwd) if path.is_relative_to(checkout.top) else text
@@ -137,7 +140,11 @@ class RunInputs:
     def record_files(self, opened: Opened, changes: Iterable[Path], record: WrittenFiles) -> None:
         """Record what the run read and wrote in the project, after its outputs were copied there."""
         checkout, files = self._checkout, self._checkout.version.files
-        read = {checkout.original(Path(path)) for path in opened.read}
+        for text in opened.read.keys() & checkout.covered.keys():  # most of them, so without paths
+            record.add_input(checkout.covered[text])
+        read = {
+            checkout.original(Path(text)) for text in opened.read if text not in checkout.covered
+        }
         modes = {checkout.original(Path(path)): mode for path, mode in opened.written.items()}
         for path in read | modes.keys() | {*map(checkout.original, changes)}:
             if not path.is_relative_to(self._root):

@@ -14,13 +14,15 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES, files_at
+from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES, files_at, is_foreign
 
 SCRIPTS = frozenset({".py", ".r", ".jl", ".sh", ".js", ".m", ".rb", ".pl", ".nlogo", ".sql"})
 SETTINGS = frozenset({".yaml", ".yml", ".toml", ".ini", ".cfg", ".json"})
 MAX_SETTINGS_BYTES = 20_000
 """A larger file is data, and is not searched for paths."""
-SYSTEM = ("/proc", "/sys", "/dev", "/run", "/etc", "/usr/share", "/usr/lib", "/System")
+SYSTEM = re.compile(
+    r"/(tmp$|(proc|sys|dev(?!/shm/)|run(?!/media/)|etc|usr/share|usr/lib|System)(/|$))"
+)
 WORD = re.compile(r"[\w~./*-]*[./][\w~./*-]+")
 QUOTED = re.compile(r"""["']([^"'\n]+)["']""")
 PLACEHOLDER = re.compile(r"(\{[^{}]*\}|%\d*[sd]|\*)+")
@@ -82,18 +84,20 @@ def existing(text: str, base: Path, start: Path) -> str | None:
     if len(text) > MAX_PATH or not text.isprintable() or not re.search(r"\w", text):
         return None
     text = os.path.expanduser(text.removeprefix("sqlite:///").removeprefix("file://"))
+    if "*" not in text and not os.path.exists(os.path.join(base, text)):
+        return None
     path = absolute(text, base)
     fixed = next(part for part in (path, *path.parents) if "*" not in str(part))
     is_around = start.is_relative_to(fixed) and not (fixed == path.parent and path.suffix)
-    if is_around or is_system(path) or next(files_at(path), None) is None:
+    is_of_a_tool = os.path.isdir(path) and is_foreign(path) and not path.name.startswith(".")
+    if is_around or is_of_a_tool or is_system(path) or next(files_at(path), None) is None:
         return None
     return str(path) if os.path.isabs(text) else os.path.relpath(path, start)
 
 
 def is_system(path: Path) -> bool:
     """Return whether a path belongs to the operating system, and not to anybody's model."""
-    is_mounted = path.is_relative_to("/run/media") or path.is_relative_to("/dev/shm")  # noqa: S108
-    return str(path) == "/tmp" or (any(map(path.is_relative_to, SYSTEM)) and not is_mounted)  # noqa: S108
+    return SYSTEM.match(str(path)) is not None
 
 
 def words_in(text: str) -> set[str]:

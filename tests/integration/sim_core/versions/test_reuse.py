@@ -259,3 +259,19 @@ def test_clean_removes_only_the_versions_of_deleted_experiments():
     assert {file.read_text() for file in Path("workspace/versions/files").iterdir()} == {READ, "2"}
     as_in_a_new_process()
     assert call("replay", record.run_id).code == 0
+
+
+def test_many_outputs_do_not_make_a_project_huge(monkeypatch):
+    monkeypatch.setattr("quorumlab.sim_core.versions.freeze.MAX_FILES", 3)
+    write({"unused.csv": ""})
+    model = ("mkdir {seed}; echo result: 1 | tee {seed}/out", "experiment.replicates=4")
+    assert [results(*model)[1] for _ in range(2)] == [0, 4]
+
+
+def test_run_does_not_read_what_another_wrote_to_a_file_without_a_copy():
+    code = "def f():\n n = int(open('n').read())\n open('n', 'w').write(str(n + 1))\n return n"
+    write({"m.py": code, "n": "1", ".gitignore": "n"})
+    first, second = run("m.py:f", TWO).findings.records
+    assert first.metrics["result"] == 1
+    assert "has no copy" in second.error
+    assert results("m.py:f", TWO, "inputs=[n]") == ([2, 2], 0)
