@@ -26,6 +26,7 @@ from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
 from quorumlab.tasks.simulate import simulate
 from quorumlab.tasks.start_over import make_way
 from quorumlab.tasks.validate import validate
+from quorumlab.tasks.versions import compare_with_old
 from quorumlab.tasks.write_results import write_results
 
 
@@ -59,6 +60,8 @@ def run_experiment(
             with session.telemetry.sampling():
                 effort = stages.run(simulate, session, plan, stages, _search(config))
             outcome = _report(session, stages, effort)
+        if kept is not None and config.experiment.keep_old:
+            stages.run(compare_with_old, session, outcome, kept.name)
     return expect_finished(outcome)
 
 

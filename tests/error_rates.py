@@ -28,7 +28,9 @@ def lognormal(sigma, mean=1.0, shift=0.0):
 
 def event(chance, size=1.0, noise=0.0, *, shared=False):
     """`u` are the random numbers that both points share."""
-    return lambda rng, u: ((u if shared else rng.random(len(u))) < chance) * rng.normal(size, noise, len(u))
+    return lambda rng, u: (
+        ((u if shared else rng.random(len(u))) < chance) * rng.normal(size, noise, len(u))
+    )
 
 
 def copies(mean, sd):
@@ -50,7 +52,10 @@ EQUAL = {
     "event in 50 %": (event(0.5), event(0.5)),
     "event in 5 %": (event(0.05), event(0.05)),
     "outbreak of 800 in 50 %": (event(0.5, 800, 30), event(0.5, 800, 30)),
-    "outbreak of 900 in 80 % and of 800 in 90 %, shared": (event(0.8, 900, 30, shared=True), event(0.9, 800, 30, shared=True)),
+    "outbreak of 900 in 80 % and of 800 in 90 %, shared": (
+        event(0.8, 900, 30, shared=True),
+        event(0.9, 800, 30, shared=True),
+    ),
     "always 5, and 100 in 5 %": (copies(5, 0), event(0.05, 100)),
     "copies of one run": (copies(100, 10), copies(100, 10)),
     "30 % missing at random": (missing(USUAL, lambda _, u: u < 0.3), USUAL),
@@ -64,9 +69,15 @@ UNEQUAL = {
     "event in 70 % and 50 %": (event(0.7), event(0.5)),
     "event in 70 % and 50 %, shared": (event(0.7, shared=True), event(0.5, shared=True)),
     "event in 10 % and 1 %, shared": (event(0.1, shared=True), event(0.01, shared=True)),
-    "outbreak in 70 % and 90 %, shared": (event(0.7, 800, 30, shared=True), event(0.9, 800, 30, shared=True)),
+    "outbreak in 70 % and 90 %, shared": (
+        event(0.7, 800, 30, shared=True),
+        event(0.9, 800, 30, shared=True),
+    ),
     "always 50 more": (copies(150, 0), copies(100, 0)),
-    "30 % cost double and are missing": (missing(normal(100, 2), lambda _, u: u < 0.3), normal(100, 2)),
+    "30 % cost double and are missing": (
+        missing(normal(100, 2), lambda _, u: u < 0.3),
+        normal(100, 2),
+    ),
 }
 """Points that differ by a relevant amount. `equal` and `within` are false."""
 RULES = {
@@ -84,8 +95,14 @@ def rates(case, n, trials=TRIALS):
         point, base = (draw(rng, shared) for draw in (EQUAL | UNEQUAL)[case])
         runs = records("a", x=base) + records("b", seed=2 if "unpaired" in case else 1, x=point)
         (c,) = compare(runs, "ab", Question()).comparisons
-        is_false = c.is_finding if case in EQUAL else c.verdict in (Verdict.EQUAL, Verdict.NO_DIFFERENCE)
-        counts.update(false=int(is_false), unwarned=int(is_false and not c.caution), caution=int(bool(c.caution)))
+        is_false = (
+            c.is_finding if case in EQUAL else c.verdict in (Verdict.EQUAL, Verdict.NO_DIFFERENCE)
+        )
+        counts.update(
+            false=int(is_false),
+            unwarned=int(is_false and not c.caution),
+            caution=int(bool(c.caution)),
+        )
     return {name: count / trials for name, count in counts.items()}
 
 

@@ -124,6 +124,10 @@ def compare(
         write_whole(json_file, document)
     if csv_file is not None:
         write_whole(csv_file, csv_text(report.rows()))
+    if (workspace.expanduser() / "versions").is_dir():  # a table needs no `quorumlab[all]`
+        from quorumlab.sim_core.versions.written import note_own_files
+
+        note_own_files(workspace, filter(None, (json_file, csv_file)))
 
 
 @app.command(rich_help_panel=PANEL)

@@ -7,14 +7,25 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from statistics import median
 
-from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, probability, with_interval
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.effects import effect_sentences
+from quorumlab.sim_core.analysis.comparison.formatting import (
+    percent,
+    plain,
+    probability,
+    with_interval,
+)
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
-from quorumlab.sim_core.analysis.events import are_many
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, MIN_MEAN, Comparison, Verdict, round_up
+from quorumlab.sim_core.analysis.comparison.verdicts import (
+    EXPLAINED,
+    MIN_MEAN,
+    Comparison,
+    Verdict,
+    round_up,
+)
+from quorumlab.sim_core.analysis.events import are_many
 
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""

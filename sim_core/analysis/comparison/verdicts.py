@@ -14,7 +14,13 @@ from quorumlab.sim_core.analysis.comparison.differences import (
     Method,
     replicates_needed,
 )
-from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, plain, probability, with_interval
+from quorumlab.sim_core.analysis.comparison.formatting import (
+    apart,
+    percent,
+    plain,
+    probability,
+    with_interval,
+)
 from quorumlab.sim_core.simulation import Direction, Metric
 
 
@@ -58,7 +64,12 @@ class SmallestEffect:
     """Relative sizes by metric. They override `relative` and ignore `MIN_MEAN`."""
 
     def of(
-        self, metric: str, baseline_mean: float | None, *, is_share: bool = False, is_bounded: bool = False
+        self,
+        metric: str,
+        baseline_mean: float | None,
+        *,
+        is_share: bool = False,
+        is_bounded: bool = False,
     ) -> float | None:
         """Return the absolute size for a metric, or None if it is relative to a baseline of 0.
 
@@ -159,7 +170,9 @@ class Comparison:
         if self.verdict == Verdict.UNDEFINED:
             return f"cannot be compared: {self.caution or 'one of them has no finished run'}"
         if self.verdict == Verdict.INCOMPLETE:
-            return f"is inconclusive, because {self.caution}. The other runs give {self.amount}, {p}"
+            return (
+                f"is inconclusive, because {self.caution}. The other runs give {self.amount}, {p}"
+            )
         if self.verdict == Verdict.UNTESTED:
             return f"differs by {self.amount}, but cannot be tested: {self.caution}"
         if self.verdict == Verdict.TOO_FEW and self._is_one_outcome:

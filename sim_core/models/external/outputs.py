@@ -106,9 +106,9 @@ class RunFolder:
         """
         self._host, self._checkout = host, host.checkout
         self._inputs = RunInputs(host.checkout, parameters, host.expected)
-        self._delivers = delivers and host.checkout.original(host.checkout.root).is_dir()
+        self._delivers = delivers and host.checkout.project.is_dir()
         self.manifest, self.appended = dict(saved.inputs), dict(saved.appended)
-        start = host.checkout.original(host.checkout.cwd)
+        start = host.checkout.start
         if names := [
             n for n, was in saved.inputs.items() if fingerprint(absolute(n, start)) != was
         ]:

@@ -74,7 +74,7 @@ class Host:
 
     def _start(self) -> ModelProcess:
         checkout, version = self.checkout, self.checkout.version
-        root = str(checkout.original(checkout.root))
+        root = str(checkout.project)
         copy = json.dumps({"top": str(checkout.top), "root": root, "modules": version.modules})
         variables = {COPY: copy, "PWD": str(checkout.cwd)}
         python = self.python and (

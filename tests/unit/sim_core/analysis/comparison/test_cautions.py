@@ -38,13 +38,17 @@ def compared(base, point):
         (SLOW, FAST, None, 20, Verdict.UNDEFINED),
     ],
 )
-def test_missing_runs_are_named_and_withhold_a_verdict_that_they_could_turn(base, point, lost, n, verdict):
+def test_missing_runs_are_named_and_withhold_a_verdict_that_they_could_turn(
+    base, point, lost, n, verdict
+):
     found = compared(base, [*[lost] * n, *point[n:]])
     assert found.verdict == verdict
     assert f"{n} of 20 runs of b" in found.sentence
 
 
-@pytest.mark.parametrize(("state", "verdict"), [("failed", Verdict.INCOMPLETE), ("planned", Verdict.BETTER)])
+@pytest.mark.parametrize(
+    ("state", "verdict"), [("failed", Verdict.INCOMPLETE), ("planned", Verdict.BETTER)]
+)
 def test_failed_runs_are_missing_but_future_ones_are_not(state, verdict):
     runs = records("a", x=SLOW) + records("b", x=FAST)
     runs[-12:] = [replace(run, state=state, metrics={}) for run in runs[-12:]]
@@ -61,7 +65,10 @@ def test_events_get_the_exact_figures_of_scipy():
 
 def test_interval_of_paired_events_covers_the_difference():
     counts = [(k, j, 10 - k - j) for k in range(11) for j in range(11 - k)]
-    found = [difference_of(np.repeat([1.0, 0, 0], c), np.repeat([0, 1.0, 0], c), is_paired=True) for c in counts]
+    found = [
+        difference_of(np.repeat([1.0, 0, 0], c), np.repeat([0, 1.0, 0], c), is_paired=True)
+        for c in counts
+    ]
     for chances in np.random.default_rng(0).dirichlet([0.5] * 3, 100):
         covers = [d.ci_low <= chances[0] - chances[1] <= d.ci_high for d in found]
         assert stats.multinomial.pmf(counts, 10, chances) @ covers >= 0.95
@@ -71,7 +78,9 @@ def test_interval_of_paired_events_covers_the_difference():
 def test_identical_replicates_get_no_p_value(other):
     found = compared([5.0] * 10, [other] * 10)
     assert (found.found.difference, found.found.p) == (other - 5, None)
-    assert others([found])[0] == "nothing could be tested: all replicates of each point are identical"
+    assert (
+        others([found])[0] == "nothing could be tested: all replicates of each point are identical"
+    )
 
 
 def test_pairs_of_a_model_that_does_not_repeat_itself_share_no_random_numbers():

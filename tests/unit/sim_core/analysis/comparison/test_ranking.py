@@ -13,7 +13,11 @@ from tests.run_records import record, records
 
 
 def ranking_of(points, *, is_paired=True, metric="x:lower"):
-    runs = [run for k, (label, x) in enumerate(points.items()) for run in records(label, 1 if is_paired else k, x=x)]
+    runs = [
+        run
+        for k, (label, x) in enumerate(points.items())
+        for run in records(label, 1 if is_paired else k, x=x)
+    ]
     return compare(runs, list(points), Question(metrics=(metric,))).rankings[0]
 
 
@@ -25,7 +29,11 @@ def test_point_stays_unless_another_beats_it_at_the_divided_level(is_paired):
     kept = [
         x
         for x in sorted(points, key=lambda x: points[x].mean())
-        if all(test(points[y], points[x], alternative="less", **options).pvalue >= 0.05 / 11 for y in points if y != x)
+        if all(
+            test(points[y], points[x], alternative="less", **options).pvalue >= 0.05 / 11
+            for y in points
+            if y != x
+        )
     ]
     assert 1 < len(kept) < 12
     assert ranking_of(points, is_paired=is_paired).best == kept
@@ -35,7 +43,14 @@ def test_point_stays_unless_another_beats_it_at_the_divided_level(is_paired):
 
 def test_survivors_do_not_win():
     safe, slow, fast = np.random.default_rng(0).normal([[30], [40], [20]], 1, (3, 10))
-    found = ranking_of({"jam": [*fast[:5], *[math.inf] * 5], "crash": [*fast[:5], *[None] * 5], "safe": safe, "slow": slow})
+    found = ranking_of(
+        {
+            "jam": [*fast[:5], *[math.inf] * 5],
+            "crash": [*fast[:5], *[None] * 5],
+            "safe": safe,
+            "slow": slow,
+        }
+    )
     assert found.best == ["safe", "crash"]
     assert "5 of 10 runs of jam have no finite value" in found.sentence
 
@@ -54,7 +69,13 @@ def test_point_with_few_lucky_seeds_does_not_lead():
 
 def effects_of(values, *, is_paired):
     runs = [
-        record(f"{a},{b}", r, {"x": values[a, b, r]}, config={"a": a, "b": b}, seed=1 if is_paired else 10 * a + b)
+        record(
+            f"{a},{b}",
+            r,
+            {"x": values[a, b, r]},
+            config={"a": a, "b": b},
+            seed=1 if is_paired else 10 * a + b,
+        )
         for a, b, r in reversed(list(np.ndindex(values.shape)))
     ]
     labels = list(dict.fromkeys(run.label for run in runs))
