@@ -12,9 +12,10 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.results import CONFIDENCE, ExperimentResults, Interval, runs_frame
-from quorumlab.sim_core.escaping import csv_text, for_markdown, mlflow_keys
+from quorumlab.sim_core.escaping import csv_text, for_json, for_markdown, mlflow_keys
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.names import COLUMNS
 from quorumlab.sim_core.run_row import ENDED, State
 from quorumlab.sim_core.runs.point_values import flatten
@@ -69,7 +70,7 @@ class Content:
         """Hash by which a published run is found again."""
         heads = [[r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records]
         shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
-        return content_hash([heads, shown])
+        return content_hash([heads, for_json(shown)])
 
     @property
     def is_finished(self) -> bool:
@@ -272,6 +273,8 @@ def describe_experiment(outcome: Outcome) -> str:
     counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
     verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
     text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
+    if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.findings.records):
+        text += " In curves, runs that stopped early keep their final value."
     for warning in outcome.findings.warnings[:MAX_SENTENCES]:
         text += f"\n\n**Warning:** {for_markdown(warning)}"
     if comparison is None:

@@ -15,9 +15,9 @@ from rich.console import Console
 from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
-from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, steps_frame
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.metrics.meanings import merged
 from quorumlab.sim_core.model_registry import stored_model
 
 if TYPE_CHECKING:
@@ -47,7 +47,7 @@ def compare_experiments(
             there is nothing to compare.
     """
     # Imported here, because `parse_smallest` works without `quorumlab[all]`.
-    from quorumlab.sim_core.analysis.series import expect_named
+    from quorumlab.sim_core.analysis.series import expect_named, with_expressions
     from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.row_checks import readable_config
     from quorumlab.tasks.report.page import Origin
@@ -60,11 +60,11 @@ def compare_experiments(
     experiments = {name: find_experiment(ledger, name) for name in names}
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
     settings = configs[names[0]].comparison
-    runs: dict[str, list[RunRecord]] = {}
+    found = {name: collect_results(ledger, name, metrics=metrics) for name in names}
+    named = merged(results.meanings for results in found.values()).named
+    runs = {name: with_expressions(ledger, found[name].records, named) for name in names}
     for name, experiment in experiments.items():
-        asked = [*metrics, *meanings_of(records).named]
-        results, seed = collect_results(ledger, name, metrics=asked), configs[name].experiment.seed
-        runs[name] = results.records
+        results, seed = found[name], configs[name].experiment.seed
         versions = tuple(sorted({run.model_version for run in ledger.runs_of(name)}))
         origins.append(
             Origin(
@@ -81,7 +81,7 @@ def compare_experiments(
         )
         prefix = f"{name}/" if len(names) > 1 else ""
         labels += [prefix + label for label in results.labels]
-        records += [replace(record, label=prefix + record.label) for record in results.records]
+        records += [replace(record, label=prefix + record.label) for record in runs[name]]
     notes = expect_one_version(origins, runs, across_versions=across_versions)
     if any(config.comparison.cost != settings.cost for config in configs.values()):
         notes.append("the experiments differ in comparison.cost, so their costs are different sums")

@@ -24,6 +24,7 @@ from rich.progress import (
     TimeRemainingColumn,
 )
 from rich.table import Table
+from rich.text import Text
 
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
@@ -36,6 +37,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import some
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Report
 from quorumlab.sim_core.analysis.events import are_many
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
+from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import in_words
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.config.design import SampledDesign, UntilConfig
@@ -143,7 +145,8 @@ class Terminal(ProgressListener):
 
     def warn(self, text: str) -> None:
         """Show a warning."""
-        self.console.print(f"[yellow]warning:[/] {escape(text)}")
+        lines = Text("\n").join(map(for_terminal, text.split("\n")))
+        self.console.print("[yellow]warning:[/]", lines)
 
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Show results, verdicts, and what to do next."""
@@ -257,6 +260,9 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
     seconds = f"{outcome.wall_seconds:.0f} s without start-up"
     lines = [f"{finished} ({counts['reused']} reused){states}; {validity}; {seconds}"]
     lines.append(escape(_what_happened(outcome, session)))
+    if n_more := len(outcome.findings.meanings.beyond_limit(metric_names(records))):
+        more = _counted(n_more, "more metric")
+        lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
     if shared := sum(record.steps_shared for record in records):
         simulated = sum(record.steps_executed for record in records)
         lines.append(

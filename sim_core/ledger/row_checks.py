@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Annotated, Any
 
-from pydantic import BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
+from pydantic import AfterValidator, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
 from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.config import ExperimentConfig
@@ -19,6 +19,7 @@ from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import ConfigurationError, LedgerFailed, PluginError
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.messages import shortened, shown
+from quorumlab.sim_core.metrics.meanings import from_json
 from quorumlab.sim_core.model_registry import ABSENT, experiment_config, stored_model
 from quorumlab.sim_core.run_row import RunRow, Seconds, StoredState, Text
 from quorumlab.sim_core.runs.plan import Label, Point
@@ -54,7 +55,7 @@ class _Experiment(_Row):
     validation: dict[str, Any] | None
     created_at: Seconds
     updated_at: Seconds
-    metrics: dict[str, Any] | None
+    metrics: Annotated[dict[str, Any], AfterValidator(from_json)] | None
 
 
 RUNS = TypeAdapter(list[RunRow])

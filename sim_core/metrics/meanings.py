@@ -88,13 +88,29 @@ class Meanings:
         """Return the metrics among `names` that tables and comparisons show by default."""
         present = dict.fromkeys(names)
         asked = [*self.named, COST] if self.has_cost else self.named
-        chosen = [n for n, metric in self.declared.items() if metric.is_main and n in present]
-        if not chosen:
-            own = [
-                n for n in present if n not in RESOURCE_METRICS and not self._is_copy(n, present)
-            ]
-            chosen = sorted(own, key=lambda name: name not in self.declared)[:MAX_SHOWN]
+        chosen = self._declared_main(present) or self._reported(present)[:MAX_SHOWN]
         return list(dict.fromkeys([*chosen, *(name for name in asked if name in present)]))
+
+    def beyond_limit(self, names: Iterable[str]) -> list[str]:
+        """Return the metrics that are not shown only because there are too many.
+
+        >>> Meanings(named=("k",)).beyond_limit("abcdefghijkl")
+        ['l']
+        """
+        present = dict.fromkeys(names)
+        shown = self.main(present)
+        candidates = self._declared_main(present) or self._reported(present)
+        return [name for name in candidates if name not in shown]
+
+    def _declared_main(self, present: Mapping[str, None]) -> list[str]:
+        return [
+            name for name, metric in self.declared.items() if metric.is_main and name in present
+        ]
+
+    def _reported(self, present: Mapping[str, None]) -> list[str]:
+        """Return the model's metrics, each once, the declared ones first."""
+        own = (n for n in present if n not in RESOURCE_METRICS and not self._is_copy(n, present))
+        return sorted(own, key=lambda name: name not in self.declared)
 
     def _is_copy(self, name: str, present: Mapping[str, None]) -> bool:
         """Return whether `metrics.NAME` only repeats NAME."""

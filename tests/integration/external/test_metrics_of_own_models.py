@@ -85,6 +85,17 @@ def test_peak_and_length_of_runs_that_end_alike():
     )
     found = load("a").runs[["ill", "max(ill)", "length", "first(ill>2)", "cost"]]
     assert found.to_numpy().tolist() == [[0, 3, 6, 2, 3], [0, 9, 18, 2, 9]]
+    run("Wave", "b", "parameters.top=200", "experiment.replicates=1")
+    call("compare", "b", "a", "--json", "c.json")
+    compared = json.loads(Path("c.json").read_text())["comparisons"]
+    assert [row["difference"] for row in compared if row["metric"] == "length"] == [-94, -82]
+
+
+def test_labels_show_the_sign_and_those_without_it_still_resolve():
+    shown = run("shop", "a", "parameters.speed=-2,1,2", "comparison.baseline=speed-2-3")
+    assert "Compared with speed-2," in shown.replace(":", ",")
+    assert load("a").runs["label"].unique().tolist() == ["speed--2", "speed-1", "speed-2"]
+    assert set(load("a").compare("speed-2-1")["baseline"]) == {"speed--2"}
 
 
 def test_a_search_learns_to_avoid_where_runs_fail():
