@@ -17,6 +17,7 @@ from quorumlab.sim_core.analysis.comparison.report import Question, Report, comp
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, steps_frame
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.meanings import merged
 from quorumlab.sim_core.model_registry import stored_model
 
@@ -50,6 +51,7 @@ def compare_experiments(
     from quorumlab.sim_core.analysis.series import expect_named, with_expressions
     from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.row_checks import readable_config
+    from quorumlab.sim_core.versions.store import changed_files
     from quorumlab.tasks.report.page import Origin
 
     names = list(dict.fromkeys(names))
@@ -82,7 +84,9 @@ def compare_experiments(
         prefix = f"{name}/" if len(names) > 1 else ""
         labels += [prefix + label for label in results.labels]
         records += [replace(record, label=prefix + record.label) for record in runs[name]]
-    notes = expect_one_version(origins, runs, across_versions=across_versions)
+    first, *others = (experiment.config for experiment in experiments.values())
+    changes = [text for other in others for text in changed_files(ledger.workspace, first, other)]
+    notes = expect_one_version(origins, runs, across_versions=across_versions, changes=changes)
     if any(config.comparison.cost != settings.cost for config in configs.values()):
         notes.append("the experiments differ in comparison.cost, so their costs are different sums")
     expect_named(ledger, records, metrics)
@@ -112,7 +116,11 @@ def compare_experiments(
 
 
 def expect_one_version(
-    origins: Sequence[Origin], runs: Mapping[str, Sequence[RunRecord]], *, across_versions: bool
+    origins: Sequence[Origin],
+    runs: Mapping[str, Sequence[RunRecord]],
+    *,
+    across_versions: bool,
+    changes: Sequence[str] = (),
 ) -> list[str]:
     """Return a note if the versions of the model, or of a piece of code in it, differ.
 
@@ -136,6 +144,8 @@ def expect_one_version(
     )
     if not shown:
         return []
+    if changes:
+        shown += f" ({listed(sorted(set(changes)))})"
     if not across_versions:
         raise UserError(
             f"these results come from different versions of the model: {shown}. They may differ "

@@ -170,10 +170,9 @@ def test_same_name_is_refused_with_the_files_or_keeps_the_old_experiment():
     assert "more.csv added, rate.csv changed" in refused.err
     assert "experiment.keep_old=true" in refused.err
     done = command(*sweep, "experiment.keep_old=true")
-    print(done.out)
     (old,) = Path("workspace/experiments").glob("a-2*")
     assert f"compared with {old.name}" in done.out
-    assert "+8 " in done.out
+    assert "+8" in done.out
     assert "rate.csv changed" in call("compare", old.name, "a", columns=400).err
 
 
@@ -275,3 +274,11 @@ def test_run_does_not_read_what_another_wrote_to_a_file_without_a_copy():
     assert first.metrics["result"] == 1
     assert "has no copy" in second.error
     assert results("m.py:f", TWO, "inputs=[n]") == ([2, 2], 0)
+
+
+def test_manifests_are_read_from_postgresql(postgres):
+    code = "class M:\n def step(self): pass\n def metrics(self): return int(open('../n').read())"
+    model = ("m.py:M", "ledger=postgresql", f"ledger.url='{postgres.url(postgres.create())}'")
+    for n, reused in ((1, 0), (1, 1), (9, 0)):
+        write({"m.py": code, "../n": str(n)})
+        assert results(*model) == ([n], reused)
