@@ -97,6 +97,7 @@ nav:
       - Contents: index.md
       - concepts.md
       - tutorial/first-experiment.md
+      - tutorial/your-project.md
       - tutorial/as-a-service.md
   - Guides:
       - guides/sweep.md
@@ -106,6 +107,7 @@ nav:
       - guides/your-own-model.md
       - guides/reuse-and-checkpoints.md
       - guides/model-options.md
+      - guides/project.md
       - guides/traffic.md
       - guides/plugins.md
       - guides/resume-and-verify.md

@@ -126,6 +126,9 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
         )
     if choices or (isinstance(default, str) and not is_word(default)):
         one = literal[tuple(each for each in (default, *choices) if each is not None)]
+        if {*choices} <= {default}:
+            text = f"To offer other values, list them under choices.{key} in the model's file."
+            return FormField(f"parameters.{key}", one, default, text)
     else:
         kind = type(default).__name__
         if default is None or (kind == "int" and model.types.get(key) == "float"):

@@ -12,8 +12,9 @@ from quorumlab.flows.deployed import compose_for_worker, run_composed
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.sweep import Study
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import QuorumlabError, RunFailed, ServiceUnavailable
+from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.messages import without_logins
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.workspace import Workspace
 from quorumlab.tasks.monitoring.issues import Alerts, Issue
@@ -42,8 +43,13 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
     try:
         with heartbeats():
             night = _run_night(study, accept=accept)
-    except QuorumlabError as error:
-        issue = Issue("study", "high", f"the study failed: {error}", "see its flow run in Prefect")
+    except Exception as error:
+        issue = Issue(
+            "study",
+            "high",
+            f"the study failed: {without_logins(str(error))}",
+            "see its flow run in Prefect",
+        )
         alerts.report([issue], time.time())
         raise
     if night is not None and night.status == Status.WORSE:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from enum import StrEnum
 from itertools import count
 from typing import Any
@@ -14,7 +15,6 @@ from typing import Any
 from pydantic import BaseModel, Field
 
 from quorumlab.sim_core.analysis.comparison.report import Question
-from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.regression import compare_versions
 from quorumlab.sim_core.analysis.results import collect_results, run_warnings
@@ -28,7 +28,7 @@ from quorumlab.sim_core.messages import listed, shortened
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.versions.store import changed_files
 from quorumlab.sim_core.workspace import Workspace, write_whole
-from quorumlab.tasks.mlflow_client import mlflow_client
+from quorumlab.tasks.mlflow_client import mlflow_client, search_runs
 
 FILE = "regression.json"
 MAX_SENTENCES = 200
@@ -123,7 +123,7 @@ def judge_night(
     Raises:
         WorkspaceError: the verdict of an earlier night is damaged.
     """
-    name, settings = str(config.experiment.name), config.comparison
+    name = str(config.experiment.name)
     after = collect_results(ledger, name).records
     night = Night(name=name, study=study, notes=tuple(run_warnings(after)))
     if (reference := _reference(workspace, ledger, study)) is not None:
@@ -132,11 +132,7 @@ def judge_night(
         ).records
         found: dict[str, Any] = {"reference": reference}
         if _runs(before) != _runs(after):
-            question = Question(
-                metrics=settings.metrics,
-                alpha=settings.alpha,
-                smallest=SmallestEffect(settings.smallest_effect),
-            )
+            question = replace(Question.of(config), race=None)
             regression = compare_versions(before, after, question)
             worse = regression.worse
             ranked = sorted(regression.comparisons, key=lambda each: not each.is_finding)
@@ -199,10 +195,14 @@ def publish_night(ledger: Ledger, night: Night) -> None:
     if point is None or tracking.kind == "off":
         return
     with mlflow_client(tracking, ledger.workspace) as client:
-        run = client.get_run(point).data.tags["mlflow.parentRunId"]
-        client.set_tag(run, "regression", str(night.status))
-        client.set_tag(run, "regression.summary", shortened(night.headline, MAX_TAG))
-        client.log_text(run, night.to_markdown(), "regression.md")
+        group = client.get_run(point).info.experiment_id
+        for run in search_runs(client, group, "quorumlab.experiment", night.name):
+            if run.data.tags.get("quorumlab.kind") == "experiment":
+                client.set_tag(run.info.run_id, "regression", str(night.status))
+                client.set_tag(
+                    run.info.run_id, "regression.summary", shortened(night.headline, MAX_TAG)
+                )
+                client.log_text(run.info.run_id, night.to_markdown(), "regression.md")
 
 
 def _write(workspace: Workspace, night: Night) -> None:

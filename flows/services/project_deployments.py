@@ -64,7 +64,7 @@ class Deployment:
             raise ConfigurationError(
                 f"work_pool.name: expected {POOL}. Use `prefect deploy` for other pools"
             )
-        flow = load_flow_from_entrypoint(entry["entrypoint"], use_placeholder_flow=False)
+        flow: Any = load_flow_from_entrypoint(entry["entrypoint"], use_placeholder_flow=False)
         schedules = entry.get("schedules") or [entry.get("schedule") or {}]
         for schedule in schedules:
             parameters = entry.get("parameters", {}) | (schedule.get("parameters") or {})

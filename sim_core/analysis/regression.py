@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
@@ -10,6 +11,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.simulation import Direction
 
 
 @dataclass(frozen=True)
@@ -18,20 +20,22 @@ class Regression:
 
     comparisons: tuple[Comparison, ...] = ()
     lost: tuple[str, ...] = ()
-    """Sentences on metrics that had values before, and have none now."""
+    """Sentences on metrics that had finite values before, and have none now."""
     notes: tuple[str, ...] = ()
     """Sentences on what could not be compared."""
 
     @property
     def worse(self) -> list[str]:
         """Sentences on what is lost, or significantly worse by more than the smallest effect."""
-        worse = [
-            each.sentence
-            for each in self.comparisons
-            if each.verdict == Verdict.WORSE
-            and abs(each.found.difference or 0) > (each.smallest_effect or 0)
-        ]
-        return [*worse, *self.lost]
+        return [*(each.sentence for each in self.comparisons if _is_worse(each)), *self.lost]
+
+
+def _is_worse(comparison: Comparison) -> bool:
+    """A model without randomness needs no test, and missing values do not excuse a loss."""
+    sign = {Direction.HIGHER: -1, Direction.LOWER: 1}.get(comparison.meaning.better, 0)
+    loss = sign * (comparison.found.difference or 0)
+    is_shown = comparison.verdict in (Verdict.WORSE, Verdict.UNTESTED, Verdict.INCOMPLETE)
+    return is_shown and loss > (comparison.smallest_effect or 0)
 
 
 def compare_versions(
@@ -50,7 +54,7 @@ def compare_versions(
     for label in labels:
         had, has = _defined(old[label]), _defined(new[label])
         lost += [
-            f"{label} has no value of {name} any more"
+            f"{label} has no finite value of {name} any more"
             for name in directed(asked)
             if name in had - has
         ]
@@ -67,7 +71,7 @@ def compare_versions(
             name for name in directed(asked) if name not in _defined(before)
         ],
         "Metrics that have no direction, and so are never worse": sorted(
-            {c.metric for c in comparisons if not c.meaning.better}
+            {c.metric for c in comparisons if c.meaning.better == Direction.NEITHER}
         ),
         "Too few replicates to rule out a change": [
             f"{c.metric} of {c.point}" for c in comparisons if c.verdict == Verdict.TOO_FEW
@@ -85,4 +89,9 @@ def _by_label(records: Sequence[RunRecord]) -> dict[str, list[RunRecord]]:
 
 
 def _defined(records: Sequence[RunRecord]) -> set[str]:
-    return {name for run in records for name, value in run.metrics.items() if value is not None}
+    return {
+        name
+        for run in records
+        for name, value in run.metrics.items()
+        if value is not None and math.isfinite(value)
+    }

@@ -123,6 +123,12 @@ def test_night_is_compared_with_the_last_that_passed_or_was_accepted():
     assert night("g", "nan", "parameters.name=b") == ("worse", "f", changed, 8)
 
 
+def test_metric_without_randomness_can_be_worse():
+    night("a", 100, "metrics.sum=higher")
+    assert night("b", 100, "metrics.sum=higher", "parameters.rate=3")[0] == "passed"
+    assert night("c", 100, "metrics.sum=higher", "parameters.rate=2")[0] == "worse"
+
+
 @pytest.mark.usefixtures("prefect_here")
 @pytest.mark.filterwarnings("ignore:.imghdr. is deprecated")  # Apprise imports it
 def test_worse_night_fails_its_flow_and_sends_an_alert(monkeypatch):

@@ -1,0 +1,123 @@
+"""docs/tutorial/your-project.md from the wheel. The steps share a project, and each also runs alone.
+
+With QUORUMLAB_SCREENSHOTS=1 it takes the tutorial's pictures.
+"""
+
+import time
+from datetime import UTC, datetime, timedelta
+
+import httpx
+import pytest
+from playwright.sync_api import expect
+
+from tests.integration.browser.dashboard_pages import Dashboard
+from tests.integration.browser.prefect_pages import Form, log_in, open_artifact
+from tests.integration.flows.services import ENDS
+from tests.pages import ROOT, assert_output_is_shown, blocks_of
+from tests.program import PATIENCE_SECONDS
+
+pytestmark = pytest.mark.timeout(900)
+TUTORIAL = ROOT / "docs" / "tutorial" / "your-project.md"
+QUICK = ("orchestrator=none", "output.plots=false", "executor=inline")
+
+
+def run(project, *argv):
+    done = project.run(*argv)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def save(project, name):
+    """Save a file that the tutorial shows."""
+    (text,) = (block.text for block in blocks_of(TUTORIAL) if block.file == name)
+    (project.folder / name).write_text(text + "\n")
+
+
+def test_study_and_sweep_give_verdicts(project):
+    assert_output_is_shown(TUTORIAL, run(project, "run", "+study=example"))
+    save(project, "conf/study/fleet.yaml")
+    output = run(project, "run", "+study=fleet", *QUICK, "tracking=off", "validation=off")
+    assert "boats-30 is worse" in output
+
+
+def test_form_of_the_model_gives_a_verdict(services, page, picture):
+    prefect = services.entries["Prefect"]["address"].removesuffix("/api")
+    log_in(page, prefect, ":".join(services.password))
+    form = Form(page, "fishery")
+    expect(form.field("boats").get_by_role("spinbutton")).to_have_value("20")
+    form.field("quota").get_by_role("button", name="list", exact=True).click()
+    form.add("quota", 10, 4)
+    form.field("boats").evaluate("element => element.scrollIntoView()")
+    picture("model_form")
+    form.field("name").get_by_role("textbox").fill("from-form")
+    with page.expect_response(lambda answer: answer.url.endswith("/create_flow_run")) as answer:
+        form.submit()
+    flow_run = answer.value.json()["id"]
+    page.goto("about:blank")  # Prefect's page would keep a processor busy
+    assert ended(services, {"id": {"any_": [flow_run]}})["state_name"] == "Completed"
+    page.goto(f"{prefect}/runs/flow-run/{flow_run}")
+    open_artifact(page, "summary")
+    expect(page.get_by_text("quota-4.0 is better").first).to_be_visible()
+    expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
+    dashboard = Dashboard(page, services.entries["dashboard"]["address"])
+    page.goto(f"{dashboard.address}/?experiment=from-form")
+    expect(dashboard.tile("Runs finished")).to_contain_text("10")
+    assert dashboard.foreign == []
+
+
+def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
+    assert next_night(services)["state_name"] == "Completed"
+    data = project.folder / "data/growth.csv"
+    original = data.read_bytes()
+    save(project, "data/growth.csv")
+    try:
+        state = next_night(services)["state"]
+    finally:
+        data.write_bytes(original)
+    assert state["type"] == "FAILED"
+    assert "data/growth.csv changed" in state["message"]
+    page = services.ask("GET", "artifacts/regression/latest").json()["data"]
+    assert "strict is worse" in page
+    night = state["message"].split()[-1]
+    assert night in run(project, "accept", night)
+    with httpx.Client(
+        base_url=f"{services.entries['MLflow']['address']}/api/2.0/mlflow", timeout=60
+    ) as mlflow:
+        group = mlflow.get("experiments/get-by-name?experiment_name=example").json()["experiment"]
+        question = {
+            "experiment_ids": [group["experiment_id"]],
+            "filter": "tags.regression = 'accepted'",
+        }
+        (accepted,) = mlflow.post("runs/search", json=question).json()["runs"]
+    assert "data/growth.csv changed" in str(accepted["data"]["tags"])
+
+
+def next_night(services):
+    """Move the nightly schedule to a moment from now, and return the flow run that it starts."""
+    deployment = services.ask("GET", "deployments/name/study/nightly-example").json()
+    (schedule,) = deployment["schedules"]
+    path, now = f"deployments/{deployment['id']}", datetime.now(UTC)
+    daily = {"interval": 86_400, "anchor_date": (now + timedelta(seconds=3)).isoformat()}
+    services.ask(
+        "PATCH", f"{path}/schedules/{schedule['id']}", {"schedule": daily}
+    ).raise_for_status()
+    services.ask("POST", f"{path}/schedule", {"start_time": now.isoformat()}).raise_for_status()
+    found = ended(
+        services,
+        {
+            "deployment_id": {"any_": [deployment["id"]]},
+            "expected_start_time": {"after_": now.isoformat()},
+        },
+    )
+    assert found["created_by"]["type"] == "SCHEDULE"
+    return found
+
+
+def ended(services, wanted):
+    """Wait for a flow run to end, and return it."""
+    question = {"flow_runs": wanted | {"state": {"type": {"any_": sorted(ENDS)}}}}
+    end = time.monotonic() + PATIENCE_SECONDS
+    while not (found := services.ask("POST", "flow_runs/filter", question).json()):
+        assert time.monotonic() < end
+        time.sleep(2)
+    return found[0]
