@@ -143,7 +143,9 @@ def _series_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> p
     values, is_carried = curves_of(steps, column, records)
     every = -(-(int(values["step"].max()) + 1) * n_points // max_points)
     values = values[np.isfinite(values["value"]) & (values["step"] % every == 0)]
-    means = values.groupby(["label", "step"])["value"].agg(mean="mean", runs="count").reset_index()
+    means: pd.DataFrame = (
+        values.groupby(["label", "step"])["value"].agg(mean="mean", runs="count").reset_index()
+    )
     return means.rename(columns={"label": "point"}).assign(is_carried=is_carried)
 
 
