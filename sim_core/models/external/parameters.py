@@ -99,7 +99,7 @@ def recorded(values: Values, description: Values) -> Values:
             "parameter", [str(named).split(".")[0]], names_of(description), "seed_parameter"
         )
     defaults = dict.fromkeys(description.get("needed", [])) | description.get("parameters", {})
-    return _merged(_without(defaults, str(seed or "")), given)
+    return dict(_merged(_without(defaults, str(seed or "")), given))
 
 
 def _without(values: Values, path: str) -> Values:

@@ -22,6 +22,7 @@ from .returned import metrics_of, unpacked
 from .seeds import Seeds, seed_as
 from .shapes import Finished, Function, shape_of
 from .snapshots import run_steps
+from .source import functions_in
 from .stepping import Driver
 from .text import ResultFile, read_printed
 
@@ -74,6 +75,8 @@ class PythonModel:
         with self._showing_wrapper():
             self.shape = shape_of(module, self.name)
         found = self.shape.describe()
+        if self.module_name in own:
+            functions_in(own[self.module_name])  # parsed once, and not in each fork
         files = filter(Path.is_file, map(Path, own.values()))
         source = "\n".join(file.read_text("utf-8", "replace") for file in files)
         can_fork = sys.platform != "darwin" and sys.modules.keys().isdisjoint(NOT_FORKED)

@@ -32,7 +32,7 @@ def unpacked(value: Any, given: Sequence[str], in_source: Sequence[str]) -> Any:
     if given:
         parts = (
             list(value)
-            if isinstance(value, (tuple, list)) or getattr(value, "ndim", 0)
+            if isinstance(value, (tuple, list)) or getattr(value, "ndim", 0) > 0
             else [value]
         )
         if len(parts) != len(given):

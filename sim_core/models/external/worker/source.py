@@ -22,15 +22,19 @@ def source_of(definition: Any) -> str:
 
 
 @cache
+def functions_in(file: str) -> list[tuple[range, ast.FunctionDef]]:
+    """Return a file's functions with their lines, outer ones first."""
+    found = []
+    for node in ast.walk(ast.parse("".join(linecache.getlines(file)))):
+        if isinstance(node, ast.FunctionDef):
+            first = node.decorator_list[0].lineno if node.decorator_list else node.lineno
+            found.append((range(first, (node.end_lineno or first) + 1), node))
+    return found
+
+
 def _function_at(file: str, line: int) -> ast.FunctionDef | None:
     """Return the innermost function around a line."""
-    around = [
-        node
-        for node in ast.walk(ast.parse("".join(linecache.getlines(file))))
-        if isinstance(node, ast.FunctionDef)
-        and [*node.decorator_list, node][0].lineno <= line <= (node.end_lineno or 0)
-    ]
-    return around[-1] if around else None
+    return next((node for lines, node in reversed(functions_in(file)) if line in lines), None)
 
 
 def returned_names(function: Any) -> list[str]:

@@ -51,7 +51,7 @@ def parse_printed(text: str, report: Report) -> Values:
     >>> parse_printed("Starting\nMean wait: 2.5 min\nday=1, ill=3\nday=2, ill=4", Report())
     {'Mean wait': 2.5, 'day': [1.0, 2.0], 'ill': [3.0, 4.0]}
     """
-    text, found, end = text.strip(), {}, 0
+    text, found, end = text.strip(), Values(), 0
     for start in [
         match.end() - 1 for match in re.finditer(r'^[ \t]*\{(?=\s*")', text, re.MULTILINE)
     ]:
