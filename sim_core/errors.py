@@ -234,7 +234,8 @@ class RayNodeDiffers(ServiceUnavailable):
 
     message = (
         "node {node} of the Ray cluster differs from this machine: {reason}. Install "
-        "the same requirements.lock on every node, and put data files at the same paths"
+        "the same libraries on every node, or name your model's in requirements=[...]. Put large data "
+        "files at the same paths"
     )
 
 

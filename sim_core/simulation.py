@@ -14,6 +14,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol
 
 import numpy as np
@@ -23,6 +24,7 @@ from quorumlab.sim_core.metrics.meanings import Direction as Direction
 from quorumlab.sim_core.metrics.meanings import Metric as Metric
 from quorumlab.sim_core.model_settings import ModelSettings as ModelSettings
 from quorumlab.sim_core.model_settings import StepsSection as StepsSection
+from quorumlab.sim_core.needs import Needs
 
 if TYPE_CHECKING:
     from contextlib import AbstractContextManager
@@ -261,6 +263,21 @@ class Model(ABC):
 
         It is called before the runs are entered in the ledger, and not in a dry run.
         """
+
+    def needs(self, config: Any, points: Sequence[Any]) -> Needs:
+        """Return what the runs of a prepared experiment need from a machine."""
+        return Needs()
+
+    def on_node(self, settings: Any, folder: Path | None, *, is_installed: bool) -> Any:
+        """Return the settings to simulate with on this node of a cluster.
+
+        `folder` has what `Needs.pack` wrote. With `is_installed`, this Python has the requirements.
+
+        Raises:
+            UserError: the node lacks an input.
+            ModelFailed: it has other libraries.
+        """
+        return settings
 
     def check_state(self, state: Arrays, step: int) -> None:
         """Check state loaded from a checkpoint before it is used.

@@ -42,6 +42,13 @@ def usable_processors(cgroup: Path = CGROUP) -> int:
     return n_allowed
 
 
+def usable_memory_mb(cgroup: Path = CGROUP) -> float:
+    """Return the memory of this machine, or the limit of its container."""
+    files = (cgroup / "memory.max", cgroup / "memory/memory.limit_in_bytes")
+    limits = [file.read_text().strip() for file in files if os.access(file, os.R_OK)]
+    return min([psutil.virtual_memory().total, *map(int, filter(str.isdecimal, limits))]) / MIB
+
+
 def refuse_what_does_not_fit(
     configs: Sequence[ModelSettings],
     n_runs: int,
@@ -56,7 +63,7 @@ def refuse_what_does_not_fit(
     sizes = [(load_model(config.model).size(config), config) for config in configs]
     sizes.sort(key=lambda found: -found[0])
     n_at_once = min(n_runs, n_workers(executor))
-    limit = float(psutil.virtual_memory().total) / MIB if most_mb is None else most_mb
+    limit = usable_memory_mb() if most_mb is None else most_mb
     source = "this machine has" if most_mb is None else "limits.max_estimated_mb allows"
     for size, config in sizes[:MAX_ESTIMATES]:
         each = load_model(config.model).memory_mb(config)

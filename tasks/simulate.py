@@ -15,6 +15,7 @@ from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
 from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
@@ -120,6 +121,7 @@ def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -
                 session.log_target,
                 size=plan.size,
                 warn=session.warn,
+                needs=load_model(session.config.model).needs(session.config, plan.configs),
             )
         )
 

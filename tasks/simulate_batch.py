@@ -18,6 +18,7 @@ from quorumlab.sim_core.errors import (
     Interrupted,
     OwnershipLost,
     QuorumlabError,
+    ServiceUnavailable,
     WorkerDied,
 )
 from quorumlab.sim_core.ledger.store import Claim
@@ -138,7 +139,7 @@ class _Work:
                 while self._pending:  # segments after a failed one fail too
                     with suppress(QuorumlabError):
                         self._await_written()
-                if self._context.stopping.is_set():
+                if self._context.stopping.is_set() or isinstance(error, ServiceUnavailable):
                     self._release()
                 raise
 

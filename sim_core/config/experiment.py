@@ -21,6 +21,10 @@ from quorumlab.sim_core.messages import describe_validation
 from quorumlab.sim_core.model_settings import ModelSettings
 from quorumlab.sim_core.schema import Frozen, Name, Positive
 
+NO_RAY_CLIENT = (
+    "addresses of Ray Client (ray://) and of the dashboard (http://) are not supported. Join the cluster "
+    "with `ray start --address=HEAD:6379 --num-cpus=0`, and give the address as HEAD:6379"
+)
 ProfileKind = Literal["off", "time", "memory", "growth"]
 
 
@@ -222,6 +226,16 @@ class ExecutorConfig(Frozen):
     """Maximum number of batches submitted at once. Defaults to `num_cpus` + 1."""
     partitions: int = Field(1, ge=1, le=4_096)
     """Number of processes to split one large simulation across (Ray only, if the model supports it)."""
+    wait_seconds: float | None = Field(None, ge=0)
+    """Time to wait while no node of a cluster is large enough for a run. Defaults to 1,800 if the
+    cluster has an autoscaler, has no CPUs yet or has lost its nodes, otherwise to 0."""
+
+    @field_validator("address", mode="before")
+    @classmethod
+    def _is_not_a_client(cls, address: Any) -> Any:
+        if "://" in str(address):
+            raise ValueError(NO_RAY_CLIENT)
+        return address
 
 
 class ExperimentConfig(ModelSettings):

@@ -9,8 +9,9 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ExecutorStartError
+from quorumlab.sim_core.needs import Needs
 from quorumlab.tasks.execution.executor import Executor
-from quorumlab.tasks.machine import usable_processors
+from quorumlab.tasks.machine import usable_memory_mb, usable_processors
 from quorumlab.tasks.monitoring.logs import LogTarget
 
 LOG = logging.getLogger("quorumlab.experiment")
@@ -25,6 +26,7 @@ def open_executor(
     *,
     size: int | None = None,
     warn: Callable[[str], None] = LOG.warning,
+    needs: Needs | None = None,
 ) -> Iterator[Executor]:
     """Yield the executor for simulations of up to `size` agents, and stop it afterwards.
 
@@ -36,9 +38,10 @@ def open_executor(
         ServiceUnavailable: Ray or a worker process does not start; there is no cluster at that address.
     """
     chosen = worth_starting(config, _min_nodes(config) if size is None else size)
+    needs = needs or Needs()
     with ExitStack() as stack:
         try:
-            executor = stack.enter_context(_start(chosen, log))
+            executor = stack.enter_context(_start(chosen, log, needs, warn))
         except ExecutorStartError as error:
             if (config.kind, chosen.kind) != ("auto", "ray_local"):
                 raise
@@ -48,7 +51,7 @@ def open_executor(
                 f"Ray failed to start: {first_line(error.__cause__ or error)}. "
                 "Using worker processes, which give the same results"
             )
-            executor = stack.enter_context(_start_processes(config, log))
+            executor = stack.enter_context(_start_processes(_fitting(config, needs), log))
             executor.reason = "Ray failed to start"
         else:
             if chosen.kind != config.kind and _min_nodes(config) > 1:
@@ -80,16 +83,28 @@ def _min_nodes(config: ExecutorConfig) -> int:
     return config.min_nodes or (AUTO_MIN_NODES if config.kind == "auto" else 1)
 
 
-def _start(config: ExecutorConfig, log: LogTarget | None) -> AbstractContextManager[Executor]:
+def _fitting(config: ExecutorConfig, needs: Needs) -> ExecutorConfig:
+    """Start as many workers as runs fit on this machine. A run that asks for too much is tried alone."""
+    if needs.cpus == 1 and needs.memory_mb is None:
+        return config
+    n_runs = needs.runs_at_once(config.num_cpus or usable_processors(), usable_memory_mb())
+    return config.model_copy(update={"num_cpus": max(1, n_runs)})
+
+
+def _start(
+    config: ExecutorConfig, log: LogTarget | None, needs: Needs, warn: Callable[[str], None]
+) -> AbstractContextManager[Executor]:
     if config.kind == "inline":
         if config.nice > os.getpriority(os.PRIO_PROCESS, 0):
             os.setpriority(os.PRIO_PROCESS, 0, config.nice)
         return nullcontext(Executor())
     if config.kind == "processes":
-        return _start_processes(config, log)
+        return _start_processes(_fitting(config, needs), log)
     from quorumlab.tasks.execution.ray_executor import ray_executor
 
-    return ray_executor(config, log)
+    if config.kind == "ray_local":
+        return ray_executor(_fitting(config, needs), log, warn=warn)
+    return ray_executor(config, log, needs, warn)
 
 
 def _start_processes(

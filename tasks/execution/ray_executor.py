@@ -14,12 +14,14 @@ import socket
 import sys
 import tempfile
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.config import ExecutorConfig
+from quorumlab.sim_core.config.experiment import NO_RAY_CLIENT
 from quorumlab.sim_core.errors import (
     ExecutorStartError,
     Interrupted,
@@ -30,12 +32,16 @@ from quorumlab.sim_core.errors import (
     UserError,
     WorkerDied,
 )
+from quorumlab.sim_core.messages import listed, shortened, without_logins
+from quorumlab.sim_core.needs import Needs
 from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, Executor
 from quorumlab.tasks.execution.quiet_ray import quiet_ray, token_file
-from quorumlab.tasks.execution.ray_worker import program, simulate_on_node
+from quorumlab.tasks.execution.ray_capacity import Capacity
+from quorumlab.tasks.execution.ray_worker import PACKED, LacksLibraries, program, simulate_on_node
 from quorumlab.tasks.execution.utilisation import WorkerId
-from quorumlab.tasks.machine import usable_processors
+from quorumlab.tasks.machine import MIB, usable_processors
 from quorumlab.tasks.monitoring.logs import LogTarget
 
 LOCAL_SETTINGS = {
@@ -52,12 +58,19 @@ PACKAGE = Path(__file__).parents[2]
 """Shipped to the workers of a cluster, so that they run the same code as the driver."""
 NOT_SHIPPED = ["**/__pycache__/**", "/flows", "/conf", "/dashboard"]
 CONNECT_SECONDS = 10.0
+POLL_SECONDS = 2.0
+LOG = logging.getLogger("quorumlab.experiment")
 SEGMENTS_AHEAD = 4
 """Objects that a worker may be ahead of the driver before it waits."""
 
 
 @contextmanager
-def ray_executor(config: ExecutorConfig, log: LogTarget | None = None) -> Iterator[RayExecutor]:
+def ray_executor(
+    config: ExecutorConfig,
+    log: LogTarget | None = None,
+    needs: Needs | None = None,
+    warn: Callable[[str], None] = LOG.warning,
+) -> Iterator[RayExecutor]:
     """Start Ray, or connect to a cluster, while the block lasts.
 
     If this process already uses Ray, as a notebook may, that instance is used and left running.
@@ -67,19 +80,19 @@ def ray_executor(config: ExecutorConfig, log: LogTarget | None = None) -> Iterat
         ServiceUnavailable: Ray does not start, or there is no cluster.
     """
     if "ray" in sys.modules and sys.modules["ray"].is_initialized():
-        yield RayExecutor(config, log, is_local=False)
+        yield RayExecutor(config, log, is_local=False, needs=needs, warn=warn)
         return
     handler = signal.getsignal(signal.SIGTERM)
     if config.kind == "ray_cluster":
         find_token()
-        _connect(config.address)
+        _connect(config.address, needs or Needs())
     else:
         invent_token()
         _start_local(config)
     if handler is not None and threading.current_thread() is threading.main_thread():
         signal.signal(signal.SIGTERM, handler)  # Ray has replaced it
     try:
-        yield RayExecutor(config, log, is_local=config.kind == "ray_local")
+        yield RayExecutor(config, log, is_local=config.kind == "ray_local", needs=needs, warn=warn)
     finally:
         sys.modules["ray"].shutdown()
 
@@ -90,7 +103,13 @@ class RayExecutor(Executor):
     dies_with_driver = False
 
     def __init__(
-        self, config: ExecutorConfig, log: LogTarget | None = None, *, is_local: bool = True
+        self,
+        config: ExecutorConfig,
+        log: LogTarget | None = None,
+        *,
+        is_local: bool = True,
+        needs: Needs | None = None,
+        warn: Callable[[str], None] = LOG.warning,
     ) -> None:
         """Without `is_local`, workers check that they would simulate what was planned."""
         import ray
@@ -98,11 +117,17 @@ class RayExecutor(Executor):
         self._ray: Any = ray
         self._config, self._log = config, log
         self._is_local = is_local
+        needs = needs or Needs()
+        self._needs = replace(needs, cpus=needs.cpus * config.partitions)
+        self._capacity, self._warn = Capacity(self._needs, config.wait_seconds, warn), warn
+        self._installs = False
+        """Whether a node has lacked a library. Installing takes minutes, so it is not done before."""
         self._streams = set[Any]()
         self._seen = set[WorkerId]()
         remote: Any = ray.remote  # its stubs know neither streaming nor back-pressure
         self._remote = remote(
-            num_cpus=config.partitions,
+            num_cpus=self._needs.cpus,
+            memory=needs.memory_mb and needs.memory_mb * MIB,
             max_retries=0,
             num_returns="streaming",
             _generator_backpressure_num_objects=SEGMENTS_AHEAD,
@@ -113,9 +138,10 @@ class RayExecutor(Executor):
         """One batch more than Ray has room for, so that an autoscaler sees demand."""
         if self._config.max_in_flight:
             return self._config.max_in_flight
-        there = int(self._ray.cluster_resources().get("CPU", 0))
-        usable = min(there, self._config.num_cpus or there)
-        return max(1, usable // self._config.partitions) + 1
+        n_runs = self._capacity.runs_at_once(self._ray.nodes())
+        if self._config.num_cpus:
+            n_runs = min(n_runs, self._config.num_cpus // self._needs.cpus)
+        return max(1, n_runs) + 1
 
     def _workers(self) -> str:
         """Count the workers that have been given a batch."""
@@ -145,28 +171,57 @@ class RayExecutor(Executor):
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
         """Yield the segments of the jobs as they are produced. Call `placed` when the worker starts."""
+        installs = self._installs
+        lacking = yield from self._attempt(jobs, placed, installs=installs)
+        if lacking and self._needs.requirements and not installs:
+            if not self._installs:
+                self._installs = True
+                self._warn(f"node {lacking.node} lacks libraries, so Ray installs the requirements")
+            lacking = yield from self._attempt(jobs, placed, installs=True)
+        if lacking:
+            raise RayNodeDiffers(node=lacking.node, reason=lacking.reason)
+
+    def _attempt(
+        self, jobs: Sequence[Job], placed: Callable[[WorkerId], None], *, installs: bool
+    ) -> Generator[Item, None, LacksLibraries | None]:
+        task, planned_by = self._remote, None if self._is_local else program(jobs[0][0].config)
+        if installs:
+            task = task.options(runtime_env={"pip": list(self._needs.requirements)})
         stream: Any = None
         try:
-            stream = self._remote.remote(
-                list(jobs), None if self._is_local else program(jobs[0][0].config), self._log
-            )
+            stream = task.remote(list(jobs), planned_by, self._log, is_installed=installs)
             self._streams.add(stream)
             if self._is_closed:  # closed during submission
                 self.close()
+            while not (self._is_local or self._ray.wait([stream], timeout=POLL_SECONDS)[0]):
+                self._capacity.check(self._ray.nodes())
+            worker = self._ray.get(next(stream))
+            if isinstance(worker, LacksLibraries):
+                return worker
+            self._seen.add(worker)
+            placed(worker)
             for reference in stream:
-                got = self._ray.get(reference)
-                if isinstance(got, WorkerId):
-                    self._seen.add(got)
-                    placed(got)
-                else:
-                    yield from got
-        except GeneratorExit:  # the caller needs no more of it
-            self._ray.cancel(stream, force=True)
-            raise
+                for item in self._ray.get(reference):
+                    self._expect_same_inputs(jobs, item, worker)
+                    yield item
         except self._ray.exceptions.RayError as error:
             raise self._translated(error) from error
+        except (GeneratorExit, ServiceUnavailable):  # no more of it is needed
+            self._ray.cancel(stream, force=True)
+            raise
         finally:
             self._streams.discard(stream)
+        return None
+
+    def _expect_same_inputs(self, jobs: Sequence[Job], item: Item, worker: WorkerId) -> None:
+        """Refuse a result from files that nobody knew of before the run, and that differ here."""
+        if self._needs.other_inputs and isinstance(item, Segment) and item.details:
+            settings = next(spec.config for spec, _ in jobs if spec.run_key == item.run_key)
+            if names := self._needs.other_inputs(settings, item.details):
+                reason = (
+                    f"it has another {listed(names)} (if that is no input, add it to ignore=[...])"
+                )
+                raise RayNodeDiffers(node=worker.node, reason=reason)
 
     def close(self) -> None:
         """Cancel all jobs and end the workers that execute them."""
@@ -183,7 +238,12 @@ class RayExecutor(Executor):
         if isinstance(error, (*dead, errors.ObjectLostError, errors.NodeDiedError)):
             return WorkerDied(reason=reason)
         if isinstance(error, errors.RuntimeEnvSetupError):
-            return RayNodeDiffers(node="the cluster", reason=reason)
+            lines = str(error).strip().splitlines()
+            said = " ".join(line for line in lines if "ERROR:" in line) or lines[-1]
+            return ServiceUnavailable(
+                f"Ray cannot set up a node: {shortened(without_logins(said), 600)}. Check `requirements`, "
+                "and that the nodes have pip and reach a package index"
+            )
         if isinstance(error, errors.RayTaskError):  # raised by our own code
             cause = getattr(error, "cause", None)
             return (
@@ -245,17 +305,26 @@ def _start_local(config: ExecutorConfig) -> None:
             del os.environ[name]
 
 
-def _connect(address: str) -> None:
-    """Connect to a cluster, to which this machine belongs, and have it fetch our code."""
+def _connect(address: str, needs: Needs) -> None:
+    """Connect to a cluster, to which this machine belongs, and have it fetch our code and the model."""
     place = os.environ.get("RAY_ADDRESS", address) if address == "auto" else address
+    if "://" in place:
+        raise UserError(f"RAY_ADDRESS: {NO_RAY_CLIENT}")
     if ":" in place:  # Ray itself tries for minutes
         host, _, port = place.rpartition(":")
         try:
             socket.create_connection((host.strip("[]"), int(port)), CONNECT_SECONDS).close()
         except (OSError, ValueError) as error:
             raise RayUnreachable(place=place, reason=first_line(error)) from error
-    code = {"py_modules": [str(PACKAGE)], "excludes": NOT_SHIPPED, "env_vars": WORKER_ENVIRONMENT}
-    _init(RayUnreachable, place, address=address, runtime_env=code)
+    with tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary:
+        packed = Path(temporary, PACKED)
+        packed.mkdir()
+        (packed / "__init__.py").touch()
+        if needs.pack is not None:
+            needs.pack(packed)
+        modules = [str(PACKAGE), str(packed)]
+        code = {"py_modules": modules, "excludes": NOT_SHIPPED, "env_vars": WORKER_ENVIRONMENT}
+        _init(RayUnreachable, place, address=address, runtime_env=code)
 
 
 def _init(failure: type[ServiceUnavailable], place: str = "", **settings: Any) -> None:

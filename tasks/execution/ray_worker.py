@@ -8,11 +8,13 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from dataclasses import replace
 from importlib.metadata import version
+from importlib.util import find_spec
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
-from quorumlab.sim_core.errors import RayNodeDiffers, UserError
+from quorumlab.sim_core.errors import ModelFailed, RayNodeDiffers, UserError
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.plan import run_key
@@ -22,6 +24,15 @@ from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
 GATHERING_SECONDS = 0.5
+PACKED = "quorumlab_model_files"
+"""Name of the folder that travels with `Needs.pack`, among the modules of the runtime environment."""
+
+
+class LacksLibraries(NamedTuple):
+    """A node's only answer if it cannot load the model as the driver has it."""
+
+    node: str
+    reason: str
 
 
 class RayObject:
@@ -40,12 +51,16 @@ class RayObject:
 
 
 def simulate_on_node(
-    jobs: Sequence[Job], planned_by: str | None, log: LogTarget | None = None
-) -> Iterator[WorkerId | list[Item]]:
+    jobs: Sequence[Job],
+    planned_by: str | None,
+    log: LogTarget | None = None,
+    *,
+    is_installed: bool = False,
+) -> Iterator[WorkerId | LacksLibraries | list[Item]]:
     """Yield this worker's id, then lists of segments. Each object costs Ray milliseconds.
 
     Further partitions of a network live in actors that end with the run. `planned_by` has the driver's
-    versions, or is None for a local Ray instance.
+    versions, or is None for a local Ray instance. With `is_installed`, Ray has installed the requirements.
 
     Raises:
         ServiceUnavailable: this node would simulate something else than what was planned.
@@ -58,9 +73,27 @@ def simulate_on_node(
         node = ray.get_runtime_context().get_node_id()[:8]
         me = WorkerId(f"{me.node}/{node}", me.pid)
         expect_the_same(jobs, planned_by, me)
+        try:
+            jobs = _for_this_node(jobs, is_installed=is_installed)
+        except UserError as error:
+            raise RayNodeDiffers(node=me.node, reason=error) from error
+        except ModelFailed as error:
+            yield LacksLibraries(me.node, str(error))
+            return
     yield me
     with open_log(log, is_worker=True):
         yield from gathered(simulate_with_profilers(jobs, RayObject), GATHERING_SECONDS)
+
+
+def _for_this_node(jobs: Sequence[Job], *, is_installed: bool) -> list[Job]:
+    packed = find_spec(PACKED)
+    folder = Path(packed.origin).parent if packed and packed.origin else None
+    points = {id(spec.config): spec for spec, _ in jobs}
+    settings = {
+        key: spec.model.on_node(spec.config, folder, is_installed=is_installed)
+        for key, spec in points.items()
+    }
+    return [(replace(spec, config=settings[id(spec.config)]), state) for spec, state in jobs]
 
 
 def expect_the_same(jobs: Sequence[Job], planned_by: str, me: WorkerId) -> None:

@@ -55,7 +55,7 @@ def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
     draft, contents = freeze(project, mentions, histories)
     hold(draft, contents)
     host = Host(source, draft, store)
-    libraries = described(host)["libraries"] | _executable(source.program)
+    libraries = described(host)["libraries"] | executable_of(source.program)
     version = identified(draft, libraries, fresh=source.fresh)
     hold(version, {})
     adopt(host, version)
@@ -104,7 +104,7 @@ def _of_command(command: str, start: Path) -> Mentions:
     return found
 
 
-def _executable(program: str) -> dict[str, str]:
+def executable_of(program: str) -> dict[str, str]:
     """Return the hash of the installed program that a command starts."""
     name = program.split()[0]
     path = None if "/" in name or name.startswith("python") else shutil.which(name)
@@ -123,7 +123,7 @@ def expect_unchanged(settings: ExternalSettings) -> None:
     if Workspace(store.workspace).has_ledger:
         with opened(store.workspace) as (_, ledger):
             names += changed_inputs(ledger, version.code, store.start_of(version))
-    executables = _executable(settings.program).items()
+    executables = executable_of(settings.program).items()
     names += [name for name, found in executables if version.libraries.get(name) != found]
     if names:
         raise ConfigurationError(no_copy_of(names))

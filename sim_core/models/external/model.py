@@ -10,6 +10,7 @@ import numpy as np
 
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.models.external.cluster import needs_of, on_node
 from quorumlab.sim_core.models.external.frozen import (
     SOURCE_KEYS,
     expect_unchanged,
@@ -28,6 +29,7 @@ from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     name_of,
 )
+from quorumlab.sim_core.needs import Needs
 from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.simulation import (
     STEP_METRIC,
@@ -107,6 +109,16 @@ class External(Model):
         save_versions(points)
         if any(point.simulation.steps > 1 and point.checkpoints is not False for point in points):
             signing_key()
+
+    def needs(self, config: ExternalExperiment, points: Sequence[ExternalSettings]) -> Needs:
+        """Return the resources and requirements that the user has named, and the stored versions."""
+        return needs_of(config, points)
+
+    def on_node(
+        self, settings: ExternalSettings, folder: Path | None, *, is_installed: bool
+    ) -> ExternalSettings:
+        """Load the stored version on this node, and check its libraries and large inputs."""
+        return on_node(settings, folder, is_installed=is_installed)
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
         """Return the digest of a step's values. Which gaps are stored depends on the checkpoints."""
