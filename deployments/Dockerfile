@@ -13,6 +13,7 @@ RUN python3 -m venv /opt/uv \
 COPY README.md LICENSE prefect.yaml ./
 COPY conf conf
 COPY deployments/work_pool.json deployments/worker.sh deployments/
+COPY deployments/ray/quorumlab.sbatch deployments/ray/
 COPY deployments/dashboard deployments/dashboard
 COPY deployments/package deployments/package
 COPY sim_core sim_core

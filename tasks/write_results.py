@@ -26,7 +26,7 @@ from quorumlab.tasks.session import Session
 if TYPE_CHECKING:  # charts are slow to import
     from quorumlab.tasks.charts.theme import Picture
 
-HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "mlflow_run_id", "meanings"}
+HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "meanings"}
 OPTIMISATION, RECORD = "optimisation.json", "made.json"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
@@ -45,6 +45,8 @@ def write_results(
         write_summary(session, outcome)
         if session.config.output.tables and outcome.effort.batches:
             write_whole(session.folder / "timeline.json", trace(outcome.effort.batches))
+            if len(samples := read_resources(session.folder)):
+                write_whole(session.folder / "resources.parquet", samples.to_parquet(index=False))
         if outcome.optimisation is not None:
             found = outcome.optimisation
             write_json(session.folder / OPTIMISATION, document(found, outcome.name))
@@ -176,8 +178,8 @@ def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
     """Add the MLflow run ID of each point to summary.json."""
     path = folder / "summary.json"
     summary = json.loads(path.read_text("utf-8"))
-    for point in summary["points"]:
-        point["mlflow_run_id"] = runs.get(point["label"])
+    for entry in (*summary["points"], *summary["runs"]):
+        entry["mlflow_run_id"] = runs.get(entry["label"])
     write_json(path, summary)
 
 

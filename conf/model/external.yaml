@@ -16,6 +16,11 @@ inputs: [] # further files or patterns that results depend on
 ignore: [] # files that they do not depend on, as in .gitignore
 fresh: false # true: simulate again although no file has changed
 metrics: {} # direction, unit and wording, such as {wait: {better: lower, unit: min}}
+requirements: [] # packages or requirements.txt, for Ray to install on a cluster
+
+resources: # of one run
+  cpus: 1
+  memory_mb: null
 
 collect:
   attributes: [] # attributes of the model to read as metrics

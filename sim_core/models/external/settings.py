@@ -70,6 +70,15 @@ class ExternalSettings(ModelSettings):
     """Whether a longer run begins like a shorter one. Filled in automatically."""
 
 
+class ResourcesSection(Frozen):
+    """What is reserved for each run, and so how many are executed at once."""
+
+    cpus: int = Field(1, ge=1, le=4_096)
+    """CPUs of one run, for a model that starts threads or processes."""
+    memory_mb: int | None = Field(None, ge=1)
+    """Memory of one run. `limits.memory_mb` stops a run that takes more."""
+
+
 class ExternalExperiment(ExternalSettings, ExperimentConfig):
     """An experiment with a user's model."""
 
@@ -78,6 +87,9 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
     metrics: DeclaredMetrics = Field(default_factory=dict)
     """Direction, unit and wording of the model's metrics, by name: `{wait: lower}` or
     `{wait: {better: lower, unit: min}}`. They never affect a run."""
+    resources: ResourcesSection = ResourcesSection()
+    requirements: Texts = ()
+    """Packages, or files such as `requirements.txt`, that Ray installs if a cluster lacks them."""
 
 
 def name_of(program: str) -> str:
