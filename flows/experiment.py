@@ -61,7 +61,7 @@ def run_experiment(
                 effort = stages.run(simulate, session, plan, stages, _search(config))
             outcome = _report(session, stages, effort)
         if kept is not None and config.experiment.keep_old:
-            stages.run(compare_with_old, session, outcome, kept.name)
+            compare_with_old(session, outcome, kept.name)
     return expect_finished(outcome)
 
 
