@@ -8,6 +8,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.pool import Host, adopt, described
 from quorumlab.sim_core.models.external.reuse import changed_inputs, identified
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
@@ -129,12 +130,25 @@ def expect_unchanged(settings: ExternalSettings) -> None:
         raise ConfigurationError(no_copy_of(names))
 
 
+def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
+    """Check the runs of a shared ledger, which a new workspace did not know when it froze a version."""
+    if Workspace(store.workspace).has_ledger:
+        with opened(store.workspace) as (_, ledger):
+            if names := list(changed_inputs(ledger, version.code, version.start)):
+                raise ConfigurationError(
+                    f"the ledger already has runs of this model with another {listed(names)}. "
+                    "Run the same command again, now that this workspace knows the ledger"
+                )
+
+
 def save_versions(points: Sequence[ExternalSettings]) -> None:
     """Write the versions of an experiment's points to its workspace, with the hashes of named files."""
     store = VersionStore(points[0].workspace)
     for frozen in {point.frozen for point in points}:
-        store.save(frozen)
         version = store.version(frozen)
+        if not store.folder.exists():
+            _expect_no_other_inputs(store, version)
+        store.save(frozen)
         root, parameters = store.root_of(version), [point.parameters for point in points]
         store.expect(frozen, named_inputs(version, parameters, store.start_of(version), root))
         printed = filter(is_redirected_output, (root / name for name in version.others))

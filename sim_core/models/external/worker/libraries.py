@@ -55,8 +55,8 @@ def _place_of(name: str) -> Path | None:
     """Return a top-level module's file or folder, without importing it."""
     with suppress(ImportError, ValueError, AttributeError):  # made at run time
         if spec := importlib.util.find_spec(name):
-            places = spec.submodule_search_locations or [spec.origin if spec.has_location else None]
-            return next((Path(place) for place in places if place), None)
+            places = spec.submodule_search_locations or [str(spec.origin)] * spec.has_location
+            return next((Path(place) for place in places), None)
     return None
 
 

@@ -45,7 +45,8 @@ def expect_stable_sets(values: Iterable[tuple[str, Any]]) -> None:
     for name, value in values:
         if type(value) is set and value:
             items = list(value)
-            is_by_address = type(items[0]).__hash__ is object.__hash__  # never had a fixed order
+            kind: Any = type(items[0])
+            is_by_address = kind.__hash__ is object.__hash__  # never had a fixed order
             if not is_by_address and list(set(items)) != items:
                 raise ValueError(f"the set {name} would change its order; a dict would keep it")
 
@@ -65,7 +66,7 @@ class _Pickler(pickle.Pickler):
         self.dump((value, _Rest()))
 
     def reducer_override(self, value: Any) -> Any:
-        kind = type(value)
+        kind: Any = type(value)
         if kind is _Rest:
             return list, (), None, self._fillings()
         if id(value) in self._shared:
