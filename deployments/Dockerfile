@@ -25,9 +25,11 @@ RUN /opt/uv/bin/uv pip install --no-cache --python /opt/venv/bin/python \
     && /opt/venv/bin/python -m compileall -q sim_core tasks flows deployments
 
 FROM ${PYTHON}
+# `ray up` copies its files into the container with rsync.
+RUN apt-get update && apt-get install --yes --no-install-recommends rsync && rm -r /var/lib/apt/lists
 # A new volume inherits the owner of its mount point.
 RUN useradd --uid 10001 --user-group --no-create-home --home-dir /tmp --shell /usr/sbin/nologin quorumlab \
-    && install -d -o 10001 -g 10001 /workspace /artifacts /prefect
+    && install -d -o 10001 -g 10001 /workspace /artifacts /prefect /keys
 COPY --from=build /opt/venv /opt/venv
 COPY --from=build /app /app
 # Everything is read-only but /tmp and the volumes.

@@ -99,7 +99,8 @@ services:
 
   worker:
     <<: *ours
-    command: [sh, deployments/worker.sh]
+    command: [sh, /app/deployments/worker.sh]
+    tmpfs: ["/tmp:exec"] # models run in a copy of the project
     env_file: kubernetes/base/worker.env
     environment:
       <<: *client
@@ -109,14 +110,14 @@ services:
     shm_size: 512m
     mem_limit: 4g
     stop_grace_period: 1m
-    volumes: ["workspace:/workspace"]
+    volumes: ["workspace:/workspace", "keys:/keys"]
     depends_on:
       register: {condition: service_completed_successfully}
       mlflow: {condition: service_healthy}
 
   dashboard:
     <<: *ours
-    command: [streamlit, run, deployments/dashboard/app.py]
+    command: [streamlit, run, /app/deployments/dashboard/app.py]
     env_file: kubernetes/base/dashboard.env
     environment:
       PGPASSWORD: ${DASHBOARD_DATABASE_PASSWORD:?is not set, see compose.env.example}
@@ -146,3 +147,4 @@ volumes:
   prefect: {}
   artifacts: {}
   workspace: {}
+  keys: {} # signs checkpoints, so it is not in the workspace

@@ -115,6 +115,7 @@ nav:
       - guides/services.md
       - guides/mlflow.md
       - guides/monitoring.md
+      - guides/cluster.md
       - guides/deploy.md
       - guides/upgrade.md
       - guides/troubleshooting.md

@@ -1,6 +1,7 @@
 # Ray on Kubernetes, with KubeRay 1.6 or later in the cluster: 2 to 20 workers, scaled with the load.
 #   kubectl apply --filename deployments/ray/kuberay.yaml
-# The token is the Secret `ray`, see docs/guides/deploy.md. Use the same image as for Prefect's workers.
+# The token is the Secret `ray`, see docs/guides/deploy.md. Use the same image as for Prefect's workers,
+# and add the component kubernetes/ray to your overlay, so that they join.
 apiVersion: ray.io/v1
 kind: RayCluster
 metadata: {name: ray, namespace: quorumlab}
@@ -83,12 +84,13 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy # adds to the deny-all rule in kubernetes/base/network.yaml
 metadata: {name: ray, namespace: quorumlab}
 spec:
-  podSelector: {matchLabels: {app: ray}}
+  podSelector: &nodes # Prefect's workers join as nodes without CPUs
+    matchExpressions: [{key: app, operator: In, values: [ray, worker]}]
   policyTypes: [Ingress, Egress]
   ingress: # on all ports: Ray picks them at run time
-    - from: [{podSelector: {matchLabels: {app: ray}}}]
+    - from: [{podSelector: *nodes}]
   egress:
-    - to: [{podSelector: {matchLabels: {app: ray}}}]
+    - to: [{podSelector: *nodes}]
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -19,7 +19,7 @@ spec:
       containers:
         - name: dashboard
           image: quorumlab
-          args: [streamlit, run, deployments/dashboard/app.py]
+          args: [streamlit, run, /app/deployments/dashboard/app.py]
           envFrom: [{configMapRef: {name: dashboard}}]
           env:
             - name: PGPASSWORD

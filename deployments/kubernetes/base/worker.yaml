@@ -12,7 +12,7 @@ spec:
       containers:
         - name: worker
           image: quorumlab
-          args: [sh, deployments/worker.sh]
+          args: [sh, /app/deployments/worker.sh]
           envFrom: [{configMapRef: {name: worker}}]
           env:
             - name: PREFECT_API_AUTH_STRING
@@ -36,7 +36,9 @@ spec:
             - {name: workspace, mountPath: /workspace}
             - {name: tmp, mountPath: /tmp}
             - {name: shm, mountPath: /dev/shm}
+            - {name: keys, mountPath: /keys, readOnly: true}
       volumes:
+        - {name: keys, secret: {secretName: checkpoints, optional: true}} # only users' models need it
         - {name: workspace, persistentVolumeClaim: {claimName: workspace}}
         - {name: tmp, emptyDir: {sizeLimit: 4Gi}}
         - {name: shm, emptyDir: {medium: Memory, sizeLimit: 512Mi}} # Ray's object store

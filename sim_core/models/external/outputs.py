@@ -106,7 +106,7 @@ class RunFolder:
         """
         self._host, self._checkout = host, host.checkout
         self._inputs = RunInputs(host.checkout, parameters, host.expected)
-        self._delivers = delivers and host.checkout.project.is_dir()
+        self._delivers = delivers and os.access(host.checkout.project, os.W_OK)
         self.manifest, self.appended = dict(saved.inputs), dict(saved.appended)
         start = host.checkout.start
         if names := [

@@ -21,7 +21,7 @@ from tests.unit.deployments.manifests import DEPLOYMENTS, ROOT, image_settings, 
 PROGRAMS = Path(sys.executable).parent
 PATIENCE_SECONDS = 240.0
 VARIABLE = re.compile(r"\$\{(\w+)(?::[?-]([^}]*))?\}")
-FOLDERS = ("workspace", "artifacts", "prefect", "tmp")
+FOLDERS = ("workspace", "artifacts", "prefect", "tmp", "keys", "project")
 PORTS = ("4200", "5000", "8080", "8501")
 
 
@@ -42,7 +42,8 @@ class Composed:
         text = (DEPLOYMENTS / "compose.yaml").read_text()
         filled = VARIABLE.sub(lambda match: self.variables.get(match[1]) or match[2] or "", text)
         found: dict[str, Any] = yaml.safe_load(filled)["services"]
-        return found
+        added = yaml.safe_load((DEPLOYMENTS / "compose.project.yaml").read_text())["services"]
+        return {name: service | added.get(name, {}) for name, service in found.items()}
 
     @cached_property
     def places(self) -> dict[str, str]:
@@ -50,6 +51,7 @@ class Composed:
         for name in FOLDERS:
             (self.folder / name).mkdir()
         return {
+            "/app": str(ROOT),
             "5432": str(self.postgres_port),
             **{port: str(free_port()) for port in PORTS},
             **{f"/{name}": str(self.folder / name) for name in FOLDERS},
@@ -93,8 +95,8 @@ class Composed:
                 self.wait_until_healthy(other)
         with self.log(service).open("a") as output:
             self.processes[service] = subprocess.Popen(
-                self.services[service]["command"],
-                cwd=ROOT,
+                [self.placed(word) for word in self.services[service]["command"]],
+                cwd=self.placed(self.services[service].get("working_dir", "/app")),
                 env=self.environment(service),
                 stdin=subprocess.DEVNULL,
                 stdout=output,

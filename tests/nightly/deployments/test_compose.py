@@ -61,6 +61,7 @@ def composed(postgres: Postgres, tmp_path_factory: pytest.TempPathFactory) -> It
     variables["PREFECT_AUTH_STRING"] = f"admin:{secrets.token_hex(16)}"
     made = Composed(tmp_path_factory.mktemp("composed"), variables, postgres.port, QUICKER)
     make_databases(made)
+    made.run("worker", "quorumlab", "init", made.places["/project"])
     try:
         for service in ("prefect", "mlflow", "dashboard", "register", "worker"):
             made.start(service)
@@ -160,3 +161,13 @@ def test_roles_reach_their_own_database_alone(composed: Composed) -> None:
             else:
                 with pytest.raises(psycopg.OperationalError, match="permission denied"):
                     connect(composed, role, database)
+
+
+def test_study_of_the_project_is_deployed_and_runs(composed: Composed) -> None:
+    argv = ("prefect", "deployment", "run", "study/nightly-example", "--watch")
+    composed.run("worker", *argv, "--watch-interval", "3")
+    assert (
+        query(composed, "quorumlab", "SELECT state FROM run WHERE steps = 40")
+        == [("finished",)] * 20
+    )
+    assert (Path(composed.places["/keys"]) / "checkpoint.key").is_file()

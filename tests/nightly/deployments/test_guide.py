@@ -39,7 +39,9 @@ def shell(tmp_path: Path) -> Shell:
 @pytest.fixture
 def commands(request: pytest.FixtureRequest) -> str:
     """Return the blocks of the guide that are marked with the current test."""
-    blocks = blocks_of(ROOT / "docs" / "guides" / "deploy.md")
+    blocks = [
+        b for page in ("deploy", "cluster") for b in blocks_of(ROOT / f"docs/guides/{page}.md")
+    ]
     texts = [b.text for b in blocks if (b.mark or "").endswith(f"::{request.node.name}")]
     assert texts
     return "\n".join(texts)

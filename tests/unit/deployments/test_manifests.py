@@ -107,6 +107,20 @@ def test_network_lets_through_what_is_needed_and_nothing_else() -> None:
     assert allowed("ingress", "from") == CONNECTIONS
 
 
+def test_workers_and_ray_reach_each_other() -> None:
+    resources = documents(DEPLOYMENTS / "ray" / "kuberay.yaml")
+    policy = of_kind(resources, "NetworkPolicy")["ray"]["spec"]
+    pods = TEMPLATES | {"ray": RAY["headGroupSpec"]["template"]}
+    for side in (policy, policy["ingress"][0]["from"][0], policy["egress"][0]["to"][0]):
+        chosen = {
+            n for n, pod in pods.items() if selects(side["podSelector"], pod["metadata"]["labels"])
+        }
+        assert chosen == {"ray", "worker"}
+    (component,) = documents(BASE.parent / "ray" / "kustomization.yaml")
+    service = f"{resources[0]['metadata']['name']}-head-svc"  # as KubeRay names it
+    assert component["configMapGenerator"][0]["literals"] == [f"RAY_HEAD={service}:6379"]
+
+
 def test_entrances_ask_for_a_login() -> None:
     for name, ingress in of_kind(RESOURCES, "Ingress").items():
         annotations = ingress["metadata"]["annotations"]

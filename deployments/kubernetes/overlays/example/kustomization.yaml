@@ -4,6 +4,7 @@ kind: Kustomization
 namespace: quorumlab
 resources: [../../base]
 # components: [../../jobs] # each flow run as a job, see the how-to
+# components: [../../ray] # or: simulate on the cluster of deployments/ray/kuberay.yaml
 images:
   - name: quorumlab
     newName: registry.example.org/quorumlab
@@ -19,6 +20,10 @@ configMapGenerator:
     literals:
       - MLFLOW_SERVER_ALLOWED_HOSTS=mlflow:5000,mlflow.example.org
       - MLFLOW_SERVER_CORS_ALLOWED_ORIGINS=https://mlflow.example.org
+  - name: worker
+    behavior: merge
+    literals:
+      - MLFLOW_UI_URL=https://mlflow.example.org
   - name: dashboard
     behavior: merge
     literals:
