@@ -175,6 +175,7 @@ def call_of(settings: ExternalSettings, description: Values) -> Call:
     paths = dict(_paths(description, given))
     seed = settings.seed_parameter or seed_parameter(description, given)
     warnings = list(_doubts(given, description, description.get("words", ()), "parameters."))
+    warnings += description.get("warnings", ())
     if seed and not settings.seed_parameter and _value_at(settings.parameters, seed) is not None:
         warnings.append(f"parameters.{seed} is set, so all replicates get the same {seed}.")
         return Call(given, None, "int", warnings)
@@ -208,6 +209,8 @@ def _doubts(given: Values, signature: Values, words: list[str], prefix: str) -> 
         default = signature.get("parameters", {}).get(name)
         if value == "None" or (isinstance(value, str) and isinstance(default, bool)):
             yield f"{prefix}{name} is the text {value!r}. Did you mean true, false or null?"
+        if isinstance(value, str) and name in signature.get("callables", ()):
+            yield f"{prefix}{name} is the text {value!r}, but its default is a function or class."
         if isinstance(value, dict) and (nested := _nested(signature, name)):
             yield from _doubts(value, nested, words, f"{prefix}{name}.")
         if name in (*known, REPLACE, NUMBER_KEYS) or not name.isidentifier() or not words:

@@ -54,6 +54,16 @@ def lazy():
     import numpy
     return numpy.random.random()
 
+class Unprepared:
+    def setup(self): self.n = 100
+    def run(self): self.warm_up()
+    def step(self): self.done = True
+    def metrics(self): return 0
+def unclosed():
+    global OUT
+    OUT = open("out.csv", "w")
+    print("n", *range(5000), sep="\\n", file=OUT)
+
 CALLS = []
 def leaky(seed):
     CALLS.append(1)
@@ -62,6 +72,8 @@ def leaky(seed):
 """
 FILES = {
     "m.py": MODELS,
+    "shop/resource.py": "TILLS = 4",
+    "shop/model.py": "from resource import TILLS\ndef run(): return TILLS",
     "town/__init__.py": "",
     "town/people.py": "RATE = 2",
     "town/model.py": "from .people import RATE\ndef run(): return RATE",
@@ -101,6 +113,8 @@ def project(tmp_path_factory):
         ("m.py:untyped classes.scenario=LARGE", 2),
         ("m.py:Ward parameters.beds=2 parameters.load=8", 4),
         ("m.py:Ward.quietly parameters.beds=2", {"wait": 3}),
+        ("m.py:unclosed collect.file=out.csv", {"n": 4999}),
+        ("shop/model.py:run", 4),
         ("town/model.py:run", 2),
         ("town/script.py:run", 2),
         ("app/app.py:bare parameters.cfg.beds=2", 3),
@@ -210,6 +224,16 @@ def test_runs_share_neither_a_generator_nor_a_file_of_the_import(tmp_path):
     project = Project(tmp_path, files)
     assert len({run.metrics["result"] for run in project.runs("draws.py:run")}) == 2
     assert [run.metrics["result"] for run in project.runs("reads.py:run")] == [3, 3]
+
+
+def test_what_stepping_leaves_out_is_named(project):
+    found = warnings_of(project.run("m.py:Unprepared"))
+    for text in (
+        "setup() is not called",
+        "run() does more than take steps",
+        "after `done` was true",
+    ):
+        assert text in found
 
 
 def test_wrapper_in_the_error_runs(tmp_path):

@@ -125,6 +125,8 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
         options = list(typing.get_args(each.annotation))
         if typing.get_origin(each.annotation) is typing.Literal and is_plain(options):
             found.setdefault("choices", {})[name] = options
+        if callable(each.default) and each.default is not EMPTY:
+            found.setdefault("callables", []).append(name)
         if kind.__name__ in SEED_TYPES:
             found["generators"][name] = SEED_TYPES[kind.__name__]
         if _is_object(kind) and depth < MAX_DEPTH:

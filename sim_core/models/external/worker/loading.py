@@ -44,6 +44,9 @@ def locate(location: str) -> str:
     path = Path(location).absolute()
     root = _import_root(path)
     sys.path.insert(0, str(root))
+    for name in sys.modules.keys() - {"__main__", "random"}:
+        if (root / f"{name}.py").exists():  # the user's resource.py, not the one that we imported
+            del sys.modules[name]
     sys.path += [str(path.parent), str(Path.cwd())]
     return ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
 

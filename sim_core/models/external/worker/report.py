@@ -97,7 +97,7 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
     if number is not None or len(path) > MAX_DEPTH:
         yield path, number
         return
-    fields = fields_of(value)
+    fields = list(value.items()) if not path and _is_tally(value) else fields_of(value)
     if fields is None:
         items = _items(value)
         if items is None or len(items) > MAX_SERIES:
@@ -116,6 +116,13 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
         yield from _leaves(part, (*path, name))
 
 
+def _is_tally(value: Any) -> bool:
+    """Return whether a value is a short pandas Series by category, as from `value_counts()`."""
+    if not hasattr(type(value), "iloc") or value.ndim != 1 or len(value) > MAX_NESTED:
+        return False
+    return bool(value.index.dtype.kind in "ibO" and type(value.index).__name__ != "RangeIndex")
+
+
 def fields_of(value: Any) -> list[tuple[Any, Any]] | None:
     """Return the named parts of a mapping, record or table, or None for other values."""
     kind = type(value)
@@ -124,6 +131,10 @@ def fields_of(value: Any) -> list[tuple[Any, Any]] | None:
         return list(value.items()) if is_labelled else None
     if hasattr(kind, "iloc") and len(value) == 1:
         return [(name, column.iloc[0]) for name, column in value.items()]
+    if hasattr(kind, "iloc") and value.shape[1] == 2:  # a column of names, and one of values
+        named = fields_of(value.iloc[:, 1].set_axis(value.iloc[:, 0]))
+        if named is not None and len(named) <= MAX_NESTED:
+            return named
     if hasattr(kind, "items"):
         return list(value.items())
     if dataclasses.is_dataclass(kind):

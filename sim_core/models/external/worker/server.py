@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import atexit
 import gc
-import io
 import json
 import os
 import resource
@@ -25,6 +24,7 @@ from .libraries import import_from_copy
 from .loading import ImportedTwice, parts_of
 from .protocol import WORKER, Values, format_error
 from .python_model import PythonModel
+from .text import flush_files
 
 Model = Union[PythonModel, Command, Program]
 ANSWERED = 117
@@ -91,10 +91,7 @@ def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoRe
     """Answer, and do those parts of Python's slow shutdown that complete the run's files."""
     last = answer(model, request, responses)
     atexit._run_exitfuncs()  # noqa: SLF001
-    files = {io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom}
-    for file in [each for each in gc.get_objects() if type(each) in files]:
-        with suppress(ValueError, BrokenPipeError):  # closed
-            file.flush()
+    flush_files()
     if "multiprocessing" in sys.modules:
         for process in sys.modules["multiprocessing"].active_children():
             process.terminate()

@@ -6,6 +6,7 @@ import inspect
 import re
 import sys
 import types
+from collections.abc import Iterator
 from inspect import Parameter
 from typing import Any, NamedTuple
 
@@ -19,6 +20,8 @@ from .source import returned_names, source_of
 from .stepping import AgentPyDriver, Driver, reporters_of
 
 RUN_METHODS = ("run", "run_model", "simulate", "run_simulation")
+SETUP_METHODS = ("setup", "initialize", "initialise")
+MORE_THAN_STEPS = re.compile(r"self\.(?!step\(|run_for\(|run_until\(|running\b)\w+(\(| [-+*]?= )")
 
 
 class Finished(NamedTuple):
@@ -116,7 +119,9 @@ class Stepwise(Function):
         """Return parameters and capabilities."""
         found = super().describe()
         found["others"] += arguments.inherited_by(self.factory)
-        return dict(found, kind="class", is_stepwise=True)
+        return dict(
+            found, kind="class", warnings=list(_skipped_work(self.factory)), is_stepwise=True
+        )
 
     def start(self, given: Values, request: Values) -> Driver:
         """Make the model, with the scenario and simulator that Mesa would give it."""
@@ -133,6 +138,19 @@ class Stepwise(Function):
         return Driver(
             model, request["collect"]["attributes"], self.parameters, given.get("simulator")
         )
+
+
+def _skipped_work(factory: Any) -> Iterator[str]:
+    """Yield warnings about methods that the author probably calls, and stepping does not."""
+    for name in (*SETUP_METHODS, *RUN_METHODS):
+        method, place = getattr(factory, name, None), f"{factory.__name__}.{name}"
+        if not inspect.isfunction(method):
+            continue
+        if name in RUN_METHODS:
+            if MORE_THAN_STEPS.search(source_of(method)):
+                yield f"{place}() does more than take steps, and is not called. To run it, name {place} in --model."
+        elif f".{name}(" not in "".join(map(source_of, factory.__mro__)):
+            yield f"{place}() is not called. If the model needs it, call it in __init__."
 
 
 def _scenario_of(factory: Any, parameter: Parameter | None) -> Any:

@@ -19,6 +19,7 @@ ONLY_AGENTS = (
     "The only metric is the number of agents. Add a DataCollector to the model, "
     "or name its results with collect.attributes=[NAME,...]."
 )
+END_FLAGS = ("done", "finished", "terminated", "stopped", "is_done", "is_finished")
 
 
 class Driver:
@@ -49,6 +50,11 @@ class Driver:
 
     def step(self) -> Values:
         """Take one step and return its metrics."""
+        for name in END_FLAGS:
+            if getattr(self.model, "__dict__", {}).get(name) is True:
+                self.report.warn(
+                    f"The model took steps after `{name}` was true. To stop it, set `running` to false."
+                )
         for collector in (
             self.collectors if self.length and self.collectors else self._find_collectors()
         ):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import csv
+import gc
 import io
 import json
 import os
@@ -107,6 +108,14 @@ def _spaced_pairs(line: str) -> Values:
     return {name: float(value) for name, value in SPACED_PAIR.findall(line)}
 
 
+def flush_files() -> None:
+    """Complete the files that the model has left open, as the end of its process would."""
+    files = {io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom}
+    for file in [each for each in gc.get_objects() if type(each) in files]:
+        with suppress(ValueError, BrokenPipeError):  # closed
+            file.flush()
+
+
 class ResultFile:
     """The file that `collect.file` names. Make this before the run, to tell new files from old."""
 
@@ -125,6 +134,7 @@ class ResultFile:
         Raises:
             Unusable: the run has not written exactly one such file, or it cannot be read.
         """
+        flush_files()
         written = [Path(path) for path, _ in self._matches() - self.before]
         key = f"collect.file={self.pattern}"
         if len(written) != 1:

@@ -37,6 +37,10 @@ def test_value_takes_the_type_that_the_model_expects(value, default, annotation,
     assert repr(converted(value, default, annotation)) == repr(expected)
 
 
+def test_counts_by_category_keep_their_names():
+    assert Report().flatten(pd.Series([1, 1, 5]).value_counts()) == {"1": 2, "5": 1}
+
+
 def test_default_object_is_not_rebuilt_from_attributes_that_it_has_transformed():
     class Clinic:
         def __init__(self, rate=60, beds=1):
@@ -51,6 +55,7 @@ def test_default_object_is_not_rebuilt_from_attributes_that_it_has_transformed()
     [
         Result(np.int64(2), np.float32(0.5)),
         pd.Series(BOTH),
+        pd.DataFrame(BOTH.items()),
         pd.DataFrame([BOTH], index=["base"]),
         pd.DataFrame([{"wait": 9, "busy": 9}, BOTH]),
         [Result(9, 9), Result(2, 0.5)],
