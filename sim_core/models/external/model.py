@@ -99,6 +99,8 @@ class External(Model):
         """Freeze today's project for an experiment that was stored without a version."""
         if values["frozen"]:
             return values
+        if not values["checkpoints"]:  # its interval had no effect, and was stored all the same
+            values = values | {"checkpoint": values["checkpoint"] | {"every": None}}
         program = moved_program(values["program"], Path(values["workspace"]))
         return self.complete(
             values | {"program": program, "checkpoints": values["checkpoints"] or None}
