@@ -22,8 +22,10 @@ from quorumlab.flows.environment import prepare_environment, worker_overrides, w
 from quorumlab.flows.prefect_flow import call_flow
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
+from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
+from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.outcome import Outcome
@@ -96,10 +98,10 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
     lines = [
         f"{counts['finished']} of {counts['planned']} runs finished, {counts['reused']} reused"
     ]
+    lines += [f"**Warning:** {for_markdown(text)}" for text in outcome.findings.warnings]
     if outcome.comparison is not None:
-        findings = [each.sentence for each in outcome.comparison.findings[:MAX_VERDICTS]]
-        lines.append(f"## Compared with {outcome.comparison.baseline}")
-        lines += [f"- {text}" for text in findings or ["no significant difference"]]
+        lines.append(f"## {for_markdown(heading(outcome.comparison))}")
+        lines += [f"- {for_markdown(text)}" for text in summary(outcome.comparison, MAX_VERDICTS)]
     lines += ["## More", *(f"- [{text}]({address})" for text, address in links.items())]
     lines.append(f"- `experiments/{outcome.name}/report.html` in the workspace")
     try:

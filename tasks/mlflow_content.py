@@ -10,6 +10,7 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
+from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.results import CONFIDENCE, ExperimentResults, Interval, runs_frame
 from quorumlab.sim_core.escaping import csv_text, for_json, for_markdown, mlflow_keys
@@ -279,7 +280,6 @@ def describe_experiment(outcome: Outcome) -> str:
         text += f"\n\n**Warning:** {for_markdown(warning)}"
     if comparison is None:
         return text
-    found = [f"- {for_markdown(each.sentence)}" for each in comparison.findings[:MAX_SENTENCES]]
-    lines = found or ["- No difference is shown. More replicates may show one."]
-    head = f"**Compared with {comparison.baseline}** (p-values adjusted after Holm):"
+    lines = [f"- {for_markdown(each)}" for each in summary(comparison, MAX_SENTENCES)]
+    head = f"**{for_markdown(heading(comparison))}** (p-values adjusted after Holm)"
     return "\n".join([text, "", head, "", *lines, "- All comparisons: `comparison.json`"])

@@ -15,6 +15,7 @@ from prefect.artifacts import (
     update_progress_artifact,
 )
 
+from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.analysis.comparison.formatting import probability
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.results import ExperimentResults, in_words
@@ -25,6 +26,7 @@ from quorumlab.tasks.monitoring.logs import Log
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS, CLOSE_SECONDS = 1.0, 5.0
 MAX_VERDICTS = 500
+MAX_SENTENCES = 20
 MAX_COLUMNS = 4
 """Points with a column each in the table of results; more points have a row each."""
 
@@ -69,7 +71,7 @@ class ProgressArtifact:
 
 
 def show_results(name: str, findings: ExperimentResults, comparison: Report | None = None) -> None:
-    """Create tables of means and of verdicts, and a list of runs without a result."""
+    """Create tables of means and verdicts, and lists of the best points, warnings and lost runs."""
     create_table_artifact(
         _as_markdown(result_rows(findings)),
         key="results",
@@ -81,6 +83,14 @@ def show_results(name: str, findings: ExperimentResults, comparison: Report | No
             key="verdicts",
             description=f"{name}: points compared with {comparison.baseline}",
         )
+    if comparison is not None and comparison.rankings:
+        answer = _as_list(heading(comparison), summary(comparison, MAX_SENTENCES))
+        create_markdown_artifact(answer, key="best", description=f"{name}: the best points")
+    if warnings := findings.warnings:
+        text = _as_list("Warnings", warnings[:MAX_SENTENCES])
+        create_markdown_artifact(
+            text, key="warnings", description=f"{name}: doubts about the results"
+        )
     lines = [
         f"- `{r.run_id[:12]}` ({r.label}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
         for r in findings.records
@@ -89,6 +99,10 @@ def show_results(name: str, findings: ExperimentResults, comparison: Report | No
     if lines:
         text = "\n".join(["# Runs without a result", *lines[:200]])
         create_markdown_artifact(text, key="problems", description="Runs that did not finish")
+
+
+def _as_list(title: str, texts: list[str]) -> str:
+    return "\n".join([f"# {title}", *(f"- {for_markdown(text)}" for text in texts)])
 
 
 def _as_markdown(rows: list[dict[str, str]]) -> list[dict[str, str]]:
@@ -117,7 +131,7 @@ def verdict_rows(comparison: Report) -> list[dict[str, str]]:
     others = [c for c in comparison.comparisons if not c.is_finding]
     return [
         {
-            "verdict": str(c.verdict),
+            "verdict": f"{c.verdict} (caution)" if c.caution else str(c.verdict),
             "point": c.point,
             "metric": c.metric,
             "difference": c.amount,

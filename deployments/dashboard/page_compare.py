@@ -31,9 +31,13 @@ def show() -> None:
         st.info("Choose an experiment.", icon=":material/info:")
         return
     labels = query(labels_of, tuple(names))
-    baseline = st.selectbox("Baseline", labels or (), key="baseline")
+    left, right = st.columns(2)
+    baseline = left.selectbox("Baseline", labels or (), key="baseline")
+    metric = right.text_input(
+        "Metric", key="metric", placeholder="the main ones, or NAME:lower, NAME:higher"
+    )
     with st.spinner("Comparing points"):
-        page = query(compare, tuple(names), baseline)
+        page = query(compare, tuple(names), baseline, metric.strip())
     if page is not None:
         file = f"{'_'.join(names)}.html"
         st.download_button("Download this page", page, file, on_click="ignore")
@@ -46,8 +50,8 @@ def labels_of(ledger: Ledger, names: tuple[str, ...]) -> list[str]:
     return [p + label for name, p in prefixes.items() for label in point_labels(ledger, name)]
 
 
-def compare(ledger: Ledger, names: tuple[str, ...], baseline: str) -> str:
-    """Return a page that compares the points of experiments with a baseline.
+def compare(ledger: Ledger, names: tuple[str, ...], baseline: str, metric: str = "") -> str:
+    """Return a page that ranks the points of experiments, and compares them with a baseline.
 
     Raises:
         UserError: there are too many runs, or the versions of the model differ.
@@ -57,5 +61,12 @@ def compare(ledger: Ledger, names: tuple[str, ...], baseline: str) -> str:
         raise UserError(f"{n_runs:,} runs are too many for a page. Use quorumlab compare.")
     with TemporaryDirectory() as folder:
         page = Path(folder) / "comparison.html"
-        compare_experiments(ledger, names, Console(quiet=True), baseline=baseline, html_file=page)
+        compare_experiments(
+            ledger,
+            names,
+            Console(quiet=True),
+            baseline=baseline,
+            metrics=[metric] if metric else (),
+            html_file=page,
+        )
         return page.read_text("utf-8")

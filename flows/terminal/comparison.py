@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
@@ -34,6 +35,7 @@ WIDE = 110
 """Terminal width needed to show all columns."""
 MAX_GAPS = 10
 MAX_RANKS = 12
+MAX_UNRANKED = 3
 CAUTION = "Caution:"
 STYLES = {
     Verdict.BETTER: "green",
@@ -58,10 +60,9 @@ def show_report(report: Report, console: Console, *, title: str, notes: Sequence
         _show_comparisons(report, console, title)
         legend = explanations(report, is_wide=console.width >= WIDE)
     elif report.rankings:
-        if unranked := list(dict.fromkeys(c.metric for c in rest.comparisons)):
-            legend.append(
-                f"Not ranked: {', '.join(unranked)}. Pass --metric NAME:higher or :lower."
-            )
+        if rest.comparisons:
+            console.print(for_terminal(f"Metrics without a ranking, against {report.baseline}:"))
+            show_verdicts(replace(rest, hint=""), console, MAX_UNRANKED)
         legend.append("To test each point against one of them, pass --baseline POINT.")
     else:
         console.print(for_terminal(f"{title}: there is only one point: nothing to compare"))

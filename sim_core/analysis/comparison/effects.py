@@ -44,14 +44,14 @@ class Effect:
         if not self.means:
             if self.is_shown:
                 return f"{names} interact ({p}): the effect of one depends on the other"
-            return f"no interaction of {names} is shown ({p})"
+            return f"{names} have no clear interaction ({p})"
         means, joint = list(self.means), ", "
         if len(means) > MAX_LEVELS_SHOWN:
             means.sort(key=lambda pair: pair[1])
             means, joint = [means[0], means[-1]], " to "
         texts = zip(means, apart([mean for _, mean in means]), strict=True)
         course = joint.join(f"{text} at {level}" for (level, _), text in texts)
-        return f"{names} {'matters' if self.is_shown else 'shows no effect'} ({p}): {course}"
+        return f"{names} {'matters' if self.is_shown else 'has no clear effect'} ({p}): {course}"
 
 
 def factor_effects(
@@ -97,7 +97,7 @@ def effect_sentences(effects: Sequence[Effect]) -> list[str]:
     if len(absent) < 2:
         return [effect.sentence for effect in effects]
     rest = [effect.sentence for effect in effects if effect not in absent]
-    return [*rest, f"no interaction is shown for {len(absent)} pairs of factors"]
+    return [*rest, f"{len(absent)} pairs of factors have no clear interaction"]
 
 
 def _projection(shape: Sequence[int], term: Sequence[int]) -> Values:

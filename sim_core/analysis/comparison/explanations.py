@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -154,6 +155,8 @@ def _why_untested(comparison: Comparison) -> str:
 
 def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
     """Return the legend of the tables. Narrow tables have no `d` and `saved` columns."""
+    if not report.n_tests:
+        return []
     least = plain(report.smallest.relative * MIN_MEAN)
     lines = [
         f"±: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
@@ -174,7 +177,7 @@ def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
         )
     undirected = [c for c in report.findings if c.verdict in (Verdict.HIGHER, Verdict.LOWER)]
     if undirected:
-        name = undirected[0].metric
+        name = shlex.quote(undirected[0].metric)
         aim = "find the best point" if report.n_points > 2 else "say which direction is better"
         lines.append(f"To {aim}, pass --metric {name}:higher or :lower.")
     if any(c.found.test in EXACT for c in report.comparisons):
@@ -207,6 +210,11 @@ def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
         status = "best" if is_winner else standing.status
         rows.append((standing.label, f"{standing.n:,}", mean, behind, status))
     return rows
+
+
+def heading(report: Report) -> str:
+    """Return a heading for the `summary`."""
+    return "Which point is best?" if report.rankings else f"Compared with {report.baseline}"
 
 
 def summary(report: Report, limit: int) -> list[str]:

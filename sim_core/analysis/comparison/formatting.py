@@ -60,7 +60,7 @@ def some(labels: Sequence[str]) -> str:
     >>> some(["a", "b", "c"]), some(list("abcdefg"))
     ('a, b and c', 'a, b, c, d and 3 more')
     """
-    named = list(labels[:MAX_NAMED])
+    named = [f"({label})" if "," in label else label for label in labels[:MAX_NAMED]]
     while len(named) > 1 and sum(map(len, named)) > MAX_NAMED_CHARACTERS:
         named.pop()
     *first, last = (

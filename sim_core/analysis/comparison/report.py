@@ -39,6 +39,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
 from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.results import (
     RunRecord,
+    are_copies,
     is_binary_metric,
     metric_names,
     run_warnings,
@@ -254,7 +255,9 @@ def _columns(
         meaning = meanings.of(metric)
         meaning = meaning._replace(better=asked.get(metric) or raced.get(metric) or meaning.better)
         points = outcomes_of(records, labels, metric)
-        yield _Column(metric, meaning, points, is_binary_metric(records, metric))
+        differs = len({value for own in points.values() for value in own.values()}) > 1
+        is_binary = is_binary_metric(records, metric) and not (differs and are_copies(records))
+        yield _Column(metric, meaning, points, is_binary)
 
 
 def _judged(

@@ -17,7 +17,7 @@ from typing import Any
 import pandas as pd
 
 from quorumlab.sim_core.analysis.tables.cells import SAMPLE, Cells, cells_of_frame, cells_of_rows
-from quorumlab.sim_core.analysis.tables.numbers import is_number
+from quorumlab.sim_core.analysis.tables.numbers import canonical, is_number
 from quorumlab.sim_core.delimited import FALLBACK_ENCODING, SEPARATORS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.messages import expect_known, listed
@@ -175,5 +175,5 @@ def _timed_runs(results: Sequence[dict[str, Any]]) -> Iterator[dict[str, str]]:
     for result in results:
         codes = result.get("exit_codes") or ["0"] * len(result["times"])
         for seconds, code in zip(result["times"], codes, strict=True):
-            status = "finished" if code == "0" else "failed"
+            status = "finished" if canonical(str(code)) == "0" else "failed"
             yield {"command": result["command"], "times": seconds, "status": status}

@@ -15,7 +15,7 @@ BLOCKS = rf"(data_?set|instance|problem|benchmark|task|subject|block)(_name|_id)
 RUNS = r"(run|trial|rep|repeat|repetition|replication|sim|simulation)_?(id|no|nr|number)?"
 """They tell runs apart, but equal numbers do not imply shared random numbers."""
 STEPS = r"\[step\]|(_|global_|time_?)?step|epoch|tick|generation|training_iteration"
-COUNTERS = r"iter(ation)?|episode|round|t|time|day|week|month|year|period|(time_?)?steps|ticks"
+COUNTERS = r"iter(ation)?|episode|round|t|time|hour|day|week|month|year|period|(time_?)?steps|ticks"
 """They may count steps, but also replicates, or be a result."""
 IDENTIFIERS = (
     rf"{SEEDS}|{BLOCKS}|{RUNS}|(.*[_.])?(uu)?id|unnamed:_[\d.]+|index|#|no\.?|iteration"
@@ -71,11 +71,11 @@ LAYOUTS = (
     ),
     Layout(
         "Mesa's batch_run",
-        marks=("runid", "iteration", "step"),
-        run="runid",
-        ignored="agentid",
+        marks=("run_?id", "iteration", "step"),
+        run="run_?id",
+        ignored="agent_?id",
         settings_after="step",
-        agent="agentid",
+        agent="agent_?id",
     ),
     Layout(
         "scikit-learn's cv_results",
@@ -101,8 +101,8 @@ LAYOUTS = (
     Layout(
         "W&B's runs",
         marks=("name", "state|created|sweep|_wandb", "runtime|user|tags|_wandb"),
-        run="name",
-        ignored=r"user|tags|runtime|sweep|updated|hostname|job_type|description|commit|_.*",
+        run="id",
+        ignored=r"name|user|tags|runtime|sweep|updated|hostname|job_type|description|commit|_.*",
         has_optional_settings=True,
     ),
     Layout(

@@ -13,6 +13,9 @@ from quorumlab.sim_core.analysis.tables.numbers import TRUTH
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.messages import listed
 
+FEW_FACTORS = 3
+MAX_SETTING_CHARACTERS = 7
+
 
 @dataclass(frozen=True)
 class Request:
@@ -40,6 +43,8 @@ class Roles:
     """Parameters that vary, as far as the table tells them from metrics."""
     metrics: list[str]
     """The metrics to compare by default."""
+    presumed: list[str]
+    """Columns with numbers that look like settings, where a tool does not mark these."""
     state: str | None
 
     @property
@@ -62,10 +67,20 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
     declared = _settings(cells, layout)
     ignored = named(f"{layouts.IDENTIFIERS}|{layout.run}|{layout.ignored}", free)
     rest = [name for name in free if name not in (*ignored, state)]
-    settings = _varying(cells, [n for n in rest if n in declared or _is_category(cells, n)])
+    presumed = []
+    if layout.has_optional_settings and not declared:
+        presumed = [name for name in rest if name in cells.numeric and _has_levels(cells, name)]
+    settings = _varying(
+        cells, [n for n in rest if n in (*declared, *presumed) or _is_category(cells, n)]
+    )
     pairing = _varying(cells, named(f"{layouts.SEEDS}|{layouts.BLOCKS}", free))
     if not points:
-        points = [name for name in settings if name in declared] or _point(cells, rest, pairing)
+        points = [name for name in settings if name in declared] or _point(cells, rest, free)
+        if len(points) > FEW_FACTORS and not cells.frame.duplicated(points).any():
+            raise UserError(
+                "no two runs have the same settings, so there are no replicates to test. To group "
+                f"the runs by some settings, pass these as --point, from: {listed(points)}"
+            )
         seeds = seeds or [name for name in pairing if name not in points]
     runs = dict.fromkeys([*seeds, *named(layout.run, free), *pairing])
     return Roles(
@@ -73,7 +88,10 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
         seeds=seeds,
         runs=[name for name in runs if name not in points],
         settings=[name for name in settings if name not in points],
-        metrics=[n for n in rest if n in cells.numeric and n not in (*declared, *points)],
+        metrics=[
+            n for n in rest if n in cells.numeric and n not in (*declared, *presumed, *points)
+        ],
+        presumed=presumed,
         state=state,
     )
 
@@ -87,6 +105,13 @@ def _is_category(cells: Cells, name: str) -> bool:
     given = cells.frame[name][cells.frame[name] != ""]
     is_mostly_filled = 2 * len(given) > len(cells.frame)
     return name not in cells.numeric and is_mostly_filled and 2 * given.nunique() <= len(given)
+
+
+def _has_levels(cells: Cells, name: str) -> bool:
+    """Return whether a column repeats a few short values, other than those of an event."""
+    levels = set(cells.frame[name]) - {""}
+    is_short = max(map(len, levels)) <= MAX_SETTING_CHARACTERS
+    return is_short and 3 * len(levels) <= len(cells.frame) and levels != {"0", "1"}
 
 
 def _is_state(cells: Cells, name: str) -> bool:
@@ -121,10 +146,12 @@ def _grid_columns(cells: Cells, later: list[str], run: list[str], repeat: list[s
     return []
 
 
-def _point(cells: Cells, names: Sequence[str], pairing: Sequence[str]) -> list[str]:
+def _point(cells: Cells, names: Sequence[str], free: Sequence[str]) -> list[str]:
     """Return the only column that can name the points."""
     texts = [name for name in names if name not in cells.numeric and cells.frame[name].any()]
-    blocks = [name for name in named(layouts.BLOCKS, pairing) if _is_category(cells, name)]
+    blocks = _varying(
+        cells, [n for n in free if _is_category(cells, n) and not named(layouts.SEEDS, [n])]
+    )
     switches = [n for n in names if all(c.lower() in TRUTH for c in cells.frame[n].unique())]
     found = _varying(cells, [n for n in texts if _is_category(cells, n)]) or texts or blocks
     if len(found := found or switches) != 1:

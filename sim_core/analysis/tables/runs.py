@@ -25,6 +25,7 @@ from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric
 OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
 """An outlier is this many times as far from the median as any other run of its point."""
 MAX_ROWS_NAMED = 6
+MIN_RUNS_FOR_STRAY = 3
 UNSET = "None"
 NOT_SIMULATED = RunRecord(
     run_id="", number=0, point_index=0, label="", point={}, replicate=0, seed=0, state="finished",
@@ -71,6 +72,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     notes = [f"read as: {'; '.join(how)}"] if how else []
     if not request.points:
         notes.append(f"assumed {roles.options}")
+    if roles.presumed and not request.metrics:
+        notes.append(f"taken for settings: {listed(roles.presumed)}. To compare one, pass --metric")
     runs, metrics = _runs(reduced, roles, layout), list(reduced.values)
     folds = named(layouts.FOLDS, roles.runs)
     n_folds = reduced.rows[folds[0]].nunique() if folds else 0
@@ -196,9 +199,20 @@ def _unused_columns(
             f"runs of one point differ in {listed(mixed)}, but count as replicates. "
             "Add settings to --point, or to --seed to pair by them"
         )
-    shared = named(f"{layouts.SEEDS}|{layouts.BLOCKS}", roles.runs)
-    if shared and not roles.seeds and not mixed and rows.duplicated([*roles.points, *shared]).any():
-        yield f"rows of one point have the same {listed(shared)}, so they may not be independent"
+    if (
+        roles.runs
+        and not mixed
+        and not roles.seeds
+        and rows.duplicated([*roles.points, *roles.runs]).any()
+    ):
+        yield (
+            f"rows of one point have the same {listed(roles.runs)}, but count as independent runs. "
+            "If they are steps, the verdicts are wrong: pass their column as --step"
+        )
+    sizes = points.size()
+    if sizes.median() >= MIN_RUNS_FOR_STRAY:
+        for row in rows.index[~rows.duplicated(roles.points, keep=False)][:MAX_ROWS_NAMED]:
+            yield f"data row {row} is the only run of its point. Check its {listed(roles.points)}"
     for name in [] if request.metrics else cells.names:
         is_unused = name not in (*cells.numeric, *roles.points, *roles.runs)
         if is_unused and not named(layouts.IDENTIFIERS, [name]) and any(map(is_number, rows[name])):

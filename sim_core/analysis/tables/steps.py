@@ -36,9 +36,11 @@ def reduce_steps(cells: Cells, layout: Layout, roles: Roles, request: Request) -
     """
     step = cells.columns([request.step])[0] if request.step else _step_column(cells, roles)
     steps = [step, *named(layouts.STEPS, cells.names)]
-    metrics = request.metrics or [m for m in roles.metrics if m not in steps] or roles.metrics
+    metrics = request.metrics or [m for m in roles.metrics if m not in steps]
     if not metrics:
-        raise UserError(f"the table has no numeric column to compare among: {listed(cells.names)}")
+        raise UserError(
+            f"the table has no numeric column to compare among: {listed(cells.names)}. Name one with --metric"
+        )
     if step is not None:
         return _of_steps(cells, layout, roles, step, metrics)
     warnings = _check_independence(cells, roles, request)

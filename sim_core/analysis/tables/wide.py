@@ -51,13 +51,14 @@ def _methods(cells: Cells, request: Request) -> list[str]:
     """Return the columns of the methods, if the table evidently has one for each."""
     keys = [*named(layouts.IDENTIFIERS, cells.names), *cells.columns(request.seeds)]
     methods = [name for name in cells.numeric if name not in keys]
-    others = [name for name in cells.names if name not in methods and cells.frame[name].any()]
-    texts = [name for name in others if name not in keys]
+    rest = [name for name in cells.names if name not in (*methods, *keys)]
+    texts = [name for name in rest if cells.frame[name].nunique() > 1]
+    others = [name for name in (*keys, *texts) if cells.frame[name].any()]
     if (
         len(methods) < 2
-        or named(layouts.POINTS, texts)
+        or named(layouts.POINTS, cells.names)
         or named(f"{layouts.METRICS}|{layouts.STEPS}|{layouts.COUNTERS}", methods)
-        or any(cells.frame[name].duplicated().any() for name in texts)
+        or any(cells.frame[name].all() and cells.frame[name].duplicated().any() for name in texts)
         or (others and cells.frame.duplicated(others).any())
     ):
         return []

@@ -15,6 +15,7 @@ from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.traffic.features import describe_left_out
 from quorumlab.sim_core.network.traffic.replay import Replay
+from quorumlab.sim_core.network.traffic.side_by_side import SideBySide
 
 MAX_SMALL_NODES = 1_000
 """The memory of networks up to this size is not estimated."""
@@ -23,6 +24,7 @@ COPIES = 2
 BYTES_PER_EDGE = 100
 """Lower bound on NetworkX's memory per edge while it builds a graph."""
 MIB = 1 << 20
+CHANGES = ("became 0", "rows dropped", "lines skipped")
 
 
 def estimated_mb(config: NetworkConfig) -> float:
@@ -59,6 +61,14 @@ def _edges(config: NetworkConfig) -> float:
         case "random":
             return float(n_nodes * min(topology.mean_degree, n_nodes)) / 2
     return 0.0
+
+
+def changed_values(traffic: object) -> list[str]:
+    """Return the reader's notes on values that it replaced and rows that it dropped."""
+    traffic = traffic.first if isinstance(traffic, SideBySide) else traffic
+    notes = traffic.recording.notes if isinstance(traffic, Replay) else ()
+    changes = [note for note in notes if any(words in note for words in CHANGES)]
+    return [f"traffic: {'; '.join(changes)}"] if changes else []
 
 
 def describe_traffic(config: NetworkConfig) -> Iterator[tuple[str, str]]:

@@ -183,6 +183,7 @@ class Networks:
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
         """Step all networks up to a step."""
+        from quorumlab.sim_core.models.network.dry_run import changed_values
         from quorumlab.sim_core.network.metrics import summarise
 
         network, digests = self._network, []
@@ -196,12 +197,14 @@ class Networks:
         entries = {kind: by_replicate(parts) for kind, parts in steps.items() if parts}
         state = network.collect()
         metrics = summarise(state, network.traffic.targets, to_step)
+        warnings = changed_values(network.traffic)
         return [
             Progress(
                 results=metrics[index],
                 state=arrays,
                 entries={kind: parts[index] for kind, parts in entries.items()},
                 digests=[step[index] for step in digests],
+                details={"warnings": warnings} if warnings else {},
             )
             for index, arrays in enumerate(state.split())
         ]

@@ -108,7 +108,7 @@ files:
 
   traffic/scaling.py: de715443ed295bee999683265c9d540b
 
-  traffic/side_by_side.py: db18c531f913a9ed33024025deac43ef
+  traffic/side_by_side.py: 2f9b6d899c78a49fe6cbfb642c5ebd2c
 
   traffic/smtp.py: 8eac4225156fc3ed470474010164ac64
 

@@ -22,7 +22,7 @@ class SideBySide:
             DataError: the targets differ, so the replicates must be simulated separately.
         """
         self._sources, self._n_nodes = sources, n_nodes
-        first = sources[0]
+        self.first = first = sources[0]
         self.feature_names, self.families = first.feature_names, first.families
         self.targets, self.protocols = first.targets, first.protocols
         for other in sources:

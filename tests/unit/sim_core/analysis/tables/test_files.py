@@ -167,6 +167,20 @@ def test_expression_reduces_the_steps_of_each_run_whatever_the_order_and_the_age
     assert "wealth is the mean over agents" in out
 
 
+@pytest.mark.parametrize(
+    ("content", "words"),
+    [
+        (TEXT.replace("sgd,3", "sgd.,3"), "data row 3 is the only run of its point"),
+        (TEXT.replace("method", "config_id"), "assumed --point config_id"),
+        (FRAME.drop(columns="seed").assign(run=1), "same run, but count as independent"),
+        (pd.read_csv(FILES / "mlflow_runs.csv").assign(depth=3), "taken for settings: depth"),
+    ],
+    ids=["stray point", "identifier as point", "unknown steps", "unmarked setting"],
+)
+def test_doubtful_reading_is_pointed_out(content, words):
+    assert words in compared(saved(content))[1]
+
+
 def test_seeds_that_one_point_lacks_are_named_in_the_sentence():
     (row,), _ = compared(saved(FRAME[:-2]))
     assert "adam has no run for 2 of the 6 seeds of sgd" in row["sentence"]
