@@ -16,7 +16,7 @@ from quorumlab.tasks.mlflow_client import search_runs
 
 if TYPE_CHECKING:
     from mlflow import MlflowClient
-    from mlflow.entities import Run
+    from mlflow.entities import DatasetInput, Run
 
 NOTE, NAME, PARENT = "mlflow.note.content", "mlflow.runName", "mlflow.parentRunId"
 WRITTEN = "mlflow.quorumlab.written."
@@ -57,9 +57,11 @@ class Additions:
     metrics: Collection[str]
     files: Mapping[str, int]
     children: Collection[Run]
+    datasets: list[DatasetInput]
+    has_models: bool
 
     def __bool__(self) -> bool:
-        linked = self.run.inputs.dataset_inputs, self.run.outputs.model_outputs, self.children
+        linked = self.datasets, self.has_models, self.children
         return any((self.tags, self.note, self.params, self.metrics, self.files, *linked))
 
 
@@ -84,6 +86,8 @@ def additions_to(
         metrics=[key for key in data.metrics if is_added("metric", key)],
         files={path: size for path, size in files.items() if is_added("file", path, size)},
         children=search_runs(client, run.info.experiment_id, PARENT, run_id),
+        datasets=run.inputs.dataset_inputs if run.inputs else [],
+        has_models=bool(run.outputs and run.outputs.model_outputs),
     )
 
 
@@ -115,7 +119,7 @@ def _files(client: MlflowClient, run: str, folder: str | None = None) -> Iterato
         if entry.is_dir:
             yield from _files(client, run, entry.path)
         else:
-            yield entry.path, entry.file_size
+            yield entry.path, entry.file_size or 0
 
 
 def copy_additions(client: MlflowClient, added: Additions, successor: str) -> bool:
@@ -129,8 +133,8 @@ def copy_additions(client: MlflowClient, added: Additions, successor: str) -> bo
     metrics = [key for key in added.metrics if _hash("metric", key) not in _written(new.tags)]
     values = [value for key in metrics for value in client.get_metric_history(old.info.run_id, key)]
     client.log_batch(successor, values, params)
-    if old.inputs.dataset_inputs:
-        client.log_inputs(successor, old.inputs.dataset_inputs)
+    if added.datasets:
+        client.log_inputs(successor, added.datasets)
     for child in added.children:
         client.set_tag(child.info.run_id, PARENT, successor)
     copied = (
@@ -138,7 +142,7 @@ def copy_additions(client: MlflowClient, added: Additions, successor: str) -> bo
         _copy_files(client, added, successor),
         len(metrics) == len(added.metrics),
         all(new.params.get(key, value) == value for key, value in added.params.items()),
-        not old.outputs.model_outputs,  # a model names the run that logged it
+        not added.has_models,  # a model names the run that logged it
     )
     return all(copied)
 

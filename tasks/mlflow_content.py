@@ -178,6 +178,7 @@ def _origin(
     version = version_of(workspace.folder, config)
     if version is not None and version.commit:
         tags["mlflow.source.git.commit"] = version.commit
+        tags["quorumlab.commit"] = version.commit  # the comparison page hides MLflow's own tags
         tags["quorumlab.uncommitted_changes"] = json.dumps(version.is_dirty)
     return {key: str(value) for key, value in tags.items() if value}
 
@@ -234,7 +235,7 @@ def mean_curves(steps: pd.DataFrame, records: Sequence[RunRecord]) -> list[Value
     from quorumlab.sim_core.analysis.curves import curves_of
 
     keys = mlflow_keys((str(name) for name in steps if name not in COLUMNS), list(BOUNDS))
-    columns = {}
+    columns: dict[str, pd.Series[float]] = {}
     for metric in meanings_of(records).main(keys):
         values = curves_of(steps, metric, records).values.groupby("step")["value"]
         key, mean = keys[metric], values.mean()

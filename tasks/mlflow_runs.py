@@ -192,15 +192,12 @@ def _successors(
 
     `labels` has the points of the runs that the ledger knows. Those of quorumlab 0.1 have no subject.
     """
-    named = {(content.kind, content.name): content.subject for content in contents}
+    named = {f"{content.kind} {content.name}": ids[content.subject] for content in contents}
     current = set(ids.values())
     for run in found:
         if run.info.run_id not in current:
             tags, name = run.data.tags, labels.get(run.info.run_id, run.info.run_name)
-            subject = tags.get(SUBJECT)
-            if subject not in ids:
-                subject = named.get((tags.get(KIND), name))
-            yield run, ids.get(subject)
+            yield run, ids.get(tags.get(SUBJECT, "")) or named.get(f"{tags.get(KIND)} {name}")
 
 
 def _retire(target: Target, old: Run, successor: str | None, settings: Collection[str]) -> None:

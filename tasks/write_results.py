@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from quorumlab.sim_core.analysis.optimisation.report import document
 from quorumlab.sim_core.analysis.results import RunRecord, runs_frame
 from quorumlab.sim_core.analysis.stopping import stops_of
+from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
 from quorumlab.sim_core.escaping import for_json, yaml_text
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.hashing import content_hash
@@ -49,6 +50,7 @@ def write_results(
                 write_whole(session.folder / "resources.parquet", samples.to_parquet(index=False))
         if outcome.optimisation is not None:
             found = outcome.optimisation
+            keep_first_optimisation(session.folder / OPTIMISATION)
             write_json(session.folder / OPTIMISATION, document(found, outcome.name))
         if report is not None:
             write_json(session.folder / "validation.json", report.to_json())

@@ -9,7 +9,7 @@ from functools import cache
 from os.path import relpath
 from pathlib import Path
 
-import yaml
+import yaml  # type: ignore[import-untyped]
 
 from quorumlab.sim_core.hashing import code_hash
 from quorumlab.sim_core.schema import Frozen
