@@ -10,6 +10,8 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
+import numpy as np
+
 from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.results import CONFIDENCE, ExperimentResults, Interval, runs_frame
@@ -238,8 +240,9 @@ def mean_curves(steps: pd.DataFrame, records: Sequence[RunRecord]) -> list[Value
     columns: dict[str, pd.Series[float]] = {}
     for metric in meanings_of(records).main(keys):
         values = curves_of(steps, metric, records).values.groupby("step")["value"]
-        key, mean = keys[metric], values.mean()
-        half = values.sem() * stdtrit(values.count().to_numpy() - 1, (1 + CONFIDENCE) / 2)
+        with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
+            key, mean = keys[metric], values.mean()
+            half = values.sem() * stdtrit(values.count().to_numpy() - 1, (1 + CONFIDENCE) / 2)
         columns |= {key: mean, f"{key}_ci_low": mean - half, f"{key}_ci_high": mean + half}
     table = pd.DataFrame(columns)
     return _values("steps", table, _start_ms(records) + table.index)

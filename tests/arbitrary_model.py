@@ -113,7 +113,7 @@ def check_every_output(seed, folder):
     assert {file.parent for file in folder.rglob("*.png") if "mlartifacts" not in file.parts} == {
         results.folder / "plots"
     }
-    assert len(list(results.folder.glob("plots/effects_*.png"))) >= 5
+    assert len(list(results.folder.glob("plots/effects*.png"))) >= 5
     summary = json.loads((results.folder / "summary.json").read_bytes(), parse_constant=pytest.fail)
     with mlflow_client(TrackingConfig(), folder / "workspace") as client:
         for point, runs in zip(summary["points"], points, strict=True):
