@@ -98,6 +98,8 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
     lines = [
         f"{counts['finished']} of {counts['planned']} runs finished, {counts['reused']} reused"
     ]
+    if outcome.effort.executor:
+        lines.append(f"Simulated by {outcome.effort.executor}")
     lines += [f"**Warning:** {for_markdown(text)}" for text in outcome.findings.warnings]
     if outcome.comparison is not None:
         lines.append(f"## {for_markdown(heading(outcome.comparison))}")

@@ -111,7 +111,9 @@ def registration(overrides: Sequence[str]) -> Registration:
             )
         expect_known("parameter", choices, list(parameters | dict(leaves(parameters))), "choices")
         config = experiment_config(values)
-        found = described(host_of(config)) if isinstance(config, ExternalSettings) else {}
+        found: dict[str, Any] = (
+            described(host_of(config)) if isinstance(config, ExternalSettings) else {}
+        )
     needed = [name for name in found.get("needed", []) if parameters.get(name, "") is None]
     choices = found.get("choices", {}) | choices
     return Registration(config, parameters, choices, needed, found.get("types", {}))
@@ -144,7 +146,10 @@ def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
     refuse_unregistered(config, points)
     everything = _settings(config, points)
     for program in set(map(_program, everything)) - {(None, None)}:
-        models = [registration([f"model={name}"]) for name in _models_of(program)]
+        models = [
+            registration([f"model={name}", f"workspace={config.workspace}"])
+            for name in _models_of(program)
+        ]
         for settings in (each for each in everything if _program(each) == program):
             objections = [_objection(settings, model) for model in models]
             if all(objections):
