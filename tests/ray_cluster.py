@@ -21,7 +21,6 @@ PATIENCE_SECONDS = 120.0
 ANY_PORTS = ("--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0")
 PATIENT = {"RAY_agent_register_timeout_ms": "180000", "RAY_worker_register_timeout_seconds": "180"}
 """Ray's default registration timeout of 30 seconds is too short on a busy machine."""
-LOOPBACK = {"RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0"}
 PRIVATE_MOUNTS = ("unshare", "--map-root-user", "--mount")
 SMALL = ("--object-store-memory=80000000", "--block")
 
@@ -41,7 +40,7 @@ class RayCluster:
     @property
     def environment(self) -> dict[str, str]:
         """Environment variables needed to connect."""
-        return LOOPBACK | {
+        return {
             "RAY_AUTH_MODE": "token",
             "RAY_AUTH_TOKEN": TOKEN,
             "RAY_TMPDIR": str(self._folder),

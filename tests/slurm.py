@@ -10,7 +10,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.program import COMMAND, PATIENCE_SECONDS, kill_everything
-from tests.ray_cluster import LOOPBACK, PATIENT
+from tests.ray_cluster import PATIENT
 
 SETTINGS = """
 ClusterName=test
@@ -58,7 +58,7 @@ def slurm(folder):
     ):
         pytest.skip("needs root, and Debian's slurmctld, slurmd, slurm-client, munge and iproute2")
     (folder / "slurm.conf").write_text(SETTINGS.format(folder=folder, host=socket.gethostname()))
-    environment = os.environ | LOOPBACK | PATIENT | {"SLURM_CONF": str(folder / "slurm.conf")}
+    environment = os.environ | PATIENT | {"SLURM_CONF": str(folder / "slurm.conf")}
     environment["PATH"] = os.pathsep.join([str(COMMAND.parent), environment["PATH"]])
     apart = [
         "unshare",

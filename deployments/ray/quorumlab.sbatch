@@ -46,7 +46,7 @@ export RAY_ADDRESS=$address
 if ((restarts > 0)) && quorumlab status "$name" >/dev/null 2>&1; then
     quorumlab resume "$name" &
 else
-    quorumlab run executor=ray_cluster experiment.name="$name" "$@" &
+    quorumlab run executor=ray_cluster executor.wait_seconds=300 experiment.name="$name" "$@" &
 fi
 driver=$!
 if $is_out_of_time; then
