@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 import re
+import sys
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -24,7 +25,7 @@ from quorumlab.flows.config.values import in_point, load_values, read_values
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known
+from quorumlab.sim_core.messages import expect_known, shortened
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.plan import Point
 
@@ -56,6 +57,7 @@ def compose_experiment(
             )
         if config.design.kind == "none":
             points = _points(config, config_name, common, sweeps, study)
+            _warn_of_replaced(overrides, study)
             baseline = config.comparison.baseline
             if baseline in study:  # a sweep makes several points of it: take the first
                 label = points[list(study).index(baseline)].label
@@ -122,6 +124,16 @@ def job_values(
             ]
             study = {point.label: each for point, each in zip(points, settings, strict=True)}
     return values | {key: str(path) for key, path in workspace.items()} | {"points": study}
+
+
+def _warn_of_replaced(overrides: Sequence[str], study: Mapping[str, list[str]]) -> None:
+    for word in overrides:
+        is_replaced = all(key_of(word) in map(key_of, own) for own in study.values())
+        if study and is_replaced and "={" not in word:
+            text = (
+                f"{shortened(word)} has no effect, because every point of the study sets this key"
+            )
+            print(f"quorumlab: warning: {text}", file=sys.stderr)
 
 
 def _sweeps(

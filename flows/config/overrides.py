@@ -240,7 +240,7 @@ def choices_of(group: str, below: str = "") -> list[str]:
     names = [
         prefix + name
         for name, file in files_of(f"{group}/{prefix}").items()
-        if group != "model" or IS_MODEL.search(file.read_text(errors="replace"))
+        if group != "model" or IS_MODEL.search(file.read_text("utf-8-sig", errors="replace"))
     ]
     installed = (
         model_names() if group == "model" else offers(group) if group in ENTRY_POINTS else ()

@@ -26,6 +26,8 @@ from quorumlab.sim_core.messages import MAX_REASON, shortened
 BASE = "quorumlab"
 """Second name of the package's `config.yaml`, by which a file of the same name can extend it."""
 IS_OURS = re.compile(rf"(?m)^(defaults:.*\b|\s*-\s*['\"]?/?){BASE}\b")
+HEADER = re.compile(r"(?m)^# *@package +(\S+)")
+"""Hydra misses this line after a byte order mark, `---` or long comments."""
 _read: ContextVar[dict[Path, ProjectFile]] = ContextVar("read")
 
 
@@ -65,7 +67,9 @@ class ProjectSource(FileConfigSource):
             return name == BASE
         if name != "config" or is_config_path(folder):
             return True
-        return bool(IS_OURS.search((folder / "config.yaml").read_text(errors="replace")))
+        return bool(
+            IS_OURS.search((folder / "config.yaml").read_text("utf-8-sig", errors="replace"))
+        )
 
     def load_config(self, config_path: str) -> ConfigResult:
         """Read a file.
@@ -81,6 +85,10 @@ class ProjectSource(FileConfigSource):
             result = super().load_config(config_path)
         except (OSError, ValueError, YAMLError, OmegaConfBaseException, RecursionError) as error:
             raise unreadable(file, error) from error
+        if header := HEADER.search(file.read_text("utf-8-sig")):
+            result.header["package"] = header[1]
+        elif name.startswith("study/"):
+            result.header["package"] = "_global_"
         content = OmegaConf.to_container(result.config)
         if (
             name.startswith("model/")
@@ -160,6 +168,8 @@ def _is_about(message: str, file: ProjectFile, typed: set[str]) -> bool:
     named |= set(re.findall(r"Could not find '(\w+)/", message))
     named |= {f"parameters.{name}" for name in re.findall(r"no parameter '([^']+)'", message)}
     named |= set(re.findall(r"unknown key '([^']+)'", message))
+    if f"{file.values.get('program')}: " in message:  # it cannot be loaded
+        named.add("program")
     keys = [f"{key}." for key in file.values]
     keys += [key.removeprefix("hydra.sweeper.params.").lstrip("+") for key in keys]
     is_set = any(key.startswith(f"{name}.") for name in named - typed for key in keys)

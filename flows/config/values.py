@@ -21,11 +21,11 @@ from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.models import located
 from quorumlab.flows.config.overrides import as_name, refuse_hostile
 from quorumlab.flows.config.project_files import BASE, files_read
-from quorumlab.flows.config.search_path import CONF, groups
+from quorumlab.flows.config.search_path import CONF, files_of, groups
 from quorumlab.sim_core.compat.keys import translate_settings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, expect_known, shortened
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_registry import load_model, model_names
 from quorumlab.sim_core.runs.plan import Point
 
 
@@ -77,6 +77,10 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
     if not isinstance(values["model"], str):
         raise ConfigurationError(
             "model: expected a file with the key `program`. quorumlab init writes one"
+        )
+    if values["model"] in files_of("model").keys() - model_names():
+        raise ConfigurationError(
+            f"model: choose it in the file's defaults: [{{override /model: {values['model']}}}]"
         )
     known = [*load_model(values["model"]).experiment.model_fields, "choices", "points"]
     for key in [key for key in values if key not in known]:

@@ -102,7 +102,6 @@ def test_habits_from_hydra_get_their_equivalent(override, advice):
 @pytest.mark.parametrize(
     ("text", "named"),
     [
-        ("simulation: {nodes: 5}", "@package _global_"),
         (GLOBAL + "simulation: {nodes: [", "line 2"),
         (GLOBAL + "- a", "KEY: VALUE"),
         (GLOBAL + "simulation: {nodes: many}", "simulation.nodes"),
@@ -128,3 +127,18 @@ def test_mistake_on_the_command_line_blames_no_file():
     write("study/right", GLOBAL + "simulation: {nodes: 5}")
     with pytest.raises(ConfigurationError, match=r"^invalid configuration"):
         compose_experiment(["+study=right", "simulation.nodes=many"])
+
+
+@pytest.mark.parametrize("start", ["\ufeff", "---\n"])
+def test_header_counts_however_the_file_starts_and_a_study_needs_none(start):
+    write("size/small", f"{start}# @package simulation\r\nnodes: 5\r\n")
+    write("study/short", f"{start}simulation: {{steps: 6}}")
+    assert sizes("+size=small", "+study=short") == [(5, 6)]
+
+
+def test_settings_without_effect_are_not_silent(capsys):
+    write("size/small", "nodes: 5")
+    with pytest.raises(ConfigurationError, match=r"^conf/size/small.yaml: size: nothing uses"):
+        compose_experiment(["+size=small"])
+    compose_experiment(["+study=quickstart", "consensus.committee=7"])
+    assert "consensus.committee=7 has no effect" in capsys.readouterr().err
