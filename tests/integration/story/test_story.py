@@ -3,11 +3,15 @@
 With QUORUMLAB_SCREENSHOTS=1 it takes the tutorial's pictures.
 """
 
+import json
+import subprocess
 import time
 from datetime import UTC, datetime, timedelta
+from pathlib import Path
 
 import httpx
 import pytest
+from mlflow import MlflowClient
 from playwright.sync_api import expect
 
 from tests.integration.browser.dashboard_pages import Dashboard
@@ -90,6 +94,30 @@ def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
         }
         (accepted,) = mlflow.post("runs/search", json=question).json()["runs"]
     assert "data/growth.csv changed" in str(accepted["data"]["tags"])
+
+
+def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, services, page):
+    def strict_point(name, *overrides):
+        settings = (f"experiment.name={name}", "validation=off", *QUICK, *overrides)
+        run(project, "run", "+study=example", *settings)
+        group = client.get_experiment_by_name("example").experiment_id
+        wanted = f"tags.`quorumlab.experiment` = '{name}' AND run_name = 'strict'"
+        (found,) = client.search_runs([group], wanted)
+        return found.info
+
+    address = services.entries["MLflow"]["address"]
+    client = MlflowClient(address)
+    small, large = strict_point("small"), strict_point("large", "parameters.boats=30")
+    client.set_tag(small.run_id, "decision", "adopted")
+    client.log_text(small.run_id, "Agreed.", "minutes.txt")
+    small = strict_point("small", "experiment.replicates=12")
+    assert Path(client.download_artifacts(small.run_id, "minutes.txt")).read_text() == "Agreed."
+    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=project.folder, text=True)
+    assert client.get_run(small.run_id).data.tags["mlflow.source.git.commit"] == commit.strip()
+    runs, groups = json.dumps([small.run_id, large.run_id]), json.dumps([small.experiment_id])
+    page.goto(f"{address}/#/compare-runs?runs={runs}&experiments={groups}")
+    for row in ("boats 20 30", "quota 4.0 4.0", "decision adopted", commit.strip()):
+        expect(page.get_by_role("row", name=row)).to_be_attached()
 
 
 def next_night(services):

@@ -10,6 +10,7 @@ from unittest.mock import MagicMock
 
 import pytest
 from mlflow import MlflowClient
+from mlflow.entities import Dataset, DatasetInput, LoggedModelOutput
 from scipy import stats
 
 import quorumlab
@@ -84,6 +85,17 @@ def test_replicates_are_children_on_request_and_an_annotated_one_stays(folder):
     run(folder, "experiment.replicates=3")
     expect_annotations(client, named(folder, "none / 1 (superseded)"))
     assert len(published(folder)) == 4
+
+
+def test_run_with_a_logged_model_stays_beside_its_successor(folder):
+    run(folder)
+    client, old = client_of(folder), named(folder, "none").info
+    model = client.create_logged_model(old.experiment_id, source_run_id=old.run_id)
+    client.log_outputs(old.run_id, [LoggedModelOutput(model.model_id, 0)])
+    client.log_inputs(old.run_id, [DatasetInput(Dataset("survey", "1", "local", "{}"))])
+    run(folder, "experiment.replicates=3")
+    assert named(folder, "none (superseded)").info.run_id == old.run_id
+    assert named(folder, "none").inputs.dataset_inputs[0].dataset.name == "survey"
 
 
 def test_curve_has_the_interval_of_its_mean(folder):
