@@ -32,6 +32,8 @@ if TYPE_CHECKING:  # importing it takes seconds
 
 MAX_ROWS = 100
 """Values of a curve, taken evenly. All are in steps.parquet."""
+FEW_POINTS, FEWER_ROWS = 10, 33
+"""A larger experiment gets coarser curves, since their values take most of the time."""
 MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
 MAX_SENTENCES = 20
@@ -226,10 +228,13 @@ class _Tables:
         finished = [record.run_id for record in records if record.state == State.FINISHED]
         if steps is None or not finished:
             return []
-        return mean_curves(steps[steps["run_id"].isin(finished)], records)
+        rows = MAX_ROWS if len(self.findings.labels) <= FEW_POINTS else FEWER_ROWS
+        return mean_curves(steps[steps["run_id"].isin(finished)], records, rows)
 
 
-def mean_curves(steps: pd.DataFrame, records: Sequence[RunRecord]) -> list[Value]:
+def mean_curves(
+    steps: pd.DataFrame, records: Sequence[RunRecord], rows: int = MAX_ROWS
+) -> list[Value]:
     """Return mean and t interval of each step over the replicates whose rows are given."""
     import pandas as pd
     from scipy.special import stdtrit
@@ -245,7 +250,7 @@ def mean_curves(steps: pd.DataFrame, records: Sequence[RunRecord]) -> list[Value
             half = values.sem() * stdtrit(values.count().to_numpy() - 1, (1 + CONFIDENCE) / 2)
         columns |= {key: mean, f"{key}_ci_low": mean - half, f"{key}_ci_high": mean + half}
     table = pd.DataFrame(columns)
-    return _values("steps", table, _start_ms(records) + table.index)
+    return _values("steps", table, _start_ms(records) + table.index, rows)
 
 
 def system_metrics(folder: Path) -> list[Value]:
@@ -257,8 +262,10 @@ def system_metrics(folder: Path) -> list[Value]:
     return _values("system", samples.drop(columns="seconds"), times)
 
 
-def _values(prefix: str, table: pd.DataFrame, times: Iterable[float]) -> list[Value]:
-    every = max(1, math.ceil(len(table) / MAX_ROWS))
+def _values(
+    prefix: str, table: pd.DataFrame, times: Iterable[float], rows: int = MAX_ROWS
+) -> list[Value]:
+    every = max(1, math.ceil(len(table) / rows))
     return [
         (f"{prefix}/{name}", value, round(time), step)
         for name, column in table.items()
