@@ -14,7 +14,8 @@ import os
 import random
 import time
 import zlib
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -68,7 +69,9 @@ def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
         now = time.monotonic()
         if saves and due is None and (due := schedule.checkpoint_after(driver.length, now)):
             try:
-                snapshot, evidence = _snapshot(driver, module, request["began_ns"]), []
+                take = partial(_snapshot, driver, module, request["began_ns"])
+                can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
+                snapshot, evidence = _in_fork(take) if can_fork else take(), []
             except Exception as error:  # noqa: BLE001 - any object can refuse in its own way
                 driver.report.warn(STARTS_OVER.format(f"{error!s:.200}" or type(error).__name__))
                 saves, due = False, None
@@ -82,6 +85,33 @@ def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
             state = base64.b64encode(header + b"\n" + snapshot).decode("ascii")
             yield {"step": due, "checkpoint": state, "opened": opened.report()}
             due = None
+
+
+def _in_fork(take: Callable[[], bytes]) -> bytes:
+    """Take a snapshot in a child process: once its `__dict__` is read, an object stays slower.
+
+    Raises:
+        ValueError: with the child's reason.
+    """
+    reading, writing = os.pipe()
+    if (child := os.fork()) == 0:
+        code = 1
+        try:
+            with os.fdopen(writing, "wb") as pipe:
+                try:
+                    pipe.write(take())
+                    code = 0
+                except Exception as error:  # noqa: BLE001 - the parent raises it
+                    pipe.write((str(error) or type(error).__name__).encode())
+        finally:
+            os._exit(code)
+    os.close(writing)
+    with os.fdopen(reading, "rb") as answer:
+        content = answer.read()
+    code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
+    if code != 0:
+        raise ValueError(content.decode() if code == 1 else f"saving it ended with code {code}")
+    return content
 
 
 def _snapshot(driver: Driver, module: str, began_ns: int) -> bytes:
