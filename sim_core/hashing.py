@@ -11,8 +11,6 @@ from importlib.metadata import Distribution, PackageNotFoundError, version
 from pathlib import Path
 from typing import Any
 
-from packaging.requirements import Requirement
-
 PARSE_ATTEMPTS = 100
 
 
@@ -55,6 +53,8 @@ def code_hash(package: Path) -> str:
 def library_versions(dist: Distribution | None) -> dict[str, str]:
     """Return the installed versions of a package's requirements, except quorumlab."""
     versions = {}
+    from packaging.requirements import Requirement  # not in the small installation
+
     for requirement in map(Requirement, (dist.requires if dist is not None else None) or ()):
         applies = requirement.marker is None or requirement.marker.evaluate({"extra": ""})
         if requirement.name != "quorumlab" and applies:

@@ -18,7 +18,7 @@ from prefect.artifacts import (
 from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.analysis.comparison.formatting import probability
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.results import ExperimentResults, in_words
+from quorumlab.sim_core.analysis.results import ExperimentResults, mean_cell
 from quorumlab.sim_core.errors import PrefectUnseen
 from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
@@ -119,7 +119,7 @@ def result_rows(findings: ExperimentResults) -> list[dict[str, Any]]:
     points = {}
     for label, intervals in zip(findings.labels, findings.points, strict=True):
         n = max((found.n for found in intervals.values()), default=0)
-        points[f"{label} (n={n})"] = {m: in_words(intervals.get(m)) for m in metrics}
+        points[f"{label} (n={n})"] = {m: mean_cell(intervals, m) for m in metrics}
     if len(points) > MAX_COLUMNS:
         first = "point (n)" if "point" in metrics else "point"
         return [{first: point} | cells for point, cells in points.items()]

@@ -52,7 +52,8 @@ def show_report(report: Report, console: Console, *, title: str, notes: Sequence
     if len(report.rankings) == 1 and not rest.comparisons:
         console.print(_ranking_table(report.rankings[0]))
         legend.insert(
-            0, f"difference: from the first, with its {percent(1 - report.alpha)} interval."
+            0,
+            f"difference: from the first, with its unadjusted {percent(1 - report.alpha)} interval.",
         )
     elif rest is not report and report.rankings:
         legend.append("To see a whole ranking, pass one --metric.")

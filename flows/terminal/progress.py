@@ -38,7 +38,7 @@ from quorumlab.sim_core.analysis.comparison.report import ALPHA, Report
 from quorumlab.sim_core.analysis.events import are_many
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.results import in_words
+from quorumlab.sim_core.analysis.results import mean_cell
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.config.design import SampledDesign, UntilConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
@@ -222,7 +222,7 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
     if len(findings.labels) > MAX_ROWS:
         title += f" (the first {MAX_ROWS} of {len(findings.labels)} points)"
     rows = [
-        [heading(metric), *(in_words(p.get(metric)) for p in points.values())] for metric in metrics
+        [heading(metric), *(mean_cell(p, metric) for p in points.values())] for metric in metrics
     ]
     table = _table(title, ["metric", *points], rows)
     if fits(table, console):
@@ -230,7 +230,7 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
     tables: list[Table] = []
     while metrics:
         for n in range(len(metrics), 0, -1):
-            rows = [[x, *(in_words(p.get(m)) for m in metrics[:n])] for x, p in points.items()]
+            rows = [[x, *(mean_cell(p, m) for m in metrics[:n])] for x, p in points.items()]
             table = _table("" if tables else title, ["point", *map(heading, metrics[:n])], rows)
             if fits(table, console):
                 break

@@ -239,6 +239,18 @@ def in_words(found: Interval | None) -> str:
     return f"{text} ± {half:,.{digits}f}"
 
 
+def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
+    """Return a point's mean for a table, with the number of values if some runs have none.
+
+    >>> mean_cell({"a": interval([2.0, math.inf]), "b": interval([2.0, 3.0])}, "a")
+    '2.000 (n=1)'
+    """
+    found = point.get(metric)
+    if found is not None and 0 < found.n < max(other.n for other in point.values()):
+        return f"{in_words(found)} (n={found.n})"
+    return in_words(found)
+
+
 def run_warnings(records: Sequence[RunRecord]) -> list[str]:
     """Return the warnings that were stored with runs, each once, and one if they are copies."""
     found = list(dict.fromkeys(text for r in records for text in r.details.get("warnings", ())))

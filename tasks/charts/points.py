@@ -99,7 +99,11 @@ def intervals(runs: Sequence[RunRecord], metrics: Sequence[str]) -> alt.TopLevel
     chart: alt.FacetChart = (
         panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=5)
         .resolve_scale(x="independent")
-        .properties(title=alt.Title("Results by point", subtitle=[note]))
+        .properties(
+            title=alt.Title(
+                "Results by point", subtitle=note.split("; ") if len(metrics) == 1 else [note]
+            )
+        )
     )
     return chart
 
@@ -163,7 +167,7 @@ def standings(ranking: Ranking) -> alt.TopLevelMixin:
         base.mark_point(size=80, opacity=1).encode(across, colour, alt.Fill("fill:N", scale=None)),
         base.mark_text(align="left", dx=8).encode(x=alt.value(340), text="text:N"),
     ]
-    note = "differences with their intervals; on the right, the means"
+    note = "differences with unadjusted intervals; on the right, the means"
     if len(shown) < len(ranking.standings):
         note += f"; the first {len(shown)} of {len(ranking.standings):,} points"
     name = f"Ranking: {metric_label(ranking.metric, ranking.meaning).title}"

@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 
 import numpy as np
+from numpy.typing import NDArray
 
 from quorumlab.sim_core.analysis.events import (
     ROUNDING,
@@ -231,8 +232,8 @@ def _exact(found: Difference, values: Values, baseline: Values, alpha: float) ->
     return replace(found, test=method, p=p, ci_low=centre - below, ci_high=centre + above)
 
 
-def _counts(*samples: Values) -> list[list[int]]:
-    return [[int(values.sum()), len(values) - int(values.sum())] for values in samples]
+def _counts(*samples: Values) -> NDArray[np.int64]:
+    return np.array([[values.sum(), len(values) - values.sum()] for values in samples], np.int64)
 
 
 def _constant(found: Difference, *, are_copies: bool) -> Difference:

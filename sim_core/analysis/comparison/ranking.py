@@ -106,7 +106,8 @@ def rank_points(
     order = field.ordered()
     best, claim = (_of_race(field, order, race) if race else None) or _of_subset(field, order)
     order = [best[0], *(label for label in order if label != best[0])]
-    standings, shapes, possible = [], [], set(best)
+    standings, possible = [], set(best)
+    shapes: list[str] = []
     for label in order:
         evidence = Evidence.of(points, (label, order[0]), alpha, is_binary=field.is_binary)
         values = field.finite[label]

@@ -103,7 +103,7 @@ def _of_steps(
     keys = [*roles.points, *(name for name in roles.runs if name != step)]
     at = numbers_of(frame[step], cells.decimal).to_numpy()
     if not np.isfinite(at).all():
-        row = frame.index[np.isfinite(at).argmin()]
+        row = frame.index[int(np.isfinite(at).argmin())]
         raise UserError(f"column {step!r} has no value in row {row}: fill it in, or remove the row")
     _expect_one_row(frame, [*keys, step, *agent])
     run = frame.groupby(keys, sort=False).ngroup().to_numpy()

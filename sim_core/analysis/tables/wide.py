@@ -77,7 +77,7 @@ def _of_methods(cells: Cells, methods: Sequence[str], request: Request) -> tuple
     texts = [n for n in others if n not in cells.numeric and cells.frame[n].all()]
     seeds = cells.columns(request.seeds) or [n for n in others if n in (*keys, *texts)]
     kept = list(dict.fromkeys([*seeds, *named(layouts.STEPS, others)]))
-    parts = [cells.frame[kept].assign(**{METHOD: m, metric: cells.frame[m]}) for m in methods]
+    parts = [cells.frame[kept].assign(**{METHOD: m}, **{metric: cells.frame[m]}) for m in methods]
     note = f"a column per method: {listed(methods)}"
     note += f"; paired by {listed(seeds)}" if seeds else ""
     long = replace(cells, frame=pd.concat(parts), notes=(*cells.notes, note))

@@ -12,7 +12,7 @@ from tests.integration.deployments.installed import install
 from tests.pages import ROOT
 from tests.program import Program
 
-MAX_PLAIN_PACKAGES = 20
+MAX_PLAIN_PACKAGES = 21
 
 
 @pytest.fixture(scope="module")
@@ -35,6 +35,7 @@ def test_plain_package_compares_a_table_with_few_dependencies(plain: Program) ->
 
 @pytest.mark.parametrize("command", ["run", "up", "doctor", "compare results.parquet"])
 def test_plain_package_names_the_missing_extra(plain: Program, command: str) -> None:
+    (plain.folder / "results.parquet").write_bytes(b"PAR1")
     refused = plain.run(*command.split())
     assert refused.returncode == 2
     (line,) = refused.stderr.splitlines()

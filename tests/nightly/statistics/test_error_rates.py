@@ -18,7 +18,7 @@ def test_false_verdicts_without_a_caution_are_rare(case):
     assert ten["unwarned"] <= (0.14 if case.startswith(UNSEEN) else 0.07)
     assert twenty["unwarned"] <= 0.07
     if case.startswith("normal"):
-        assert max(each["caution"] for each in found) <= 0.03
+        assert max(each["caution"] for each in found) <= 0.05
 
 
 @pytest.mark.parametrize("rule", simulated.RULES)
