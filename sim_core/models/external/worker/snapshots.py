@@ -94,7 +94,9 @@ def _in_fork(take: Callable[[], bytes]) -> bytes:
         ValueError: with the child's reason.
     """
     reading, writing = os.pipe()
+    generator = random.getstate()
     if (child := os.fork()) == 0:
+        random.setstate(generator)  # Python seeds it anew in a fork
         code = 1
         try:
             with os.fdopen(writing, "wb") as pipe:
