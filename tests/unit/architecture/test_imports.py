@@ -7,7 +7,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.models.network.identity import FOLDER
 
-SHARED = {"errors", "messages", "plugins", "schema", "simulation"}
+SHARED = {"compat.plugins", "errors", "messages", "plugins", "schema", "simulation"}
 """Modules that the network may import besides its own: none of them computes anything."""
 
 
