@@ -5,8 +5,10 @@ This module has no other public names, which would hide a model's.
 
 
 def __getattr__(name: str) -> object:
-    if name.startswith("_"):
-        raise AttributeError(name)
+    from quorumlab.flows.config.registered import registered_models
+
+    if name not in registered_models():
+        raise AttributeError(f"there is no model conf/model/{name}.yaml")
     from quorumlab.flows.model_form import model_form
 
     return model_form(name)

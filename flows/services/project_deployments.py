@@ -64,6 +64,9 @@ class Deployment:
             raise ConfigurationError(
                 f"work_pool.name: expected {POOL}. Use `prefect deploy` for other pools"
             )
+        module, _, model = entry["entrypoint"].rpartition(".")
+        if module == FORMS:
+            expect_known("model", [model], registered_models(), "entrypoint")
         flow: Any = load_flow_from_entrypoint(entry["entrypoint"], use_placeholder_flow=False)
         schedules = entry.get("schedules") or [entry.get("schedule") or {}]
         for schedule in schedules:
