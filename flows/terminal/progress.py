@@ -34,6 +34,7 @@ from quorumlab.flows.terminal.comparison import fits, show_rankings, show_verdic
 from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
 from quorumlab.sim_core.analysis.comparison.formatting import some
+from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Report
 from quorumlab.sim_core.analysis.events import are_many
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
@@ -184,6 +185,11 @@ def _show_answer(report: Report, console: Console) -> None:
         pairs = f", in {report.pairs}" if rest.saved else ""
         console.print(f"\n[bold]Compared with {escape(report.baseline)}[/]{pairs}:")
         show_verdicts(rest, console, MAX_VERDICTS)
+        if not report.rankings and report.n_points >= MIN_POINTS:
+            console.print(
+                "To find the best point, run compare with --metric NAME:higher or :lower.",
+                emoji=False,
+            )
 
 
 def _stopping(outcome: Outcome, until: UntilConfig, batch: int) -> list[str]:

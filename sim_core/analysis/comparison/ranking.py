@@ -31,6 +31,8 @@ MIN_POINTS = 3
 MAX_TESTS = 10_000
 """With more pairs, points are only tested against the leaders, which rules out fewer."""
 MAX_DOUBTED = 3
+MAX_SHAPES = 2
+"""Points whose shape is checked, the closest that are ruled out. Each adds false alarms."""
 
 
 class Standing(NamedTuple):
@@ -119,7 +121,7 @@ def rank_points(
                 label, len(values), n_missing, _mean(values), is_possible, found.difference, *ends
             )
         )
-        if not is_possible and len(shapes) < MAX_DOUBTED and evidence.n > 1:
+        if not is_possible and len(shapes) < MAX_SHAPES and evidence.n > 1:
             shapes.append(shape_caution(evidence))
     cautions = [*_missing(field), next(filter(None, shapes), "")]
     return Ranking(metric, meaning, tuple(standings), claim, "; ".join(filter(None, cautions)))
