@@ -24,6 +24,9 @@ MAX_COPIED_BYTES = 10 * 2**20
 """Size of the largest file that is copied."""
 SETTLED_NS = 2 * 10**9
 """Some file systems keep times this coarsely, so a younger file can change without a new time."""
+SQLITE = frozenset({".db", ".sqlite", ".sqlite3", ".gpkg"})
+"""While a program has such a file open, its latest changes may be in a log beside it."""
+NO_LOG = (MISSING, hashlib.sha256().hexdigest())
 CACHES = frozenset({"__pycache__", ".ipynb_checkpoints"})
 
 
@@ -49,6 +52,8 @@ def _meaning_of_code(content: bytes) -> str:
 def fingerprint(path: Path) -> str:
     """Return the hash of a file, or of the files in a folder or matching a pattern."""
     if os.path.isfile(path):
+        if path.suffix in SQLITE and (log := _of_file(Path(f"{path.resolve()}-wal"))) not in NO_LOG:
+            return content_hash([_of_file(path), log])
         return _of_file(path)
     files = list(islice(files_at(path), MAX_FILES + 1))
     if len(files) > MAX_FILES:

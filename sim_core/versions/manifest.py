@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
+import re
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -36,6 +37,21 @@ class Opened:
     """With `a` if they were appended to, otherwise `w`."""
     appended: Mapping[str, int] = field(default_factory=dict)
     """The sizes that the former have reached."""
+    missed: Sequence[str] = ()
+    """Paths that the model's code asked about, and that did not exist then."""
+    listed: Sequence[str] = ()
+    """Folders whose entries it asked for."""
+
+    @property
+    def absent(self) -> set[Path]:
+        """The paths that it neither found nor made."""
+        unread = (path for path, stamp in self.read.items() if stamp is None)
+        wanted = {*self.missed, *unread} - self.written.keys()
+        return {Path(path) for path in wanted if not os.path.lexists(path)}
+
+    def has_looked_for(self, path: Path) -> bool:
+        """Return whether it would have noticed a file at a path."""
+        return str(path) in self.read or str(path) in self.missed or str(path.parent) in self.listed
 
 
 def named_inputs(version: Version, parameters: Any, start: Path, root: Path) -> dict[str, str]:
@@ -90,7 +106,8 @@ class RunInputs:
         if names := outdated(version, checkout.root, written - misread):
             raise ModelFailed(no_copy_of(names))
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
-        for text, stamp in opened.read.items():
+        patterns: set[str] = set()
+        for text, stamp in {**dict.fromkeys(map(str, opened.absent)), **opened.read}.items():
             if text in checkout.covered:
                 continue
             path = Path(text)
@@ -99,12 +116,15 @@ class RunInputs:
             )
             if is_system(path) or not _needs_watching(version, name, self._start, self._root):
                 continue
-            if (now := _size_and_time(path)) == stamp:
+            if (now := size_and_time(path)) == stamp:
                 hashes[name] = fingerprint(path)
             elif now is not None or not path.is_relative_to(tempfile.gettempdir()):
                 hashes[name] = UNSTEADY
             if stamp is not None and not os.path.lexists(checkout.original(path)):
                 hashes.pop(name, None)  # made during the run, by another program
+            elif stamp is not None and str(path.parent) in opened.listed and path.suffix != ".py":
+                patterns.update(_patterns_like(Path(name), path.parent, written)[:1])
+        hashes |= {pattern: fingerprint(absolute(pattern, self._start)) for pattern in patterns}
         return dict(sorted(hashes.items()))
 
     def warnings(self, manifest: Mapping[str, str]) -> list[str]:
@@ -145,6 +165,7 @@ class RunInputs:
         read = {
             checkout.original(Path(text)) for text in opened.read if text not in checkout.covered
         }
+        read |= {*map(checkout.original, opened.absent)}
         modes = {checkout.original(Path(path)): mode for path, mode in opened.written.items()}
         for path in read | modes.keys() | {*map(checkout.original, changes)}:
             if not path.is_relative_to(self._root):
@@ -154,7 +175,8 @@ class RunInputs:
             if path in read:
                 record.add_input(name)
             elif not (name in files and was_maybe_read) and (found := fingerprint(path)) != MISSING:
-                content = ANY_CONTENT if modes.get(path) == "a" else found
+                # What a run overwrites unread stays an output when the user runs the model by hand.
+                content = ANY_CONTENT if modes.get(path) == "a" or name in files else found
                 was = files[name].meaning if name in files else checkout.version.outputs.get(name)
                 record.add_output(name, content, was)
 
@@ -170,6 +192,13 @@ class RunInputs:
                         yield f"{name}/**/*{suffix}", found
 
 
+def _patterns_like(name: Path, folder: Path, written: set[Path]) -> list[str]:
+    """Return patterns for further inputs in a listed folder that match no output, the widest first."""
+    patterns = (f"{start}*{name.suffix}" for start in ("", re.split(r"[\W\d_]", name.stem)[0]))
+    outputs = [path for path in written if path.parent == folder]
+    return [str(name.with_name(p)) for p in patterns if not any(o.match(p) for o in outputs)]
+
+
 def no_copy_of(names: list[str]) -> str:
     """Return why runs of a version cannot be executed any more."""
     return (
@@ -179,7 +208,8 @@ def no_copy_of(names: list[str]) -> str:
     )
 
 
-def _size_and_time(path: Path) -> list[int] | None:
+def size_and_time(path: Path) -> list[int] | None:
+    """Return what `Opened.read` notes of a file."""
     try:
         found = path.stat()
     except OSError:

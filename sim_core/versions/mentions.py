@@ -156,7 +156,11 @@ def _paths_in(tree: ast.Module, source: Path, start: Path) -> Iterator[tuple[str
             bases = source.parents[:3] if _text(node).startswith("*/") else ()
             text = re.sub(r"^(\*/)+", "", _text(node))
             yield from ((text, base) for base in (start, *bases))
+        elif isinstance(node, ast.BinOp) and _text(node.right).startswith("/"):  # HERE + "/a.csv"
+            yield from ((_text(node.right).lstrip("/"), base) for base in source.parents[:3])
         elif isinstance(node, ast.Constant | ast.JoinedStr):
+            if _text(node).startswith("*/"):
+                yield from ((_text(node)[2:], base) for base in source.parents[:3])
             text = _text(node).removeprefix("*/")
             for each in {text, *words_in(text)}:
                 yield from ((each, base) for base in (start, source.parent))

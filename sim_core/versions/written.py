@@ -8,7 +8,10 @@ from collections import defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import cache
 from pathlib import Path
+
+import psutil
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.hashing import content_hash
@@ -96,8 +99,21 @@ def own_files(workspace: Path) -> set[Path]:
     return {path for path, history in paths.items() if history.is_output(path)}
 
 
+@cache
+def _files_of_tee() -> frozenset[str]:
+    """Return the files to which a `tee` in this process's pipeline writes."""
+    files: set[str] = set()
+    for pid in psutil.pids():
+        with suppress(OSError, psutil.Error):  # it has ended, or is another user's
+            if os.getpgid(pid) == os.getpgrp() and psutil.Process(pid).name() == "tee":
+                files |= {file.path for file in psutil.Process(pid).open_files()}
+    return frozenset(files)
+
+
 def is_redirected_output(path: Path) -> bool:
-    """Return whether this process prints to a file, as with `quorumlab run > out.txt`."""
+    """Return whether this process prints to a file, as with `quorumlab run > out.txt` or `tee`."""
+    if str(path) in _files_of_tee():
+        return True
     try:
         found = path.stat()
         return any(os.path.samestat(found, os.fstat(stream)) for stream in (1, 2))

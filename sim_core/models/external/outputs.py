@@ -6,8 +6,10 @@ import fcntl
 import os
 import re
 import shutil
+import time
 import uuid
 from collections.abc import Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +18,7 @@ from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.runs.run_files import PRINTED, WRITTEN
+from quorumlab.sim_core.versions.conflicts import collisions, missed_outputs, replaces_unseen
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.mentions import absolute
@@ -105,6 +108,7 @@ class RunFolder:
             ModelFailed: an input has changed since the checkpoint.
         """
         self._host, self._checkout = host, host.checkout
+        self._began_ns = time.time_ns()
         self._inputs = RunInputs(host.checkout, parameters, host.expected)
         self._delivers = delivers and os.access(host.checkout.project, os.W_OK)
         self.manifest, self.appended = dict(saved.inputs), dict(saved.appended)
@@ -119,6 +123,7 @@ class RunFolder:
 
     def at_checkpoint(self, opened: Opened) -> None:
         """Note the inputs so far, and pass on what was appended."""
+        opened = replace(opened, missed=(), listed=())  # the run may still write there
         self.manifest |= self._inputs.manifest(opened, ())
         if self._delivers:
             for path, size in opened.appended.items():
@@ -131,14 +136,26 @@ class RunFolder:
         changes = self._checkout.changes()
         self.manifest |= self._inputs.manifest(opened, changes)
         warnings = self._inputs.warnings(self.manifest)
+        warnings += missed_outputs(self._checkout, opened)
+        warnings += collisions(self._checkout, opened, self._began_ns)
         if self._delivers:
             for path in changes:
                 if str(path) in opened.appended:
                     self._append(path, path.stat().st_size)
                 else:
+                    if replaces_unseen(self._checkout, opened, path):
+                        warnings.append(self._set_aside(self._checkout.original(path)))
                     deliver(path, self._checkout.original(path))
             self._inputs.record_files(opened, changes, self._host.written)
         return {os.path.relpath(path, self._checkout.cwd): path for path in changes}, warnings
+
+    def _set_aside(self, original: Path) -> str:
+        folder = self._host.store.workspace / "replaced" / fingerprint(original)[:12]
+        deliver(original, folder / original.name)
+        return (
+            f"Runs replaced files like {re.sub('[0-9]+', '*', original.name)} without seeing what you or earlier runs had put there. "
+            "That content is kept in replaced/ in the workspace."
+        )
 
     def _append(self, path: Path, size: int) -> None:
         name = os.path.relpath(path, self._checkout.cwd)

@@ -12,8 +12,10 @@ import sys
 from collections import deque
 from collections.abc import Iterator
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
+from . import opened as files
 from .arguments import EMPTY, converted
 from .libraries import library_versions
 from .protocol import MAX_LINE_BYTES, Unusable, Values
@@ -22,6 +24,7 @@ from .text import MAX_BYTES, ResultFile, parse_printed
 
 CHUNK_BYTES = 2**13
 REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
+APPENDS_TO = re.compile(r"(?:>>|\btee -a) *([\w./-]+)(?=[\s;&|]|$)")
 BRACES = "For a command that only prints or writes its results, put parameters in braces: {seed}"
 
 
@@ -97,7 +100,12 @@ class Command:
         values[request["seed_parameter"] or "seed"] = request["seed"]
         pattern, report = request["collect"]["file"], Report()
         file = ResultFile(pattern) if pattern else None
-        printed = _run(*fill(self.text, values), report)
+        command, variables = fill(self.text, values)
+        files.forget()
+        printed = _run(command, variables, report)
+        for name in APPENDS_TO.findall(command):
+            if command.count(name) == 1 and Path(name).is_file():  # or it may be read as well
+                files.note_output(Path(name), is_appended=True)
         found = file.read(report) if file else parse_printed(printed, report)
         metrics = report.flatten(found, has_series=True)
         if not metrics:

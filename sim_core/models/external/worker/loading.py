@@ -119,6 +119,16 @@ def forget(name: str) -> None:
         delattr(sys.modules[parent], child)
 
 
+def forget_log_handlers(modules: list[str]) -> None:
+    """Let the next import set up logging again. `basicConfig` does nothing if there are handlers."""
+    if logging := sys.modules.get("logging"):
+        for logger in (logging.root, *logging.root.manager.loggerDict.values()):
+            handlers = getattr(logger, "handlers", [])
+            has_file = any(isinstance(each, logging.FileHandler) for each in handlers)
+            if handlers and (has_file or logger.name in modules):
+                handlers.clear()
+
+
 class ImportWatch:
     """Notices generators, threads and files that are made while a model is imported."""
 

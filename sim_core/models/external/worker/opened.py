@@ -1,39 +1,95 @@
-"""Notice which files the model opens. Compiled libraries and other programs open theirs unnoticed."""
-
-# ruff: noqa: PTH100, PTH110, PTH111, PTH113, PTH116, PTH202
-# The hook runs for every file that is opened, and must be quick and never raise
+"""Notice which files a run's Python processes open. Compiled code opens its files unnoticed."""
 
 from __future__ import annotations
 
+import ast
 import os
-import sys
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
-from .protocol import is_own_file
+from .libraries import copy
+from .protocol import WORKER
+from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, UPDATE, WRITE, Watch
 
-LIBRARY_CACHES = tuple(os.path.expanduser(f"~/{name}/matplotlib") for name in (".cache", ".config"))
 _read: dict[str, list[int] | None] = {}
+_searched: dict[str, set[str]] = {MISS: set(), LIST: set()}
 written: dict[str, str] = {}
 """The mode of each written file: `a` or `w`."""
 
 
+class _RunWatch(Watch):
+    """Keeps the events of the run's own process, and adds those of its children from the journal."""
+
+    pid = 0
+    position = 0
+
+    def note(self, kind: str, path: str, stamp: list[int] | None = None) -> None:
+        if os.getpid() != self.pid:
+            super().note(kind, path, stamp)
+        else:
+            self.catch_up()
+            _keep(kind, path, stamp)
+
+    def catch_up(self) -> None:
+        if os.stat(self.journal).st_size > self.position:  # noqa: PTH116 - for each opened file
+            with Path(self.journal).open("rb") as file:
+                file.seek(self.position)
+                lines, _, unfinished = file.read().rpartition(b"\n")
+                self.position = file.tell() - len(unfinished)
+            for line in dict.fromkeys(lines.splitlines()):
+                _keep(*ast.literal_eval(line.decode("ascii")))
+
+
+_watch = _RunWatch()
+
+
 def install() -> None:
     """Start watching. Call it before the model is imported."""
-    sys.addaudithook(_notice)
+    if top := copy().get("top"):
+        journal = Path(top, "__pycache__", "opened")  # caches do not count as a run's files
+        journal.parent.mkdir(exist_ok=True)
+        _watch.journal = os.environ[JOURNAL] = str(journal)
+        folders = filter(None, (f"{WORKER}/startup", os.environ.get("PYTHONPATH")))
+        os.environ["PYTHONPATH"] = os.pathsep.join(folders)
+    _watch.install()
+
+
+def begin() -> None:
+    """Make this the process of a new run. What the model's import has opened still counts."""
+    Path(_watch.journal).write_bytes(b"")
+    _watch.pid, _watch.position = os.getpid(), 0
+
+
+def forget() -> None:
+    """Forget the files of earlier runs."""
+    for files in (_read, written, *_searched.values()):
+        files.clear()
+
+
+def note_output(path: Path, *, is_appended: bool = False) -> None:
+    """Record a file that another program is known to write."""
+    _watch.note(APPEND if is_appended else UPDATE, os.path.normpath(path.absolute()))
 
 
 def report() -> dict[str, Any]:
-    """Return the files that were read before they were written, and those that were written."""
-    appended = (path for path, mode in written.items() if mode == "a" and os.path.isfile(path))
-    sizes = {path: os.path.getsize(path) for path in appended}
-    return {"read": dict(_read), "written": dict(written), "appended": sizes}
+    """Return the files that were read before they were written, written, and searched for."""
+    _watch.catch_up()
+    appended = (path for path, mode in written.items() if mode == APPEND and Path(path).is_file())
+    return {
+        "read": dict(_read),
+        "written": dict(written),
+        "appended": {path: Path(path).stat().st_size for path in appended},
+        "missed": sorted(_searched[MISS]),
+        "listed": sorted(_searched[LIST]),
+    }
 
 
 @contextmanager
 def unnoticed() -> Iterator[None]:
     """Forget what a block opens."""
+    _watch.catch_up()
     read_before, written_before = set(_read), set(written)
     yield
     for path in _read.keys() - read_before:
@@ -42,36 +98,11 @@ def unnoticed() -> Iterator[None]:
         del written[path]
 
 
-def _notice(event: str, arguments: tuple[Any, ...]) -> None:
-    if event == "open":
-        _opening(arguments[0], arguments[2])
-    elif event == "os.rename":
-        _opening(arguments[1], os.O_WRONLY)
-    elif event in ("sqlite3.connect", "ctypes.dlopen") and os.path.isfile(arguments[0] or ""):
-        _opening(arguments[0], os.O_RDONLY)
-    elif event == "import" and arguments[1]:  # a compiled module
-        _opening(arguments[1], os.O_RDONLY)
-
-
-def _opening(file: Any, flags: int) -> None:
-    if isinstance(file, int) or str(file).startswith("<"):  # a descriptor, or code without a file
-        return
-    path = os.path.abspath(os.fsdecode(file))
-    if path.startswith(LIBRARY_CACHES) or not is_own_file(path):
-        return
-    access = flags & os.O_ACCMODE
-    folder, is_cached, name = path.rpartition("/__pycache__/")
-    if is_cached:
-        path, flags, access = f"{folder}/{name.partition('.')[0]}.py", 0, os.O_RDONLY
-    if path in written and flags & os.O_TRUNC:
-        written[path] = "w"
-    if path in written or (os.path.exists(path) and not os.path.isfile(path)):
-        return
-    is_new = flags & os.O_TRUNC or (flags & os.O_CREAT and not os.path.exists(path))
-    if access != os.O_WRONLY and not is_new and path not in _read:
-        _read[path] = None
-        with suppress(OSError, ValueError):  # the model's own call reports it
-            found = os.stat(path)
-            _read[path] = [found.st_size, found.st_mtime_ns]
-    if access != os.O_RDONLY:
-        written[path] = "a" if flags & os.O_APPEND else "w"
+def _keep(kind: str, path: str, stamp: list[int] | None) -> None:
+    if kind in _searched:
+        _searched[kind].add(path)
+    elif kind == READ:
+        if path not in written:
+            _read.setdefault(path, stamp)
+    elif kind == WRITE or path not in written:
+        written[path] = APPEND if kind == APPEND else WRITE

@@ -15,7 +15,17 @@ from typing import Any
 from .arguments import describe, parameters_of
 from .collectors import watch_collectors
 from .libraries import library_versions
-from .loading import ImportedTwice, ImportWatch, find, forget, load, locate, own_modules, parts_of
+from .loading import (
+    ImportedTwice,
+    ImportWatch,
+    find,
+    forget,
+    forget_log_handlers,
+    load,
+    locate,
+    own_modules,
+    parts_of,
+)
 from .protocol import WORKER, NeedsWrapper, Unusable, Values
 from .report import Report
 from .returned import metrics_of, unpacked
@@ -100,6 +110,7 @@ class PythonModel:
         os.chdir(self.folder)
         for name in known["anew"]:
             forget(name)
+        forget_log_handlers(known["anew"])
         try:
             module = self._load()
         except Exception as error:

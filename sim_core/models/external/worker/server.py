@@ -102,6 +102,7 @@ def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoRe
 def answer(model: Model, request: Values, responses: IO[bytes]) -> Values:
     """Send all responses to a request but the last, and return that."""
     used, last = cpu_seconds(), {}
+    opened.begin()
     try:
         for last in responses_to(model, request):
             if "done" not in last and "error" not in last:

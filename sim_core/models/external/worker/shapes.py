@@ -17,11 +17,12 @@ from .hydra_app import describe_app, is_hydra_app, run_app
 from .loading import find
 from .protocol import NeedsWrapper, Values
 from .source import returned_names, source_of
-from .stepping import AgentPyDriver, Driver, reporters_of
+from .stepping import RUN_METHODS, AgentPyDriver, Driver, reporters_of
 
-RUN_METHODS = ("run", "run_model", "simulate", "run_simulation")
 SETUP_METHODS = ("setup", "initialize", "initialise")
 MORE_THAN_STEPS = re.compile(r"self\.(?!step\(|run_for\(|run_until\(|running\b)\w+(\(| [-+*]?= )")
+
+OWN_END = re.compile(r"^ *(?:while .*self\.\w|if .*self\..*:\s+(?:break|return)\b)", re.MULTILINE)
 
 
 class Finished(NamedTuple):
@@ -149,6 +150,8 @@ def _skipped_work(factory: Any) -> Iterator[str]:
         if name in RUN_METHODS:
             if MORE_THAN_STEPS.search(source_of(method)):
                 yield f"{place}() does more than take steps, and is not called. To run it, name {place} in --model."
+            elif OWN_END.search(source_of(method).replace("self.running", "")):
+                yield f"{place}() decides when a run ends, and is not called: runs take simulation.steps. To run it, name {place} in --model."
         elif f".{name}(" not in "".join(map(source_of, factory.__mro__)):
             yield f"{place}() is not called. If the model needs it, call it in __init__."
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
@@ -10,6 +11,7 @@ from .collectors import Collector, collectors_of, undisturbed
 from .hooks import is_from
 from .protocol import NeedsWrapper, Values
 from .report import Report, summarise
+from .source import source_of
 
 FROM_ATTRIBUTES = (
     "The model reports no metrics, so its numeric attributes are used. "
@@ -19,6 +21,8 @@ ONLY_AGENTS = (
     "The only metric is the number of agents. Add a DataCollector to the model, "
     "or name its results with collect.attributes=[NAME,...]."
 )
+RUN_METHODS = ("run", "run_model", "simulate", "run_simulation")
+OWN_LENGTH = re.compile(r"\brange\((?:\d, *)?self\.([\w.]+)(?: *\+ *1)?\)")
 END_FLAGS = ("done", "finished", "terminated", "stopped", "is_done", "is_finished")
 
 
@@ -51,7 +55,7 @@ class Driver:
     def step(self) -> Values:
         """Take one step and return its metrics."""
         for name in END_FLAGS:
-            if getattr(self.model, "__dict__", {}).get(name) is True:
+            if self._has_flag(name):
                 self.report.warn(
                     f"The model took steps after `{name}` was true. To stop it, set `running` to false."
                 )
@@ -77,7 +81,33 @@ class Driver:
         metrics = self._metrics({each.name: each.final() for each in self._find_collectors()})
         if metrics.keys() == {"agents"} and not self.reported and not self._has_model_numbers():
             self.report.warn(ONLY_AGENTS)
+        if self.running:
+            self._expect_own_length()
         return metrics
+
+    def _has_flag(self, name: str) -> bool:
+        try:
+            value = getattr(self.model, name, None)
+        except Exception:  # noqa: BLE001 - a property that the model never asks in this state
+            return False
+        return type(value).__name__ in ("bool", "bool_") and bool(value)
+
+    def _expect_own_length(self) -> None:
+        """Warn if a loop such as `for _ in range(self.days)` would take another number of steps."""
+        for name in RUN_METHODS:
+            method = getattr(type(self.model), name, None)
+            if "range" not in getattr(getattr(method, "__code__", None), "co_names", ()):
+                continue
+            for attribute in OWN_LENGTH.findall(source_of(method))[:1]:
+                own = self.model
+                for part in attribute.split("."):
+                    own = getattr(own, part, None)
+                if isinstance(own, int) and own != self.length:
+                    place = f"{type(self.model).__name__}.{name}"
+                    self.report.warn(
+                        f"Runs took {self.length} steps, but {place}() takes as many as `{attribute}` "
+                        f"says. Set simulation.steps to that, or name {place} in --model."
+                    )
 
     def _find_collectors(self) -> list[Collector]:
         if not callable(getattr(self.model, "metrics", None)):

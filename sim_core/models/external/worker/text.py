@@ -13,6 +13,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from . import opened
 from .protocol import Unusable, Values
 from .report import MAX_NESTED, Report, is_label
 
@@ -124,6 +125,10 @@ class ResultFile:
             raise Unusable(f"collect.file={pattern} must be relative, or runs would share the file")
         self.pattern, self.folder = pattern, Path.cwd()
         self.before = self._matches()
+        self.old_content = b""
+        if (self.folder / pattern).is_file():
+            with opened.unnoticed(), (self.folder / pattern).open("rb") as file:
+                self.old_content = file.read(MAX_BYTES)
 
     def _matches(self) -> set[tuple[str, int]]:
         return {(str(path), path.stat().st_mtime_ns) for path in self.folder.glob(self.pattern)}
@@ -145,10 +150,20 @@ class ResultFile:
         (path,) = written
         if path.stat().st_size > MAX_BYTES:
             raise Unusable(f"{key} is larger than {MAX_BYTES >> 20} MiB: write a summary")
+        if not self._may_be_extended(path):
+            opened.note_output(path)
         try:
             return parse_file(path.read_bytes(), path.suffix.lower(), report)
         except (ValueError, csv.Error) as error:
             raise Unusable(f"{key} cannot be read: {error}") from error
+
+    def _may_be_extended(self, path: Path) -> bool:
+        """Return whether the file may still have the user's earlier rows, which makes it an input."""
+        if str(path) not in dict(self.before):
+            return False
+        with opened.unnoticed():
+            content = path.read_bytes()
+        return content.startswith(self.old_content) and content != self.old_content
 
 
 def parse_file(content: bytes, suffix: str, report: Report) -> Any:

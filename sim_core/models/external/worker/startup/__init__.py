@@ -1,0 +1,1 @@
+"""On the import path of each Python that a run starts, so that its files are noticed too."""

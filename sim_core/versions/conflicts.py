@@ -1,0 +1,65 @@
+"""Notice where a run's files conflict with those of other runs, or of the user."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator
+from pathlib import Path
+
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.user_folders import private_folder
+from quorumlab.sim_core.versions.checkout import Checkout
+from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
+from quorumlab.sim_core.versions.manifest import Opened, size_and_time
+
+
+def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[str]:
+    """Yield a warning for each earlier output that a run looked for, and went on without."""
+    for path in sorted(opened.absent):
+        is_hidden = os.path.relpath(path, checkout.root) in checkout.version.outputs
+        if is_hidden and checkout.original(path).is_file():
+            name = os.path.relpath(path, checkout.cwd)
+            yield (
+                f"The model did not find {name}, because runs do not see what earlier runs wrote. "
+                f"To read it, set inputs=[{name}]"
+            )
+
+
+def collisions(checkout: Checkout, opened: Opened, began_ns: int) -> Iterator[str]:
+    """Yield a warning for each shared file whose last writer ended while this run was running."""
+    for path in sorted(map(Path, opened.written.keys() - opened.appended.keys())):
+        if path.is_file() and not checkout.is_private(path):
+            last_end = _mark(str(path.resolve()))
+            try:
+                last_end.touch(exist_ok=False)
+            except FileExistsError:
+                if last_end.stat().st_mtime_ns > began_ns:
+                    yield (
+                        f"Runs wrote {checkout.original(path)} at the same time. If they read it "
+                        "too, their results are mixed up: give each run's file its own name, or "
+                        "run again with executor=inline fresh=true"
+                    )
+                last_end.touch()
+
+
+def replaces_unseen(checkout: Checkout, opened: Opened, path: Path) -> bool:
+    """Return whether a run's file takes the place of content that the model would have looked at.
+
+    Started by hand, it might have kept that content. What runs of this version left does not count.
+    """
+    if not opened.has_looked_for(path):
+        return False
+    original, version = checkout.original(path), checkout.version
+    _mark(version.id, str(original), fingerprint(path)).touch()
+    if opened.read.get(str(path)) == size_and_time(original):
+        return False
+    content, frozen = fingerprint(original), version.files.get(checkout.covered.get(str(path), ""))
+    is_seen = content == MISSING or (frozen is not None and content == frozen.meaning)
+    return not is_seen and not _mark(version.id, str(original), content).exists()
+
+
+def _mark(*key: str) -> Path:
+    """Return the place of an empty file by which the processes of a machine tell each other."""
+    folder = private_folder() / "written"
+    folder.mkdir(exist_ok=True)
+    return folder / content_hash(list(key))
