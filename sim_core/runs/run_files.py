@@ -46,10 +46,16 @@ class RunFiles:
         return {str(path.relative_to(folder)): path for path in found if not path.is_symlink()}
 
     def written_by_several(self, runs: Iterable[RunRow]) -> list[str]:
-        """Return the paths that more than one run has written."""
+        """Return the paths that more than one run has written, other than by appending."""
         if not self.folder.exists():
             return []
-        counts = Counter(name for run in runs for name in self.paths(run.run_key, run.horizon))
+        counts = Counter(
+            name
+            for run in runs
+            for name in self.paths(run.run_key, run.horizon)
+            if name.removeprefix(f"{WRITTEN}/").replace("_parent_", "..")
+            not in run.details.get("appended", ())
+        )
         shared = [name for name, n in counts.items() if n > 1 and name.startswith(f"{WRITTEN}/")]
         return [name.removeprefix(f"{WRITTEN}/") for name in shared]
 

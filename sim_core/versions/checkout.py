@@ -10,6 +10,7 @@ import time
 import weakref
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from functools import cached_property
 from itertools import islice
 from pathlib import Path
 
@@ -94,6 +95,31 @@ class Checkout:
         stamp = self._stamps.get(str(path))
         return 0 if stamp is None else stamp[1]
 
+    def keeps_beginning(self, path: Path) -> bool:
+        """Return whether a file still starts with what it had when the run began."""
+        size, file = self.first_size(path), self.version.files.get(self.covered.get(str(path), ""))
+        if not size or path in self._from_import or not self.original(path).is_file():
+            return True
+        with path.open("rb") as now, self.original(path).open("rb") as live:
+            first = self._store.content(file.sha256) if file and file.is_copied else live.read(size)
+            return now.read(size) == first
+
+    def is_overwritten_unread(self, path: Path) -> bool:
+        """Return whether a changed file owes nothing to its old content. Ask before reading it."""
+        found = path.stat()
+        if found.st_atime_ns != LONG_AGO_NS or not self._records_reading:
+            return False
+        return found.st_size <= self.first_size(path) or not self.keeps_beginning(path)
+
+    @cached_property
+    def _records_reading(self) -> bool:
+        """Whether the file system keeps access times, which show the reading of any program."""
+        with tempfile.TemporaryFile(dir=self.top, buffering=0) as file:
+            file.write(b"x")
+            os.utime(file.fileno(), ns=(LONG_AGO_NS, time.time_ns()))
+            os.pread(file.fileno(), 1, 0)
+            return os.fstat(file.fileno()).st_atime_ns != LONG_AGO_NS
+
     def settle(self) -> None:
         """Let every run start with what importing the model has written."""
         self._from_import |= {path: path.read_bytes() for path in self.changes()}
@@ -137,7 +163,7 @@ class Checkout:
         elif file is not None and file.is_copied:
             path.write_bytes(self._store.content(file.sha256))
             path.chmod(0o755 if file.is_executable else 0o644)
-            os.utime(path, ns=(file.modified_ns, file.modified_ns))
+            os.utime(path, ns=(LONG_AGO_NS, file.modified_ns))
         elif os.path.lexists(path) or not os.path.lexists(original):
             return
         elif (is_inside or path.parent == self.cwd) and self._may_copy(original):
@@ -145,6 +171,7 @@ class Checkout:
             self._live_copies.add(original)
             if file is not None and fingerprint(path) != file.meaning:
                 self.differing.add(path)
+            os.utime(path, ns=(LONG_AGO_NS, path.stat().st_mtime_ns))
         else:
             path.symlink_to(original)
 

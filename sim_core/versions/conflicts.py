@@ -47,7 +47,7 @@ def replaces_unseen(checkout: Checkout, opened: Opened, path: Path) -> bool:
 
     Started by hand, it might have kept that content. What runs of this version left does not count.
     """
-    if not opened.has_looked_for(path):
+    if not opened.has_looked_for(path) and str(path) not in opened.appended:
         return False
     original, version = checkout.original(path), checkout.version
     _mark(version.id, str(original), fingerprint(path)).touch()

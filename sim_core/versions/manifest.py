@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -32,7 +32,7 @@ class Opened:
     """The files that a model's Python opened, by absolute path."""
 
     read: Mapping[str, list[int] | None] = field(default_factory=dict)
-    """Read before they were written, with their size and time then. None if missing."""
+    """Read before they were written, with their size and time then."""
     written: Mapping[str, str] = field(default_factory=dict)
     """With `a` if they were appended to, otherwise `w`."""
     appended: Mapping[str, int] = field(default_factory=dict)
@@ -45,8 +45,7 @@ class Opened:
     @property
     def absent(self) -> set[Path]:
         """The paths that it neither found nor made."""
-        unread = (path for path, stamp in self.read.items() if stamp is None)
-        wanted = {*self.missed, *unread} - self.written.keys()
+        wanted = {*self.missed} - self.written.keys()
         return {Path(path) for path in wanted if not os.path.lexists(path)}
 
     def has_looked_for(self, path: Path) -> bool:
@@ -157,8 +156,17 @@ class RunInputs:
             ),
         ]
 
-    def record_files(self, opened: Opened, changes: Iterable[Path], record: WrittenFiles) -> None:
-        """Record what the run read and wrote in the project, after its outputs were copied there."""
+    def record_files(
+        self,
+        opened: Opened,
+        changes: Iterable[Path],
+        record: WrittenFiles,
+        unread: Collection[Path] = (),
+    ) -> None:
+        """Record what the run read and wrote in the project, after its outputs were copied there.
+
+        `unread` has the files of the copy that were overwritten, and that no program has read.
+        """
         checkout, files = self._checkout, self._checkout.version.files
         for text in opened.read.keys() & checkout.covered.keys():  # most of them, so without paths
             record.add_input(checkout.covered[text])
@@ -171,12 +179,14 @@ class RunInputs:
             if not path.is_relative_to(self._root):
                 continue
             name = str(path.relative_to(self._root))
-            was_maybe_read = path not in modes or path.suffix in READ_UNOBSERVED
+            is_observed = path in modes and path.suffix not in READ_UNOBSERVED
+            was_maybe_read = not is_observed and checkout.mirrored(path) not in unread
             if path in read:
                 record.add_input(name)
             elif not (name in files and was_maybe_read) and (found := fingerprint(path)) != MISSING:
                 # What a run overwrites unread stays an output when the user runs the model by hand.
-                content = ANY_CONTENT if modes.get(path) == "a" or name in files else found
+                is_any = modes.get(path) == "a" or (name in files and path in modes)
+                content = ANY_CONTENT if is_any else found
                 was = files[name].meaning if name in files else checkout.version.outputs.get(name)
                 record.add_output(name, content, was)
 

@@ -127,26 +127,27 @@ class RunFolder:
         self.manifest |= self._inputs.manifest(opened, ())
         if self._delivers:
             for path, size in opened.appended.items():
-                if self._checkout.is_private(Path(path)):
+                if self._checkout.is_private(Path(path)) and self._is_extended(Path(path)):
                     self._append(Path(path), size)
             self._inputs.record_files(opened, (), self._host.written)
 
     def at_end(self, opened: Opened) -> tuple[dict[str, Path], list[str]]:
         """Copy the run's files to the project. Return them by name, and warnings about its inputs."""
         changes = self._checkout.changes()
+        unread = set(filter(self._checkout.is_overwritten_unread, changes))
         self.manifest |= self._inputs.manifest(opened, changes)
         warnings = self._inputs.warnings(self.manifest)
         warnings += missed_outputs(self._checkout, opened)
         warnings += collisions(self._checkout, opened, self._began_ns)
         if self._delivers:
             for path in changes:
-                if str(path) in opened.appended:
+                if str(path) in opened.appended and self._is_extended(path):
                     self._append(path, path.stat().st_size)
                 else:
                     if replaces_unseen(self._checkout, opened, path):
                         warnings.append(self._set_aside(self._checkout.original(path)))
                     deliver(path, self._checkout.original(path))
-            self._inputs.record_files(opened, changes, self._host.written)
+            self._inputs.record_files(opened, changes, self._host.written, unread)
         return {os.path.relpath(path, self._checkout.cwd): path for path in changes}, warnings
 
     def _set_aside(self, original: Path) -> str:
@@ -156,6 +157,11 @@ class RunFolder:
             f"Runs replaced files like {re.sub('[0-9]+', '*', original.name)} without seeing what you or earlier runs had put there. "
             "That content is kept in replaced/ in the workspace."
         )
+
+    def _is_extended(self, path: Path) -> bool:
+        """Return whether the run has added to a file, and not removed it first."""
+        is_begun = os.path.relpath(path, self._checkout.cwd) in self.appended
+        return is_begun or self._checkout.keeps_beginning(path)
 
     def _append(self, path: Path, size: int) -> None:
         name = os.path.relpath(path, self._checkout.cwd)

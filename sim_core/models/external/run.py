@@ -186,6 +186,8 @@ class ExternalRun:
         details: Values = {"seed": self._seed}
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest
+        if self._folder.appended:
+            details["appended"] = sorted(self._folder.appended)
         files, too_large = files_to_keep(
             self._process.printed(MAX_PRINTED_BYTES), done["tables"], written
         )

@@ -22,7 +22,9 @@ from .stepping import RUN_METHODS, AgentPyDriver, Driver, reporters_of
 SETUP_METHODS = ("setup", "initialize", "initialise")
 MORE_THAN_STEPS = re.compile(r"self\.(?!step\(|run_for\(|run_until\(|running\b)\w+(\(| [-+*]?= )")
 
-OWN_END = re.compile(r"^ *(?:while .*self\.\w|if .*self\..*:\s+(?:break|return)\b)", re.MULTILINE)
+OWN_END = re.compile(
+    r"^ *(?:while [^:\n]*self\.\w|if .*self\..*:\s+(?:break|return)\b)", re.MULTILINE
+)
 
 
 class Finished(NamedTuple):

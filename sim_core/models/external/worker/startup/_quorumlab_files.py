@@ -100,7 +100,10 @@ class Watch:
             return
         access, is_new = flags & os.O_ACCMODE, flags & os.O_CREAT and not found
         if access != os.O_WRONLY and not is_new and not flags & os.O_TRUNC:
-            self.note(READ, path, [found.st_size, found.st_mtime_ns] if found else None)
+            if found:
+                self.note(READ, path, [found.st_size, found.st_mtime_ns])
+            else:
+                self.note(MISS, path)
         if access != os.O_RDONLY:
             kind = APPEND if flags & os.O_APPEND else WRITE if flags & os.O_TRUNC else UPDATE
             self.note(kind, path)

@@ -1,0 +1,33 @@
+"""A model that has its own idea of when a run ends is not stepped past that without a word."""
+
+import pytest
+
+from tests.inline import own_environment
+from tests.projects import run, write
+
+MODEL = """
+    class Model:
+        days, day, running = 7, 0, True
+        def step(self): self.day += 1
+        def metrics(self): return self.day
+        {}
+"""
+RUN = "def run(self):\n            {}: self.step()"
+
+
+@pytest.mark.parametrize(
+    ("code", "steps", "expected"),
+    [
+        (RUN.format("for _ in range(self.days)"), 9, "as many as `days`"),
+        (RUN.format("for _ in range(self.days)"), 7, None),
+        (RUN.format("while self.day < 7"), 9, "decides when a run ends"),
+        (RUN.format("while self.running"), 9, None),
+        ("done = property(lambda self: self.day >= 7)", 9, "after `done` was true"),
+    ],
+)
+def test_own_end_is_named(tmp_path, monkeypatch, code, steps, expected):
+    monkeypatch.chdir(tmp_path)
+    write({"m.py": MODEL.format(code)})
+    with own_environment():
+        found = run("m.py:Model", f"simulation.steps={steps}").findings.warnings
+    assert [expected in text for text in found] == [True] * bool(expected)
