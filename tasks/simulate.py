@@ -79,7 +79,7 @@ def simulate(
             current = next_round(session, current, search, n_executed)
     remove_garbage(session.ledger, session.checkpoints, session.name)
     if dispatcher is not None:
-        _warn_of_overwritten_files(session, rows)
+        _warn_of_overwritten_files(session)
     return dispatcher.effort() if dispatcher else Effort()
 
 
@@ -103,8 +103,9 @@ def _with_check(specs: list[RunSpec]) -> list[RunSpec]:
     return [replace(spec, is_checked=True) if spec is chosen else spec for spec in specs]
 
 
-def _warn_of_overwritten_files(session: Session, rows: Sequence[RunRow]) -> None:
+def _warn_of_overwritten_files(session: Session) -> None:
     files = RunFiles(session.workspace.folder)
+    rows = session.ledger.runs_of(session.name) if files.folder.exists() else []
     if shared := files.written_by_several(rows):
         session.warn(
             f"Several runs wrote {listed(shared)}, so your folder has only the last one's. "

@@ -74,7 +74,9 @@ def _conflicts(existing: Experiment, plan: Plan, config: ExperimentConfig) -> li
     before, points = stored_points(existing)
     conflicts = []
     if files := changed_files(config.workspace, existing.config, config.model_dump()):
-        conflicts.append(f"its runs differ in code or data ({listed(files)})")
+        are_added = all(file.endswith(" added") for file in files)
+        advice = "; if the model does not use a file, list it in ignore=[...]" * are_added
+        conflicts.append(f"its runs differ in code or data ({listed(files)}{advice})")
     if existing.environment.get("model_version") != load_model(config.model).version():
         conflicts.append("the code of the model has changed")
     if before.experiment.seed != config.experiment.seed:

@@ -47,8 +47,6 @@ class RunFiles:
 
     def written_by_several(self, runs: Iterable[RunRow]) -> list[str]:
         """Return the paths that more than one run has written, other than by appending."""
-        if not self.folder.exists():
-            return []
         counts = Counter(
             name
             for run in runs

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import os
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -54,6 +55,8 @@ def install() -> None:
         folders = filter(None, (f"{WORKER}/startup", os.environ.get("PYTHONPATH")))
         os.environ["PYTHONPATH"] = os.pathsep.join(folders)
     _watch.install()
+    if accessor := getattr(sys.modules["pathlib"], "_NormalAccessor", None):  # before Python 3.11
+        accessor.stat = os.stat
 
 
 def begin() -> None:
@@ -64,7 +67,9 @@ def begin() -> None:
 
 def forget() -> None:
     """Forget the files of earlier runs."""
-    for files in (_read, written, *_searched.values()):
+    _read.clear()
+    written.clear()
+    for files in _searched.values():
         files.clear()
 
 

@@ -156,7 +156,7 @@ def test_shared_file_gets_a_warning_only_if_runs_overlap():
     write({"m.sh": f"{meet}; echo result: 1 | dd of=out/r conv=notrunc"})
     Path("out").mkdir()
     shared = ("sh m.sh {seed}", TWO, "ignore=[out/]", "collect.file=out/r", "limits.max_seconds=60")
-    assert "at the same time" in warnings(*shared, "executor=processes", "executor.workers=2")
+    assert "at the same time" in warnings(*shared, "executor=processes", "executor.num_cpus=2")
     assert "at the same time" not in warnings(*shared, "fresh=true")
 
 
@@ -165,6 +165,14 @@ def test_script_keeps_its_own_modules_and_startup_code(monkeypatch, tmp_path):
     write({"../site/sitecustomize.py": "import sys; sys.b = 2"})
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site"))
     assert results(SCRIPT) == ([3], 0)
+
+
+def test_refusal_for_an_added_file_says_how_to_go_on():
+    model("return 1")
+    results(FUNCTION, "experiment.name=a")
+    write({"results.csv": ""})
+    assert "ignore=[...]" in command(FUNCTION, "experiment.name=a").err
+    assert results(FUNCTION, "experiment.name=a", "ignore=[results.csv]") == ([1], 1)
 
 
 def test_file_of_tee_counts_as_redirected_output():
