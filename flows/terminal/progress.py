@@ -7,7 +7,7 @@ import shutil
 import sys
 import threading
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -42,8 +42,11 @@ from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import mean_cell
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.config.design import SampledDesign, UntilConfig
-from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.errors import ServiceUnavailable, UserError
 from quorumlab.sim_core.escaping import for_terminal
+from quorumlab.sim_core.messages import expect_known
+from quorumlab.sim_core.metrics.expressions import parse_expression
+from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.execution.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
@@ -159,6 +162,8 @@ class Terminal(ProgressListener):
                 self.console.print(table)
         for text in outcome.findings.warnings:
             self.warn(text)
+        for text in _unreported(outcome, session):
+            self.warn(text)
         for line in _notes(outcome, session):
             self.console.print(line, highlight=False)
         places = _places(outcome, session)
@@ -177,13 +182,29 @@ class Terminal(ProgressListener):
             self.console.print(f"next: [bold]{command}[/]", highlight=False, soft_wrap=True)
 
 
+def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:
+    """Yield a warning for each metric that the user has described and no run has reported."""
+    reported = metric_names(outcome.findings.records)
+    described = getattr(session.config, "metrics", None)
+    if reported and isinstance(described, dict):
+        for name in described:
+            if stored_name(name) not in reported and parse_expression(name, reported) is None:
+                try:
+                    expect_known("metric", [name], reported, "metrics")
+                except UserError as error:
+                    yield str(error)
+
+
 def _show_answer(report: Report, console: Console) -> None:
     if report.rankings:
         console.print("\n[bold]Which point is best?[/]")
         show_rankings(report, console)
     if (rest := report.beside_rankings).comparisons:
         pairs = f", in {report.pairs}" if rest.saved else ""
-        console.print(f"\n[bold]Compared with {escape(report.baseline)}[/]{pairs}:")
+        subject = (
+            "Compared" if rest.comparisons == report.comparisons else "Other metrics, compared"
+        )
+        console.print(f"\n[bold]{subject} with {escape(report.baseline)}[/]{pairs}:")
         show_verdicts(rest, console, MAX_VERDICTS)
         if not report.rankings and report.n_points >= MIN_POINTS:
             console.print(

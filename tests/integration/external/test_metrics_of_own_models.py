@@ -62,6 +62,13 @@ def test_declared_metrics_change_the_wording_and_no_run():
     assert "traffic" not in worded
 
 
+def test_mistyped_declaration_gets_a_warning_and_verdicts_say_what_they_cover():
+    shown = run("shop", "a", "parameters.speed=1,2,3", "metrics.wait=lower", "metrics.cots=lower")
+    assert "metrics: no metric 'cots': did you mean cost" in shown
+    assert "no metric 'wait'" not in shown
+    assert "Other metrics, compared with speed-1" in shown
+
+
 def test_compare_refuses_two_versions_of_a_program_but_not_two_programs():
     run("shop", "a")
     Path("m.py").write_text(MODELS.replace("500", "50"))
