@@ -63,7 +63,9 @@ def test_declared_metrics_change_the_wording_and_no_run():
 
 
 def test_mistyped_declaration_gets_a_warning_and_verdicts_say_what_they_cover():
-    shown = run("shop", "a", "parameters.speed=1,2,3", "metrics.wait=lower", "metrics.cots=lower")
+    shown = run(
+        "shop", "a", "parameters.speed=1,2,3,4,5,6", "metrics.wait=lower", "metrics.cots=lower"
+    )
     assert "metrics: no metric 'cots': did you mean cost" in shown
     assert "no metric 'wait'" not in shown
     assert "Other metrics, compared with speed-1" in shown

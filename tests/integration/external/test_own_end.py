@@ -23,6 +23,10 @@ RUN = "def run(self):\n            {}: self.step()"
         (RUN.format("while self.day < 7"), 9, "decides when a run ends"),
         (RUN.format("while self.running"), 9, None),
         ("done = property(lambda self: self.day >= 7)", 9, "after `done` was true"),
+        ("def step(self): self.day += 1; return self.day < 7", 9, "had returned False"),
+        ("def step(self): self.day += 1; return self.day >= 7", 9, "had returned True"),
+        ("def step(self): self.day += 1; return self.day < 7", 7, None),
+        ("def metrics(self): import random; return random.random()", 3, "draws random numbers"),
     ],
 )
 def test_own_end_is_named(tmp_path, monkeypatch, code, steps, expected):

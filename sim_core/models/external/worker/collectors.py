@@ -20,6 +20,7 @@ from typing import Any
 from .hooks import before_call, when_imported
 from .protocol import WORKER, Values
 from .report import Report, summarise
+from .seeds import state_of
 from .source import Position, position_of
 
 POSITION = "_quorumlab_position"
@@ -81,14 +82,26 @@ def newest(collector: Any) -> Values:
     return values
 
 
+def _generators(model: Any) -> tuple[list[Any], list[Any]]:
+    """Return the generators of `random` that a model may use, and its bit generators of NumPy."""
+    held = [getattr(model, "random", None), *getattr(model, "__dict__", {}).values()]
+    plain = [random, *(each for each in held if type(each) is random.Random)]
+    return plain, [each.bit_generator for each in held if hasattr(type(each), "bit_generator")]
+
+
+def random_state(model: Any) -> list[object]:
+    """Return a value that changes whenever a model draws a random number."""
+    plain, bits = _generators(model)
+    of_numpy = state_of("numpy.random") if "numpy.random" in sys.modules else None
+    return [of_numpy, *(each.getstate() for each in plain), *(repr(each.state) for each in bits)]
+
+
 @contextmanager
 def undisturbed(model: Any) -> Iterator[None]:
     """Undo what a block draws from a model's generators, and what it assigns to its attributes."""
     own = getattr(model, "__dict__", {})
     attributes, numpy = dict(own), sys.modules.get("numpy.random")
-    held = [getattr(model, "random", None), *own.values()]
-    plain: list[Any] = [random, *(each for each in held if type(each) is random.Random)]
-    bits = [each.bit_generator for each in held if hasattr(type(each), "bit_generator")]
+    plain, bits = _generators(model)
     states, bit_states = [each.getstate() for each in plain], [each.state for each in bits]
     numpy_state = numpy.get_state() if numpy else None
     try:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from .attributes import all_attributes, named_attributes
-from .collectors import Collector, collectors_of, undisturbed
+from .collectors import Collector, collectors_of, random_state, undisturbed
 from .hooks import is_from
 from .protocol import NeedsWrapper, Values
 from .report import Report, summarise
@@ -20,6 +20,11 @@ FROM_ATTRIBUTES = (
 ONLY_AGENTS = (
     "The only metric is the number of agents. Add a DataCollector to the model, "
     "or name its results with collect.attributes=[NAME,...]."
+)
+DRAWS_CHECKED_EVERY = 20
+DRAWING_METRICS = (
+    "metrics() draws random numbers and is called after every step, so results differ from those "
+    "of a loop that calls it only at the end. Give it a generator of its own."
 )
 RUN_METHODS = ("run", "run_model", "simulate", "run_simulation")
 OWN_LENGTH = re.compile(r"\brange\((?:\d, *)?self\.([\w.]+)(?: *\+ *1)?\)")
@@ -44,6 +49,8 @@ class Driver:
         """Steps that the model has taken."""
         self.collectors: list[Collector] = []
         self.returned: Mapping[str, Any] = {}
+        self.signals: list[bool] = []
+        """The different truth values that `step()` has returned, in order."""
         self.reported: Values | None = None
         """What `metrics()` and the named attributes gave after the last step."""
 
@@ -54,6 +61,11 @@ class Driver:
 
     def step(self) -> Values:
         """Take one step and return its metrics."""
+        if len(self.signals) > 1:
+            self.report.warn(
+                f"The model took steps after step() had returned {self.signals[1]}. "
+                "If that means the end, set `running` to false."
+            )
         for name in END_FLAGS:
             if self._has_flag(name):
                 self.report.warn(
@@ -70,6 +82,8 @@ class Driver:
         else:
             returned = self.model.step()
             self.returned = returned if isinstance(returned, Mapping) else {}
+            if _is_bool(returned) and returned not in self.signals:
+                self.signals.append(bool(returned))
         self.length += 1
         self.reported = self._reported()
         return self._metrics({each.name: each.after_step() for each in self._find_collectors()})
@@ -90,7 +104,7 @@ class Driver:
             value = getattr(self.model, name, None)
         except Exception:  # noqa: BLE001 - a property that the model never asks in this state
             return False
-        return type(value).__name__ in ("bool", "bool_") and bool(value)
+        return _is_bool(value) and bool(value)
 
     def _expect_own_length(self) -> None:
         """Warn if a loop such as `for _ in range(self.days)` would take another number of steps."""
@@ -121,7 +135,11 @@ class Driver:
     def _reported(self) -> Values:
         own, values = getattr(self.model, "metrics", None), {}
         if callable(own):
+            is_checked = self.length % DRAWS_CHECKED_EVERY == 2  # the first call may import NumPy
+            before = random_state(self.model) if is_checked else None
             returned = own()
+            if is_checked and random_state(self.model) != before:
+                self.report.warn(DRAWING_METRICS)
             values = self.report.flatten(returned)
             if not values:
                 raise NeedsWrapper(
@@ -153,6 +171,10 @@ class Driver:
         if hasattr(getattr(self.model, "agents", None), "__len__"):
             metrics["agents"] = float(len(self.model.agents))
         return metrics
+
+
+def _is_bool(value: Any) -> bool:
+    return type(value).__name__ in ("bool", "bool_")
 
 
 def _drives(simulator: Any, model: Any) -> bool:
