@@ -18,6 +18,7 @@ from quorumlab.sim_core.analysis.comparison.explanations import (
     ComparisonTable,
     comparison_tables,
     explanations,
+    leading_rankings,
     limits,
     others,
     ranking_rows,
@@ -91,11 +92,13 @@ def _show_comparisons(report: Report, console: Console, title: str) -> None:
 
 
 def show_rankings(report: Report, console: Console) -> None:
-    """Print which points can be the best in each metric, and what the factors do to the first."""
+    """Print which points can be the best in the leading metrics, and what the factors do to the first."""
     if not report.rankings:
         return
     first = report.rankings[0]
-    lines = _sentences((ranking, ranking.lead, "bold") for ranking in report.rankings)
+    leading, more = leading_rankings(report)
+    lines = _sentences((ranking, ranking.lead, "bold") for ranking in leading)
+    lines += map(for_terminal, more)
     prefix = f"{first.metric}: " if len(report.rankings) > 1 else ""
     lines += [for_terminal(prefix + text) for text in effect_sentences(first.effects)]
     console.print(_bullets(lines))

@@ -15,6 +15,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     percent,
     plain,
     probability,
+    some,
     with_interval,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
@@ -31,6 +32,7 @@ from quorumlab.sim_core.analysis.events import are_many
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""
 MAX_OTHERS = 3
+MAX_RANKINGS = 3
 POINTS_BY_POINT = 4
 """Up to this many points get a table each. With more, each metric gets one."""
 
@@ -212,6 +214,20 @@ def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
     return rows
 
 
+def leading_rankings(report: Report) -> tuple[list[Ranking], list[str]]:
+    """Return the few rankings that get a sentence, and lines that name the other metrics."""
+    if len(report.rankings) <= MAX_RANKINGS:
+        return list(report.rankings), []
+    first, *rest = report.rankings
+    telling = [first, *(r for r in rest if len(r.best) < len(r.standings))]
+    groups = {
+        "some points are also ruled out by": telling[MAX_RANKINGS:],
+        "no point is ruled out by": [r for r in rest if len(r.best) == len(r.standings)],
+    }
+    lines = [f"{text} {some([r.metric for r in own])}" for text, own in groups.items() if own]
+    return telling[:MAX_RANKINGS], lines
+
+
 def heading(report: Report) -> str:
     """Return a heading for the `summary`."""
     return "Which point is best?" if report.rankings else f"Compared with {report.baseline}"
@@ -219,7 +235,8 @@ def heading(report: Report) -> str:
 
 def summary(report: Report, limit: int) -> list[str]:
     """Return the most important sentences of a report, the answer first."""
-    lines = [ranking.sentence for ranking in report.rankings]
+    leading, more = leading_rankings(report)
+    lines = [*(ranking.sentence for ranking in leading), *more]
     for ranking in report.rankings[:1]:
         lines += [f"{ranking.metric}: {text}" for text in effect_sentences(ranking.effects)]
     rest = report.beside_rankings

@@ -83,7 +83,8 @@ class Ranking:
         value = f"{self.means[0]} {self.meaning.unit}".rstrip()
         is_partial = any(s.n_missing for s in self.standings) and not self.standings[0].n_missing
         among = " among the points with all values" if is_partial else ""
-        return f"{self.standings[0].label} has the {most} mean {self.metric} ({value}){among}"
+        verb = "shares" if self.standings[0].mean == self.standings[1].mean else "has"
+        return f"{self.standings[0].label} {verb} the {most} mean {self.metric} ({value}){among}"
 
     @property
     def sentence(self) -> str:

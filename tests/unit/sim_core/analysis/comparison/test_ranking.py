@@ -8,6 +8,7 @@ import pandas as pd
 import pytest
 from scipy import stats
 
+from quorumlab.sim_core.analysis.comparison.explanations import summary
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from tests.run_records import record, records
 
@@ -65,6 +66,23 @@ def test_ranking_without_a_test_rules_nothing_out(n, reason):
 def test_point_with_few_lucky_seeds_does_not_lead():
     luck = np.arange(20.0)
     assert ranking_of({"few": luck[:8] + 1, "best": luck, "last": luck + 2}).best == ["best"]
+
+
+def test_many_metrics_are_summed_up_after_the_first_three():
+    luck = np.arange(20.0)
+    runs = [
+        run
+        for k, x in enumerate("pqr")
+        for run in records(x, tie=luck, **dict.fromkeys("abcd", luck + k))
+    ]
+    report = compare(
+        runs, "pqr", Question(metrics=tuple(f"{m}:lower" for m in ("a", "tie", *"bcd")))
+    )
+    assert summary(report, 5)[3:] == [
+        "some points are also ruled out by d",
+        "no point is ruled out by tie",
+    ]
+    assert "shares the lowest mean" in report.rankings[1].sentence
 
 
 def effects_of(values, *, is_paired):
