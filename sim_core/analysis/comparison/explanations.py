@@ -240,4 +240,7 @@ def summary(report: Report, limit: int) -> list[str]:
     for ranking in report.rankings[:1]:
         lines += [f"{ranking.metric}: {text}" for text in effect_sentences(ranking.effects)]
     rest = report.beside_rankings
-    return [*lines, *(c.sentence for c in rest.findings), *others(rest.comparisons)][:limit]
+    metrics = list(dict.fromkeys(c.metric for c in rest.comparisons))
+    scope = f"in {some(metrics)}, against {report.baseline}: " if leading and metrics else ""
+    lines += [c.sentence for c in rest.findings]
+    return [*lines, *(scope + text for text in others(rest.comparisons))][:limit]

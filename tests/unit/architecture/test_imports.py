@@ -6,6 +6,7 @@ import ast
 from pathlib import Path
 
 from quorumlab.sim_core.models.network.identity import FOLDER
+from quorumlab.sim_core.models.network.pin import file_hashes
 
 SHARED = {"compat.plugins", "errors", "messages", "plugins", "schema", "simulation"}
 """Modules that the network may import besides its own: none of them computes anything."""
@@ -24,7 +25,8 @@ def imports_of(path: Path) -> set[str]:
 
 def test_network_imports_nothing_that_its_version_leaves_out() -> None:
     """Else a change there could change results without changing the keys of runs."""
-    allowed = {f"quorumlab.sim_core.{name}" for name in SHARED}
+    pinned = {Path(name).stem for name in file_hashes(FOLDER) if name.startswith("../")}
+    allowed = {f"quorumlab.sim_core.{name}" for name in SHARED | pinned}
     for path in FOLDER.rglob("*.py"):
         others = {n for n in imports_of(path) if not n.startswith("quorumlab.sim_core.network")}
         assert others <= allowed, path
