@@ -90,8 +90,12 @@ def plan_runs(
     if config.comparison.baseline is not None:
         baseline = current_label(config.comparison.baseline, labels)
         expect_known("point", [baseline], labels, "comparison.baseline")
-    place = {"workspace": config.workspace}  # a point from a form must not choose another
-    configs = tuple(config.with_settings(point.settings | place).model_part() for point in points)
+    for point in points:  # one from a form must not choose where files go
+        if str(point.settings.get("workspace", config.workspace)) != str(config.workspace):
+            raise ConfigurationError(
+                f"point {point.label}: workspace is the same for the whole experiment. Leave it out"
+            )
+    configs = tuple(config.with_settings(point.settings).model_part() for point in points)
     rule = dump_for_key(section, include={"until", "replicates"})
     key = experiment_key(configs, section.seed, rule)
     return Plan(

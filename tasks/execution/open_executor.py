@@ -57,7 +57,7 @@ def open_executor(
             if chosen.kind != config.kind and _min_nodes(config) > 1:
                 executor.reason = (
                     f"executor={config.kind} uses Ray from {_min_nodes(config):,} nodes"
-                    if size > 1 or config.kind != "auto"
+                    if size != 1 or config.kind != "auto"
                     else "chosen by executor=auto; for Ray, set executor=ray_local"
                 )
         yield executor
