@@ -25,11 +25,14 @@ SelectType=select/cons_tres
 SelectTypeParameters=CR_CPU_Memory
 SlurmdParameters=config_overrides
 SchedulerParameters=sched_interval=5
+TaskProlog={folder}/stagger
 MailProg=/bin/true
 NodeName=n1 NodeHostname={host} NodeAddr=127.0.0.1 Port=17001 CPUs=1 RealMemory=4000
 NodeName=n2 NodeHostname={host} NodeAddr=127.0.0.1 Port=17002 CPUs=1 RealMemory=4000
 PartitionName=all Nodes=ALL Default=YES
 """
+STAGGER = '#!/bin/sh\n[ "$SLURMD_NODENAME" = n1 ] || sleep 20\n'
+"""Nodes of Ray that start at the same moment on one machine choose the same name for their sockets."""
 DAEMONS = """
 ip link set lo up
 ip address add 127.0.0.2/8 dev lo  # with 127.0.0.1 alone, SLURM resolves no address
@@ -58,6 +61,8 @@ def slurm(folder):
     ):
         pytest.skip("needs root, and Debian's slurmctld, slurmd, slurm-client, munge and iproute2")
     (folder / "slurm.conf").write_text(SETTINGS.format(folder=folder, host=socket.gethostname()))
+    (folder / "stagger").write_text(STAGGER)
+    (folder / "stagger").chmod(0o755)
     environment = os.environ | PATIENT | {"SLURM_CONF": str(folder / "slurm.conf")}
     environment["PATH"] = os.pathsep.join([str(COMMAND.parent), environment["PATH"]])
     apart = [
