@@ -39,7 +39,7 @@ offer=(--num-cpus="$cpus")
 
 quorumlab ray start --head --port="$port" --num-cpus=0 --include-dashboard=false "${common[@]}" >/dev/null
 srun --ntasks="$SLURM_JOB_NUM_NODES" --cpus-per-task="$cpus" --kill-on-bad-exit=0 \
-    quorumlab ray start --block --address="$address" "${offer[@]}" "${common[@]}" >/dev/null &
+    quorumlab ray start --block --address="$address" "${offer[@]}" "${common[@]}" &>>"slurm-$SLURM_JOB_ID-ray.out" &
 
 # `resume` uses the stored model, whatever has been edited while the job was waiting.
 export RAY_ADDRESS=$address
