@@ -13,9 +13,10 @@ import math
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from rich.text import Text
+if TYPE_CHECKING:
+    from rich.text import Text
 
 MAX_FILE_NAME = 100
 MAX_MLFLOW_NAME = 230
@@ -38,6 +39,8 @@ def printable(text: str) -> str:
 
 def for_terminal(text: str, style: str = "") -> Text:
     """Return a text that Rich prints as it is, without markup and emoji codes."""
+    from rich.text import Text  # importing it draws from `random`
+
     return Text(printable(text), style)
 
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
+from functools import cached_property
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.cautions import (
@@ -46,6 +47,7 @@ from quorumlab.sim_core.analysis.results import (
 )
 from quorumlab.sim_core.analysis.selection import Race
 from quorumlab.sim_core.analysis.stopping import race_of
+from quorumlab.sim_core.compat import bootstrap
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.messages import expect_known
@@ -196,8 +198,19 @@ class Report:
                 "replicates_needed": c.replicates_needed,
                 "n_undefined": c.n_undefined,
                 "caution": c.caution or None,
+                **resampled,
             }
-            for c in self.comparisons
+            for c, resampled in zip(self.comparisons, self._resampled, strict=True)
+        ]
+
+    @cached_property
+    def _resampled(self) -> list[Mapping[str, float | None]]:
+        is_small = len(self.comparisons) <= bootstrap.MAX_COMPARISONS
+        return [
+            bootstrap.bootstrap_fields(s.values, s.baseline, self.alpha, is_paired=s.is_paired)
+            if is_small and s is not None
+            else bootstrap.UNDEFINED
+            for s in (c.sample for c in self.comparisons)
         ]
 
 
@@ -296,6 +309,7 @@ def _judged(
         verdict,
         meaning,
         caution,
+        part,
     )
 
 

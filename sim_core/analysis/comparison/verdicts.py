@@ -21,6 +21,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     probability,
     with_interval,
 )
+from quorumlab.sim_core.analysis.comparison.pairing import Sample
 from quorumlab.sim_core.simulation import Direction, Metric
 
 
@@ -110,6 +111,7 @@ class Comparison:
     meaning: Metric = field(default=Metric(), repr=False)
     caution: str = ""
     """What speaks against the verdict, or why there is none."""
+    sample: Sample | None = field(default=None, repr=False, compare=False)
 
     @property
     def is_finding(self) -> bool:

@@ -23,8 +23,6 @@ REMOVED = (
     "quorumlab laws",
     "profile --summary",
     "sim_core.contracts",
-    "bootstrap_low",
-    "bootstrap_high",
     "queues.publication",
     "queues.telemetry",
     "quorumlab_alerts_total",
