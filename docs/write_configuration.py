@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from omegaconf import OmegaConf
 
+from quorumlab.sim_core.models.external.settings import ExternalExperiment
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.network.settings import NetworkConfig
 
@@ -101,6 +102,7 @@ UNITS = {
     "auroc_every": "steps",
     "confirm": "runs per point",
     "count": "nodes",
+    "cpus": "CPUs",
     "detector.samples": "flows",
     "levels": "values",
     "lifetime": "steps",
@@ -134,16 +136,39 @@ def generated() -> str:
     """Return the generated part of the page."""
     schema = NetworkExperiment.model_json_schema()
     results, rest = [], []
+    del schema["properties"]["model"]  # each model's schema knows only its own name
     for name, field in schema["properties"].items():
         part = "\n\n".join(section(name, field, schema["$defs"]))
         (results if name in NetworkConfig.model_fields else rest).append(part)
     return "\n\n".join(
         [
-            "## Keys that affect results",
+            "## Your own model",
+            *own_model(),
+            "## The built-in model",
+            "These keys affect results.",
             *results,
             "## Execution, storage and analysis",
             *rest,
         ]
+    )
+
+
+def own_model() -> Iterator[str]:
+    """Yield the keys that only a user's model has, and its defaults for the shared ones."""
+    schema = ExternalExperiment.model_json_schema()
+    values: Any = OmegaConf.to_container(OmegaConf.load(CONF / "model" / "external.yaml"))
+    shared = NetworkExperiment.model_fields.keys() - {"metrics"}  # same name, another meaning
+    own = {name: field for name, field in schema["properties"].items() if name not in shared}
+    yield "[Adapt to your model](../guides/model-options.md) has examples."
+    rows = table("", schema | {"properties": own}, values, schema["$defs"])
+    yield "\n".join([HEAD, *map(str, rows)])
+    yield "These keys have other defaults than for the built-in model:"
+    text = (CONF / "model" / "external.yaml").read_text("utf-8")
+    found = re.findall(r"^(\w+):\n +(\w+): (\S+)(?: # (?:null: )?(.+))?$", text, flags=re.MULTILINE)
+    yield "\n".join(
+        f"- `{name}.{key}={value}`" + (f": {comment}" if comment else "")
+        for name, key, value, comment in found
+        if name in shared
     )
 
 
@@ -245,6 +270,7 @@ def table(prefix: str, shape: Schema, values: Any, definitions: Schema) -> Itera
 def row_of(key: str, field: Schema, default: str) -> Row:
     """Return the row of a field."""
     meaning = " ".join(field["description"].split())
+    meaning = re.sub(r"(?<=\d)\*\*(?=\d)", "^", meaning)  # Markdown would read bold text
     return Row(key, default, allowed(field), unit(key, field), meaning)
 
 
