@@ -63,5 +63,9 @@ def p_values(runs: Mapping[Key, Metrics], half: set[Key]) -> list[float | None]:
     """Return the corrected p of each main metric between half of the runs and the others."""
     one = {key: metrics for key, metrics in runs.items() if key in half}
     other = {key: metrics for key, metrics in runs.items() if key not in half}
-    parts = [sample(one, other, metric) for metric, meaning in METRICS.items() if meaning.is_main]
+    parts = [
+        sample(*({key: run[metric] for key, run in side.items()} for side in (one, other)))
+        for metric, meaning in METRICS.items()
+        if meaning.is_main
+    ]
     return holm([difference_of(p.values, p.baseline, is_paired=False).p for p in parts])
