@@ -19,6 +19,7 @@ from rich.table import Table
 
 from quorumlab.flows.commands.run import (
     launch_experiment,
+    resume_experiment,
     show_report,
     stored_config,
     stored_experiment,
@@ -130,7 +131,9 @@ def repair(found: Repair, folder: Path, console: Console) -> str:
         config, points = stored_experiment(folder, found.experiment)
         if found.action == "resume":
             refuse_unregistered(config, points)
-        launch_experiment(config, points, execute=found.action == "resume", console=console)
+            resume_experiment(folder, found.experiment, console)
+        else:
+            launch_experiment(config, points, execute=False, console=console)
     except RunFailed as error:
         return f"{DONE[found.action]}: {error}"
     except (UserError, ServiceUnavailable, LedgerFailed) as error:  # of this experiment alone

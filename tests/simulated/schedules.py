@@ -117,6 +117,9 @@ class Simulator:
             publish: {"add_mlflow_runs": lambda *_: None},
             reconcile: {
                 "launch_experiment": self._launch,
+                "resume_experiment": lambda folder, name, _: self._launch(
+                    *reconcile.stored_experiment(folder, name)
+                ),
                 "refuse_unregistered": lambda *_: None,
                 "_prefect_records": lambda _: [],
             },

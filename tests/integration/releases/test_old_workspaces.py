@@ -10,12 +10,15 @@ from statistics import mean
 import pandas as pd
 import pytest
 from mlflow import MlflowClient
+from rich.console import Console
 
 import quorumlab
+from quorumlab.flows.commands.reconcile import Repair, repair
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.mlflow_client import mlflow_client
 from tests.integration.releases.write_workspaces import ORIGIN
+from tests.projects import write
 
 MEASURED = {"steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds"}
 ALL = [f"{commit}-{db}" for commit in ("ab4ed16", "5c4aa13") for db in ("sqlite", "postgresql")]
@@ -84,6 +87,20 @@ def test_interrupted_model_of_a_user_is_not_mixed_with_new_runs(unpack):
     said = old.call("resume", "shop-halted")
     assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
     assert {run[0] for run in before}.isdisjoint(run[0] for run in stored(old, "shop-halted"))
+    results = quorumlab.load("shop-halted", workspace=old.folder)
+    expect_numbers(results.runs, old.expected["shop-halted"])
+
+
+def test_abandoned_model_of_a_user_is_resumed_by_reconcile(unpack):
+    old = unpack("5c4aa13-sqlite")
+    with opened(old.folder) as (_, ledger):
+        config = ledger.experiment("shop-halted").config
+        program = str(Path.cwd() / Path(config["program"]).name)
+        ledger.set_experiment("shop-halted", state="running", config=config | {"program": program})
+    write(
+        {"conf/model/shop.yaml": f"# @package _global_\ndefaults: [external]\nprogram: {program}"}
+    )
+    assert repair(Repair("shop-halted", "", "resume"), old.folder, Console(quiet=True)) == "resumed"
     results = quorumlab.load("shop-halted", workspace=old.folder)
     expect_numbers(results.runs, old.expected["shop-halted"])
 
