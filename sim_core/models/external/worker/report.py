@@ -112,14 +112,18 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
         yield path, None
         return
     for key, part in fields:
-        name = ".".join(map(str, key)) if isinstance(key, tuple) else str(key)
+        # Users' scripts know a number at the top level by its key as Python prints it.
+        is_nested = isinstance(key, tuple) and (bool(path) or number_of(part) is None)
+        name = ".".join(map(str, key)) if is_nested else str(key)
         yield from _leaves(part, (*path, name))
 
 
 def _is_tally(value: Any) -> bool:
-    """Return whether a value is a short pandas Series by category, as from `value_counts()`."""
+    """Return whether a value is a short pandas Series as from `value_counts()` or `quantile()`."""
     if not hasattr(type(value), "iloc") or value.ndim != 1 or len(value) > MAX_NESTED:
         return False
+    if value.index.dtype.kind == "f":
+        return bool(value.index.is_unique) and all(0 <= share <= 1 for share in value.index)
     return bool(value.index.dtype.kind in "ibO" and type(value.index).__name__ != "RangeIndex")
 
 

@@ -41,6 +41,12 @@ def test_counts_by_category_keep_their_names():
     assert Report().flatten(pd.Series([1, 1, 5]).value_counts()) == {"1": 2, "5": 1}
 
 
+def test_quantiles_and_pairs_keep_their_names():
+    assert Report().flatten(pd.Series([0, 4]).quantile([0.5, 0.75])) == {"0.5": 2, "0.75": 3}
+    assert Report().flatten({("a", 1): 2, "b": {("c", 3): 4}}) == {"('a', 1)": 2, "b.c.3": 4}
+    assert Report().flatten(pd.Series({0.5: 1, 7.5: 3}), has_series=True) == {"result": 3}
+
+
 def test_default_object_is_not_rebuilt_from_attributes_that_it_has_transformed():
     class Clinic:
         def __init__(self, rate=60, beds=1):
