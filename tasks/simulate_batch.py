@@ -181,12 +181,11 @@ class _Work:
         claim = self._claims[spec.run_key]
         with about_run(spec), self._session.telemetry.operations.timed("checkpoint.read"):
             start, checkpoint = load_checkpoint(
-                spec.model, claim, self._session.checkpoints, self._log
+                spec.model, claim, self._session.checkpoints, self._log, self._session.listener.warn
             )
-        if claim.checkpoints and checkpoint is None:
-            self._session.listener.warn(
-                f"run {spec.run_key[:12]} starts over: its checkpoints are missing, altered or not yours"
-            )
+        if checkpoint is None and 0 < claim.steps < spec.steps and spec.model.checks_seed:
+            # Such a model may ignore its seed, and new steps would not follow the stored ones.
+            self._claims[spec.run_key] = self._ledger.drop_steps(claim)
         self.done[spec.run_key] = Execution(resumed_from_step=start)
         profile = spec.profile if self._death is None else "off"
         return replace(spec, detail=claim.detail, profile=profile), checkpoint
@@ -240,7 +239,11 @@ class _Work:
 
 
 def load_checkpoint(
-    model: Model, claim: Claim, folder: CheckpointFolder, log: Log
+    model: Model,
+    claim: Claim,
+    folder: CheckpointFolder,
+    log: Log,
+    warn: Callable[[str], None] = lambda _: None,
 ) -> tuple[int, bytes | None]:
     """Return step and bytes of a run's newest checkpoint that is whole; step 0 and None without."""
     for stored in claim.checkpoints:
@@ -251,7 +254,8 @@ def load_checkpoint(
             return step, content
         except CheckpointMismatch as error:
             if stored is claim.checkpoints[-1]:
-                log.warning("%s; the run is simulated again from step 0, and its rows stay", error)
+                log.warning("%s; the run is simulated again from step 0", error)
+                warn(f"run {claim.run_key[:12]} starts over: {error}")
             else:
                 log.warning("%s; the one before it is used", error)
     return 0, None

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -154,6 +154,27 @@ class Ledger(ExperimentTables):
         claims, old = self.write(write)
         self._remove(old)
         return claims
+
+    def drop_steps(self, claim: Claim) -> Claim:
+        """Delete the steps of a claimed run, unless a result rests on them. Return the claim as it is then.
+
+        Raises:
+            OwnershipLost: another driver has claimed the run.
+        """
+
+        def write(connection: Connection) -> tuple[Claim, list[str]]:
+            row = _locked(connection, [claim.run_key])[claim.run_key]
+            if row["epoch"] != claim.epoch:
+                raise OwnershipLost(run=claim.run_key[:12])
+            if _summarised(connection, [claim.run]):
+                return claim, []
+            kept = {name: row[name] for name in ("epoch", "state", "tries", "claimed_at")}
+            old = erase_runs(connection, [claim.run], **kept)
+            return replace(claim, steps=0, checkpoints=()), old
+
+        now, old = self.write(write)
+        self._remove(old)
+        return now
 
     def commit(self, claim: Claim, segment: Segment) -> None:
         """Write a segment in one transaction, see `commit_all`.
