@@ -1,6 +1,6 @@
 # @package _global_
 # Your own model: quorumlab run --model FILE.py:NAME. To register a model for forms and schedules,
-# copy this file within this folder and set `program`; see docs/guides/your-own-model.md
+# run quorumlab init --model FILE.py:NAME; see docs/guides/project.md
 model: external
 
 program: null # FILE.py:NAME, MODULE:NAME, a command with {parameters}, or a program

@@ -225,6 +225,6 @@ def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:
                 if run.spec.run_key == run_key:
                     return run.spec
     raise UserError(
-        f"run {run_key[:12]} cannot be replayed: the code of the model or a data file has changed "
-        "since; check out the commit that summary.json names"
+        f"run {run_key[:12]} cannot be replayed: the code of the model, a data file or the way "
+        "quorumlab runs it has changed since; use the commit and packages that summary.json names"
     )

@@ -1,7 +1,6 @@
 """What default checkpoints cost a Mesa model: `python -m tests.benchmarks.checkpoints [SECONDS ...]`.
 
-Each time is of the first run in a new workspace, so it includes the proof of
-the first snapshot in a fresh process.
+Each time is of the first run in a new workspace. Use an idle machine.
 """
 
 import sys

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import sys
+import time
 import weakref
 from collections.abc import Callable
 from typing import Any
@@ -34,6 +35,8 @@ class Host:
         """Hashes of inputs beyond the version, as the driver and earlier runs saw them."""
         self.is_clean = True
         self.is_proved = False
+        self.start_seconds = 0.0
+        """How long the process took to import the model."""
         self.cannot_resume: str | None = None
         """Why the first checkpoint has failed its proof."""
         self._keeps_import = settings.isolation == "none"
@@ -49,7 +52,9 @@ class Host:
         if self._process is None or not self._process.is_usable():
             self._stop()
             self.checkout.reset()
+            began = time.monotonic()
             self._process, self.is_clean = self._start(), False
+            self.start_seconds = time.monotonic() - began
             self._stop = weakref.finalize(self, self._process.close)
             if self._keeps_import:
                 self.checkout.settle()

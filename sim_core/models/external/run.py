@@ -26,6 +26,8 @@ from quorumlab.sim_core.versions.manifest import Opened
 Values = dict[str, Any]
 PROGRAM_EVERY = 50
 """Default steps between the checkpoints of a program, which cannot time them."""
+PROOF_SHARE = 0.02
+"""Share of a run's time so far that trying a default checkpoint in a fresh process may take."""
 KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
 CLOCK_TICK_NS = 20_000_000
@@ -80,6 +82,7 @@ class ExternalRun:
         self._verdict, earlier = self._saved.verdict, self._saved.first_responses
         is_checked = earlier or (options.is_checked and replicate.state is None)
         self._repeat = Repeat(earlier) if is_checked and settings.check_seed else None
+        self._began = time.monotonic()
         self._responses = self._run()
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
@@ -167,7 +170,9 @@ class ExternalRun:
         saved = Saved(
             response["step"], response["checkpoint"], self._results, verdict=self._verdict
         )
-        if self._description["kind"] != "program":
+        is_cheap = self._host.start_seconds <= PROOF_SHARE * (time.monotonic() - self._began)
+        is_due = is_cheap or not self._options.times_checkpoints
+        if is_due and self._description["kind"] != "program":
             request = self._request(self._isolation, saved) | {"steps": saved.step}
             prove(self._host, self._settings, request, lambda: self._after_step(self._step))
         if self._host.cannot_resume is not None:

@@ -35,7 +35,7 @@ class ExternalSettings(ModelSettings):
     """`FILE.py:NAME` or `MODULE:NAME`: a function, or a class such as a Mesa model. Or a shell command with
     `{parameters}`, or a program that implements the JSON lines protocol."""
     python: str | None = None
-    """Python interpreter with the model's dependencies. Defaults to the active virtual environment."""
+    """Python interpreter with the model's dependencies. Null is quorumlab's; `--model` takes the active virtual environment."""
     parameters: dict[str, JsonValue] = Field(default_factory=dict)
     """Arguments passed to the model, apart from the seed."""
     classes: dict[str, str] = Field(default_factory=dict)
