@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from typing import Any
 
 from prefect import flow, get_run_logger
 from prefect.artifacts import create_markdown_artifact
@@ -91,3 +92,12 @@ def _dated(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
     return config.model_copy(
         update={"experiment": config.experiment.model_copy(update={"name": name})}
     )
+
+
+def check_deployment_parameters(parameters: dict[str, Any]) -> None:
+    """Plan a deployment's study when it is registered, so that a mistake does not wait for the night.
+
+    Raises:
+        UserError: the study cannot be run.
+    """
+    plan_experiment(*compose_for_worker([f"+study={quoted(parameters['study'])}"]))

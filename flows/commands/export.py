@@ -35,6 +35,8 @@ COPIED = (
     "summary.json",
     "config.yaml",
     "comparison.json",
+    "optimisation.json",
+    "regression.json",
     "validation.json",
     "resources.jsonl",
     "resources.parquet",

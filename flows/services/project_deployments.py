@@ -13,19 +13,17 @@ from prefect.exceptions import ParameterTypeError
 from prefect.flows import load_flow_from_entrypoint
 from pydantic import ValidationError
 
-from quorumlab.flows.config.overrides import quoted
 from quorumlab.flows.config.project_files import unreadable
 from quorumlab.flows.config.registered import registered_models
-from quorumlab.flows.deployed import compose_for_worker
 from quorumlab.flows.services.start_stop import POOL
-from quorumlab.flows.study import study
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, expect_known
 from quorumlab.sim_core.project import project_folder
-from quorumlab.tasks.plan import plan_experiment
 
 FILE = "prefect.yaml"
 FORMS = "quorumlab.flows.forms"
+OWN_CHECK = "check_deployment_parameters"
+"""A function that a flow's module may have, for what the types of its parameters cannot check."""
 
 
 @dataclass(frozen=True)
@@ -86,8 +84,8 @@ def _check_parameters(flow: Any, parameters: dict[str, Any], *, is_scheduled: bo
         flow.validate_parameters(parameters)
     except ParameterTypeError as error:
         raise ConfigurationError(f"parameters: {error}") from error
-    if flow is study:
-        plan_experiment(*compose_for_worker([f"+study={quoted(parameters['study'])}"]))
+    if check := getattr(inspect.getmodule(flow.fn), OWN_CHECK, None):
+        check(parameters)
 
 
 def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
