@@ -10,7 +10,7 @@ import importlib
 import io
 import itertools
 import marshal
-import pickle  # noqa: TID251 - loaded only after the driver has verified a signature
+import pickle  # noqa: TID251 # nosec B403
 import random
 import sys
 import types
