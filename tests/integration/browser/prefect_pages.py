@@ -68,6 +68,16 @@ class Form:
         """Press the button."""
         self._page.get_by_role("button", name="Submit").click()
 
+    def start(self) -> str:
+        """Submit, and return the flow run's id. Prefect answers 503 while its SQLite file is busy."""
+        for _ in range(5):
+            with self._page.expect_response("**/create_flow_run") as answer:
+                self.submit()
+            if answer.value.status != 503:
+                break
+        assert answer.value.ok, answer.value.text()
+        return answer.value.json()["id"]
+
 
 def artifacts_of(page: Page) -> Locator:
     """Return the artifacts on the page of a flow run."""

@@ -56,9 +56,7 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     form.field("boats").evaluate("element => element.scrollIntoView()")
     picture("model_form")
     form.field("name").get_by_role("textbox").fill("from-form")
-    with page.expect_response(lambda answer: answer.url.endswith("/create_flow_run")) as answer:
-        form.submit()
-    flow_run = answer.value.json()["id"]
+    flow_run = form.start()
     page.goto("about:blank")  # Prefect's page would keep a processor busy
     assert ended(services, {"id": {"any_": [flow_run]}})["state_name"] == "Completed"
     page.goto(f"{prefect}/runs/flow-run/{flow_run}")
