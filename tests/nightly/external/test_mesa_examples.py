@@ -13,6 +13,7 @@ EXAMPLES = (
     Example("basic.boid_flockers.BoidFlockers", 3, ("population_size", 10, 20), ("vision", 5, 10)),
     Example("basic.boltzmann_wealth_model.BoltzmannWealth", 10, ("n", 20, 50), ("width", 5, 10)),
     Example("basic.conways_game_of_life.ConwaysGameOfLife", 3, ("width", 10, 20), ("height", 10, 20)),
+    Example("basic.schelling.Schelling", 5, ("homophily", 0.3, 0.5), ("density", 0.6, 0.8)),
     Example("basic.virus_on_network.VirusOnNetwork", 10, ("num_nodes", 20, 50), ("recovery_chance", 0.1, 0.3)),
     Example("advanced.epstein_civil_violence.EpsteinCivilViolence", 3, ("width", 10, 20), ("legitimacy", 0.6, 0.8)),
     Example("advanced.pd_grid.PdGrid", 3, ("width", 10, 20), ("activation_order", "Random", "Sequential")),
