@@ -1,11 +1,9 @@
-"""This machine's description, usable processors and memory."""
+"""This machine's description, and how many runs fit on it."""
 
 from __future__ import annotations
 
-import math
 import os
 import platform
-import re
 import shutil
 import subprocess
 from collections.abc import Sequence
@@ -19,34 +17,11 @@ from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.simulation import ModelSettings
+from quorumlab.sim_core.system import processor_name, usable_memory_mb, usable_processors
 
 PACKAGES = "quorumlab prefect ray mesa sqlmodel hydra-core mlflow psutil pandas great-expectations numpy numba"
 MAX_ESTIMATES = 8
 """Memory is estimated for this many of the largest configurations."""
-MIB = 1 << 20
-CGROUP = Path("/sys/fs/cgroup")
-QUOTA_FILES = (("cpu.max",), ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"))
-"""Microseconds of processor time per period, in versions 2 and 1 of control groups."""
-
-
-def usable_processors(cgroup: Path = CGROUP) -> int:
-    """Return how many processors schedulers, `taskset` and containers leave to this process."""
-    n_allowed = len(os.sched_getaffinity(0))
-    for names in QUOTA_FILES:
-        try:
-            quota, period = " ".join((cgroup / name).read_text() for name in names).split()
-        except OSError:
-            continue
-        if quota not in ("max", "-1"):  # unlimited
-            return min(n_allowed, math.ceil(int(quota) / int(period)))
-    return n_allowed
-
-
-def usable_memory_mb(cgroup: Path = CGROUP) -> float:
-    """Return the memory of this machine, or the limit of its container."""
-    files = (cgroup / "memory.max", cgroup / "memory/memory.limit_in_bytes")
-    limits = [file.read_text().strip() for file in files if os.access(file, os.R_OK)]
-    return min([psutil.virtual_memory().total, *map(int, filter(str.isdecimal, limits))]) / MIB
 
 
 def refuse_what_does_not_fit(
@@ -89,16 +64,10 @@ def describe_environment() -> dict[str, Any]:
         "platform": platform.platform(),
         "packages": {name: version(name) for name in PACKAGES.split()},
         "cpus": os.cpu_count(),
-        "processor": _processor(),
+        "processor": processor_name(),
         "memory_gb": round(psutil.virtual_memory().total / 1e9, 1),
         "git_commit": _git_commit(),
     }
-
-
-def _processor() -> str:
-    info = Path("/proc/cpuinfo")
-    found = re.search(r"model name\s*: (.+)", info.read_text("utf-8") if info.is_file() else "")
-    return found[1] if found else platform.processor()
 
 
 def _git_commit() -> str | None:

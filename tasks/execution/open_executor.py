@@ -10,8 +10,8 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ExecutorStartError
 from quorumlab.sim_core.needs import Needs
+from quorumlab.sim_core.system import usable_memory_mb, usable_processors
 from quorumlab.tasks.execution.executor import Executor
-from quorumlab.tasks.machine import usable_memory_mb, usable_processors
 from quorumlab.tasks.monitoring.logs import LogTarget
 
 LOG = logging.getLogger("quorumlab.experiment")

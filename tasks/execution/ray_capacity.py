@@ -9,7 +9,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.needs import Needs
-from quorumlab.tasks.machine import MIB
+from quorumlab.sim_core.system import MIB
 
 GROWTH_SECONDS = 1_800.0
 """Default time to wait for a cluster that may grow."""

@@ -35,8 +35,8 @@ import pytest
 from quorumlab.flows.commands import reconcile
 from quorumlab.sim_core.ledger import experiments, retention, store, writer
 from quorumlab.sim_core.runs import checkpoints
+from quorumlab.sim_core.system import usable_processors
 from quorumlab.tasks import mlflow_runs, publish, simulate_batch
-from quorumlab.tasks.machine import usable_processors
 from tests.simulated.schedules import simulator
 
 TARGETS: dict[ModuleType, tuple[str, ...]] = {

@@ -35,8 +35,8 @@ from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.system import usable_processors
 from quorumlab.tasks import mlflow_runs, publish, register, session, simulate, simulate_batch
-from quorumlab.tasks.machine import usable_processors
 from tests.integration.plugins.example_package.quorumlab_example.random_walk import RandomWalk
 from tests.simulated.machine import Clock, Disk, DiskPath, DiskSystem, Machine, Process, Threads
 from tests.simulated.services import (

@@ -15,7 +15,8 @@ from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.runs.plan import plan_runs
-from quorumlab.tasks.machine import MIB, n_workers, refuse_what_does_not_fit
+from quorumlab.sim_core.system import MIB
+from quorumlab.tasks.machine import n_workers, refuse_what_does_not_fit
 
 
 def model(nodes: int, **groups: Any) -> NetworkConfig:

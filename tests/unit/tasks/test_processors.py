@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.config import ExecutorConfig
+from quorumlab.sim_core.system import usable_processors
 from quorumlab.tasks.execution import open_executor, process_executor, ray_executor
-from quorumlab.tasks.machine import n_workers, usable_processors
+from quorumlab.tasks.machine import n_workers
 
 
 def test_affinity_limits_every_executor(monkeypatch: pytest.MonkeyPatch) -> None:

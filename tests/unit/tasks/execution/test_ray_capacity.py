@@ -7,10 +7,10 @@ from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
 from quorumlab.sim_core.models.external.cluster import requirement_lines
 from quorumlab.sim_core.needs import Needs
+from quorumlab.sim_core.system import usable_memory_mb
 from quorumlab.tasks.execution.open_executor import _fitting
 from quorumlab.tasks.execution.ray_capacity import Capacity
 from quorumlab.tasks.execution.ray_executor import _connect
-from quorumlab.tasks.machine import usable_memory_mb
 
 
 def node(cpus, memory_mb=1_000, **more):
