@@ -6,7 +6,8 @@ import pandas as pd
 import streamlit as st
 
 from quorumlab.dashboard import components as ui
-from quorumlab.flows.commands.benchmark import FOLDER, history, trend
+from quorumlab.flows.benchmarks.measuring import PROGRAM_FIGURES
+from quorumlab.flows.benchmarks.reports import FOLDER, history, trend
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.escaping import for_markdown
 
@@ -38,4 +39,5 @@ def show() -> None:
     medians = case[["time", "median"]].rename(columns={"median": unit})
     ui.show_lines(medians, "time", unit, caption, key="trend")
     columns = ["time", "commit", "median", "p95", "p99", "peak_rss_mb", "n"]
+    columns += [name for name in PROGRAM_FIGURES if name in case and case[name].count()]
     ui.show_table(case[columns].iloc[::-1], caption, key="trend_table")

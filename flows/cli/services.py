@@ -36,13 +36,21 @@ def _sizes(text: str) -> list[int]:
 @app.command(rich_help_panel=MEASURING)
 def benchmark(
     names: Annotated[
-        list[str] | None, Argument(help="Cases to run. Default: the standard set.")
+        list[str] | None,
+        Argument(
+            metavar="CASE|KEY=VALUE",
+            help="Cases to run (default: the standard set), and overrides for the measured program.",
+        ),
     ] = None,
     output: Annotated[
         Path | None, Option(help="Write the results to a .json or .csv file.")
     ] = None,
     baseline: Annotated[Path | None, Option(help="Earlier .json file to compare with.")] = None,
     repeat: Annotated[int, Option(min=1, help="Samples of each case.")] = 5,
+    scale: Annotated[
+        float,
+        Option(min=0.001, max=1000, metavar="FACTOR", help="Multiply the runs, points or steps."),
+    ] = 1,
     agents: Annotated[
         str | None, Option(metavar="N,...", help="Measure runs of N nodes instead.")
     ] = None,
@@ -77,7 +85,13 @@ def benchmark(
         regressed = benchmarks.show_report(report, Console(), before=before, threshold=threshold)
     else:
         sizes = _sizes(agents) if agents else [None]
-        cases = [case for n in sizes for case in benchmarks.choose_cases(names or [], n, steps)]
+        overrides = [word for word in names or [] if "=" in word]
+        chosen = [word for word in names or [] if "=" not in word]
+        cases = [
+            case
+            for n in sizes
+            for case in benchmarks.choose_cases(chosen, n, steps, scale=scale, overrides=overrides)
+        ]
         regressed = benchmarks.benchmark(
             cases,
             workspace,

@@ -85,3 +85,11 @@ def test_cases_are_chosen_by_name_or_size() -> None:
     assert "sweep_10000" not in {case.name for case in choose_cases([], None, None)}
     with pytest.raises(UserError, match=CASES[0].name):
         choose_cases(["nonsense"], None, None)
+
+
+def test_scale_and_overrides_are_in_the_names_and_only_for_whole_programs() -> None:
+    (case,) = choose_cases(["shape_series"], None, None, scale=10, overrides=["executor=inline"])
+    assert case.name == "shape_series x10 executor=inline"
+    assert case.reference.name == "pool_series x10"
+    with pytest.raises(UserError, match="do not apply to insert"):
+        choose_cases(["shape_tiny", "insert"], None, None, scale=10)

@@ -1,0 +1,1 @@
+"""What `quorumlab benchmark` measures, and how."""
