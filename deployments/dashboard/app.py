@@ -8,7 +8,7 @@ from sqlalchemy.exc import DBAPIError
 from starlette.requests import Request
 from starlette.responses import JSONResponse
 from starlette.routing import Route
-from streamlit.starlette import App
+from streamlit import App
 
 from quorumlab.dashboard.queries import experiments, open_ledger
 from quorumlab.flows.environment import workspace_folder

@@ -1,0 +1,88 @@
+"""pyproject.toml declares what the code imports, and holds back what it uses privately."""
+
+from __future__ import annotations
+
+import ast
+import re
+import sys
+import tomllib
+from functools import cache
+from importlib.metadata import packages_distributions
+
+import pytest
+from packaging.requirements import Requirement
+from packaging.utils import canonicalize_name
+from packaging.version import Version
+
+from tests.pages import ROOT
+
+PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
+DECLARED = [*map(Requirement, PROJECT["dependencies"] + PROJECT["optional-dependencies"]["all"])]
+SOURCES = ("flows", "tasks", "sim_core", "deployments/dashboard", "deployments/package")
+USERS_PYTHON = ROOT / "sim_core/models/external/worker"
+"""Its code imports the libraries of a user's model, from the user's environment."""
+NOT_IMPORTED = {
+    "fastapi": "pinned for Prefect's server",
+    "pip": "Ray runs it",
+    "psycopg": "SQLAlchemy loads it",
+}
+PRIVATE_USE = {
+    "great-expectations": "`_validate` and `metric_dependencies` in tasks/expectations.py",
+    "hydra-core": "its file source, override parser and error texts in flows/config",
+    "mlflow": "its tables, migrations, view tags, links and error texts in tasks/mlflow_*.py",
+    "numba": "`numba.np.arraymath`, which workers load without SciPy",
+    "optuna": "the generation of a trial in sim_core/analysis/optimisation/sampler.py",
+    "prefect": "its command line and its model of a deployment in flows/services",
+    "ray": "back-pressure, preloading and `start_ray_process` in tasks/execution",
+}
+"""Before you raise the upper bound of one of these, run `make test-all` with the new version."""
+
+
+@cache
+def imports() -> dict[str, set[str]]:
+    """Return the imported names of other packages, each with the distributions that may provide it."""
+    names: set[str] = set()
+    for path in (path for folder in SOURCES for path in (ROOT / folder).rglob("*.py")):
+        is_ours = not path.is_relative_to(USERS_PYTHON)
+        for node in ast.walk(ast.parse(path.read_bytes())) if is_ours else ():
+            if isinstance(node, ast.Import):
+                names |= {alias.name for alias in node.names}
+            elif isinstance(node, ast.ImportFrom) and not node.level:
+                names |= {f"{node.module}.{alias.name}" for alias in node.names}
+    needs_nothing, installed = {*sys.stdlib_module_names, "quorumlab"}, packages_distributions()
+    return {
+        name: set(map(canonicalize_name, installed.get(package, ())))
+        for name in names
+        if (package := name.partition(".")[0]) not in {*needs_nothing, "_typeshed"}
+    }
+
+
+def test_what_is_imported_is_declared() -> None:
+    declared = {each.name for each in DECLARED}
+    assert [name for name, providers in imports().items() if not providers & declared] == []
+
+
+def test_what_is_declared_is_imported() -> None:
+    unused = {each.name for each in DECLARED}.difference(*imports().values())
+    assert unused == set(NOT_IMPORTED)
+
+
+def test_private_imports_are_known() -> None:
+    private = {name: found for name, found in imports().items() if re.search(r"\._[^_]", name)}
+    assert [name for name, providers in private.items() if not providers & set(PRIVATE_USE)] == []
+
+
+@pytest.mark.parametrize("name", PRIVATE_USE)
+def test_private_use_has_an_upper_bound_on_the_minor_version(name: str) -> None:
+    (wanted,) = (each.specifier for each in DECLARED if each.name == name)
+    bounds = {each.operator: Version(each.version) for each in wanted}
+    assert bounds["<"].major == bounds[">="].major
+
+
+def test_locked_versions_are_within_the_declared_ranges() -> None:
+    lines = re.findall(r"^\w[^\\\n]*", (ROOT / "requirements.lock").read_text(), re.MULTILINE)
+    locked = [
+        (each.name, pin.version) for each in map(Requirement, lines) for pin in each.specifier
+    ]
+    for wanted in DECLARED:
+        assert any(name == wanted.name and pin in wanted.specifier for name, pin in locked), wanted
