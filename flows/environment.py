@@ -19,6 +19,7 @@ from threading import Event
 from typing import TYPE_CHECKING, NoReturn
 
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.system import IS_UNIX
 from quorumlab.sim_core.user_folders import is_writable, private_folder
 
 if TYPE_CHECKING:
@@ -84,7 +85,9 @@ def prepare_process() -> None:
         except OSError:  # closed: the next file to be opened would get its number
             os.open(os.devnull, os.O_RDWR)
     sys.stdin = sys.stdin or os.fdopen(0)
-    if sys.stdout is sys.__stdout__:  # otherwise a caller from Python has replaced it
+    if not IS_UNIX and isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(errors="replace")  # a Windows console would misread plain bytes
+    elif sys.stdout is sys.__stdout__:  # otherwise a caller from Python has replaced it
         sys.stdout, sys.stderr = (_open_output(descriptor) for descriptor in (1, 2))
     try:
         Path.cwd()

@@ -10,13 +10,40 @@ import math
 import os
 import platform
 import re
+import signal
 import sys
+from contextlib import suppress
 from pathlib import Path
 
+from quorumlab.sim_core.errors import UserError
+
+IS_UNIX = hasattr(os, "fork")
+"""True on Linux, in WSL and on macOS. Windows also lacks their file locks and process groups."""
+STOP_SIGNALS = tuple(
+    getattr(signal, name)
+    for name in ("SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2")
+    if hasattr(signal, name)
+)
+"""Terminals, containers and clusters send these to end a program or to warn of a time limit."""
+MAX_SOCKET_PATH = 103
+"""Bytes in the path of a socket on macOS. Linux allows four more."""
 MIB = 1 << 20
 CGROUP = Path("/sys/fs/cgroup")
 QUOTA_FILES = (("cpu.max",), ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"))
 """Microseconds of processor time per period, in versions 2 and 1 of control groups."""
+
+
+def expect_unix(feature: str) -> None:
+    """Refuse a feature that does not work on Windows.
+
+    Raises:
+        UserError: this is Windows.
+    """
+    if not IS_UNIX:
+        raise UserError(
+            f"{feature} needs Linux or macOS. On Windows, set up WSL with `wsl --install` and "
+            "install quorumlab there. Without WSL, only `quorumlab compare FILE` works"
+        )
 
 
 def usable_processors(cgroup: Path = CGROUP) -> int:
@@ -24,19 +51,15 @@ def usable_processors(cgroup: Path = CGROUP) -> int:
     has_affinity = hasattr(os, "sched_getaffinity")  # only Linux binds processes to processors
     n_allowed = len(os.sched_getaffinity(0)) if has_affinity else os.cpu_count() or 1
     for names in QUOTA_FILES:
-        try:
-            quota, period = " ".join((cgroup / name).read_text() for name in names).split()
-        except OSError:
-            continue
-        if quota not in ("max", "-1"):  # unlimited
-            return min(n_allowed, math.ceil(int(quota) / int(period)))
+        match " ".join(_kernel_file(cgroup / name) for name in names).split():
+            case [quota, period] if quota.isdecimal():  # "max" and -1 mean unlimited
+                return min(n_allowed, math.ceil(int(quota) / int(period)))
     return n_allowed
 
 
 def processor_name() -> str:
     """Return the model of the processor on Linux, and its architecture elsewhere."""
-    info = Path("/proc/cpuinfo")
-    found = re.search(r"model name\s*: (.+)", info.read_text("utf-8") if info.is_file() else "")
+    found = re.search(r"model name\s*: (.+)", _kernel_file(Path("/proc/cpuinfo")))
     return found[1] if found else platform.processor()
 
 
@@ -44,8 +67,7 @@ def usable_memory_mb(cgroup: Path = CGROUP) -> float:
     """Return the memory of this machine, or the limit of its container, in MiB."""
     import psutil
 
-    files = (cgroup / "memory.max", cgroup / "memory/memory.limit_in_bytes")
-    limits = [file.read_text().strip() for file in files if os.access(file, os.R_OK)]
+    limits = map(_kernel_file, (cgroup / "memory.max", cgroup / "memory/memory.limit_in_bytes"))
     return min([psutil.virtual_memory().total, *map(int, filter(str.isdecimal, limits))]) / MIB
 
 
@@ -66,3 +88,10 @@ def peak_rss_mb() -> float:
 def maxrss_mb(maxrss: int) -> float:
     """Convert `ru_maxrss` to MiB. macOS counts bytes, Linux kibibytes."""
     return maxrss / (MIB if sys.platform == "darwin" else 1024)
+
+
+def _kernel_file(path: Path) -> str:
+    """Return the text of a file that only Linux has, and not every Linux; empty without it."""
+    with suppress(OSError):
+        return path.read_text("utf-8").strip()
+    return ""

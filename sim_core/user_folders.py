@@ -5,6 +5,8 @@ import stat
 import tempfile
 from pathlib import Path
 
+from quorumlab.sim_core.system import IS_UNIX
+
 
 def is_writable(folder: str) -> bool:
     """Return whether you can write to a folder, or create it. The path may start with `~`."""
@@ -15,6 +17,8 @@ def is_writable(folder: str) -> bool:
 
 def private_folder() -> Path:
     """Return a temporary folder that only this user can access, the same each time if possible."""
+    if not IS_UNIX:  # on Windows, each user has a temporary folder
+        return Path(tempfile.gettempdir())
     folder = Path(tempfile.gettempdir()) / f"quorumlab-{os.getuid()}"
     if not os.path.lexists(folder):
         folder.mkdir(mode=0o700, exist_ok=True)

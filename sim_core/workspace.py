@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import tempfile
@@ -54,6 +53,8 @@ def open_workspace(folder: Path) -> Workspace:
     Raises:
         WorkspaceError: it cannot be created, written or locked.
     """
+    import fcntl  # Windows has none, and uses the rest of this module
+
     folder = folder.expanduser().absolute()
     if "?" in str(folder):  # ends the path in an address of SQLite: files would land elsewhere
         raise WorkspaceError(f"workspace {folder}: choose a path without a question mark")
@@ -147,7 +148,7 @@ def _replace(path: Path, data: bytes) -> None:
         with os.fdopen(descriptor, "wb") as file:
             file.write(data)
         Path(temporary).chmod(0o644)
-        Path(temporary).rename(path)
+        Path(temporary).replace(path)
     except BaseException:
         Path(temporary).unlink(missing_ok=True)
         raise

@@ -10,7 +10,6 @@ import traceback
 from typing import Any
 
 import typer
-from typer.exceptions import TyperException
 
 from quorumlab.flows.cli import experiments, project, results, services
 from quorumlab.flows.cli.application import app
@@ -20,17 +19,16 @@ from quorumlab.flows.environment import leave, prepare_process
 from quorumlab.flows.extras import explain_missing_extra
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
+from quorumlab.sim_core.system import STOP_SIGNALS, expect_unix
 
 MODULES = (experiments, project, results, services)
 """Importing them adds their commands."""
 app.add_typer(data_app, name="data", rich_help_panel=results.PANEL)
-SIGNALS = (signal.SIGTERM, signal.SIGHUP, signal.SIGUSR1, signal.SIGUSR2)
-"""Terminals, containers and clusters send these to end a program or to warn of a time limit."""
 
 
 def main() -> None:
     """Run the command line; every error ends as a paragraph on stderr and an exit code."""
-    for number in (signal.SIGINT, *SIGNALS):
+    for number in (signal.SIGINT, *STOP_SIGNALS):
         if signal.getsignal(number) != signal.SIG_IGN:  # as after nohup
             signal.signal(number, stop)
     arguments = [word for word in sys.argv[1:] if word != "--debug"]
@@ -39,11 +37,12 @@ def main() -> None:
         threading.excepthook = warn_of_thread
     try:
         prepare_process()
+        expect_system(arguments)
         with explain_missing_extra("this command"):
             code = app(args=translate_arguments(arguments), standalone_mode=False)
         if code == Interrupted.exit_code:  # typer has caught a KeyboardInterrupt
             raise KeyboardInterrupt
-    except TyperException as error:
+    except typer.TyperException as error:
         usage: Any = error  # all of them can show themselves
         usage.show()
         leave(usage.exit_code)
@@ -65,10 +64,20 @@ def main() -> None:
     leave(code if isinstance(code, int) else 0)
 
 
+def expect_system(arguments: list[str]) -> None:
+    """Refuse a command that cannot work on this system, before it imports what is missing there.
+
+    `compare` checks for itself, because that depends on what it compares.
+    """
+    command = arguments[0] if arguments else "--help"
+    if command not in ("compare", "--version") and "--help" not in (command, *arguments):
+        expect_unix(f"`quorumlab {command}`")
+
+
 def stop(*_: object) -> None:
     """End the command so that it can be resumed; a second Ctrl-C does not wait for that."""
     signal.signal(signal.SIGINT, lambda *_: os._exit(Interrupted.exit_code))
-    for number in SIGNALS:
+    for number in STOP_SIGNALS:
         signal.signal(number, signal.SIG_IGN)
     raise KeyboardInterrupt
 

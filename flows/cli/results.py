@@ -12,6 +12,7 @@ from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.system import IS_UNIX, expect_unix
 from quorumlab.sim_core.workspace import write_whole
 
 PANEL = "Results"
@@ -85,7 +86,7 @@ def compare(
     """
     from quorumlab.flows.commands.compare import compare_experiments
     from quorumlab.sim_core.escaping import csv_text, for_json
-    from quorumlab.tasks.read_table import is_table
+    from quorumlab.tasks.read_table import MLFLOW, is_table
 
     asked: dict[str, Any] = {
         "baseline": baseline,
@@ -100,6 +101,8 @@ def compare(
 
         if len(experiments) > 1:
             raise UserError("a table cannot be combined with other tables or experiments")
+        if experiments[0].startswith(MLFLOW):
+            expect_unix("reading runs from MLflow")
         points, seeds, methods = (
             tuple(text.split(",")) if text else () for text in (point, seed, columns)
         )
@@ -112,6 +115,7 @@ def compare(
             f"there is no file {experiments[0]}. --point, --seed, --step, --columns and --sheet are for tables"
         )
     else:
+        expect_unix(f"there is no file {experiments[0]}, and comparing experiments")
         from quorumlab.sim_core.ledger.access import opened
 
         asked |= {"across_versions": across_versions}
@@ -124,7 +128,8 @@ def compare(
         write_whole(json_file, document)
     if csv_file is not None:
         write_whole(csv_file, csv_text(report.rows()))
-    if (workspace.expanduser() / "versions").is_dir():  # a table needs no `quorumlab[all]`
+    # A table needs neither `quorumlab[all]` nor Unix.
+    if IS_UNIX and (workspace.expanduser() / "versions").is_dir():
         from quorumlab.sim_core.versions.written import note_own_files
 
         note_own_files(workspace, filter(None, (json_file, csv_file)))

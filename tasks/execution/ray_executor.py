@@ -36,7 +36,7 @@ from quorumlab.sim_core.messages import listed, shortened, without_logins
 from quorumlab.sim_core.needs import Needs
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.system import MIB, usable_processors
+from quorumlab.sim_core.system import MAX_SOCKET_PATH, MIB, usable_processors
 from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, Executor
 from quorumlab.tasks.execution.quiet_ray import quiet_ray, token_file
 from quorumlab.tasks.execution.ray_capacity import Capacity
@@ -52,8 +52,8 @@ LOCAL_SETTINGS = {
     # Under `uv run`, Ray would copy the current folder and install it again for its workers.
     "RAY_ENABLE_UV_RUN_RUNTIME_ENV": "0",
 }
-MAX_TMPDIR = 39
-"""The path of a socket has at most 107 bytes, and Ray adds up to 68."""
+MAX_TMPDIR = MAX_SOCKET_PATH - 68
+"""Ray adds up to 68 bytes for the paths of its sockets."""
 PACKAGE = Path(__file__).parents[2]
 """Shipped to the workers of a cluster, so that they run the same code as the driver."""
 NOT_SHIPPED = ["**/__pycache__/**", "/flows", "/conf", "/dashboard"]

@@ -19,7 +19,9 @@ __all__ = ["Results", "load", "run"]
 def __getattr__(name: str) -> Any:
     if name in __all__:  # commands do not need pandas
         from quorumlab.flows.extras import explain_missing_extra
+        from quorumlab.sim_core.system import expect_unix
 
+        expect_unix(f"quorumlab.{name}")
         with explain_missing_extra(f"quorumlab.{name}"):
             from quorumlab.flows import api
 

@@ -36,7 +36,7 @@ def test_reader_sees_the_old_content_or_the_new_one(
         raise OSError("disk full")
 
     with monkeypatch.context() as patch:
-        patch.setattr(Path, "rename", fail)
+        patch.setattr(Path, "replace", fail)
         with pytest.raises(FileWriteError, match=r"summary\.json"):
             write_whole(path, "new content")
     assert path.read_text() == "old"

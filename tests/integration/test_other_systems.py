@@ -1,0 +1,166 @@
+"""macOS and Windows, imitated by removing what they lack.
+
+This file also runs on the real systems, so it imports nothing from the other tests.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+WITHOUT_LINUX = """
+import importlib, os, sys
+
+def remove(module, names):
+    module = importlib.import_module(module)
+    for name in names.split():
+        vars(module).pop(name, None)
+        if name in getattr(module, "__all__", ()):
+            module.__all__.remove(name)
+
+def hide_kernel_files(event, arguments):
+    if event in ("open", "os.listdir", "os.scandir") and str(arguments[0]).startswith(("/proc", "/sys/")):
+        frame = sys._getframe(1)
+        while frame and frame.f_globals["__name__"].partition(".")[0] in sys.stdlib_module_names:
+            frame = frame.f_back
+        if frame and "psutil" not in frame.f_globals["__name__"]:  # which has code for each system
+            raise FileNotFoundError(2, "No such file or directory", arguments[0])
+
+sys.addaudithook(hide_kernel_files)
+remove("os", "sched_getaffinity sched_setaffinity memfd_create eventfd pidfd_open pipe2 fdatasync")
+remove("os", "posix_fadvise posix_fallocate waitid getxattr setxattr listxattr O_TMPFILE O_PATH")
+remove("select", "epoll")
+remove("signal", "SIGRTMIN SIGRTMAX SIGPWR pidfd_send_signal sigtimedwait sigwaitinfo")
+"""
+MACOS = f"""{WITHOUT_LINUX}
+import resource
+remove("resource", "prlimit RUSAGE_THREAD")
+remove("fcntl", "F_SETPIPE_SZ F_GETPIPE_SZ")
+resource.setrlimit(resource.RLIMIT_NOFILE, (256, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
+"""
+WINDOWS = f"""
+import asyncio, os, platform, subprocess, sysconfig  # they choose their code by the name of the system
+platform.uname(), sysconfig.get_config_vars()
+os.environ["NUMPY_MADVISE_HUGEPAGE"] = "0"  # or NumPy asks Linux for its version
+{WITHOUT_LINUX}
+remove("os", "fork getuid geteuid getpgid getpgrp getsid setsid killpg nice uname pread wait4 chown")
+remove("os", "getpriority setpriority register_at_fork")
+remove("select", "poll")
+remove("signal", "SIGHUP SIGUSR1 SIGUSR2 SIGKILL SIGSTOP SIGCONT SIGCHLD SIGPIPE SIGALRM")
+sys.modules.update(dict.fromkeys(["fcntl", "resource", "pwd", "grp", "termios"]))
+
+def rename(source, target):
+    if os.path.exists(target):
+        raise FileExistsError(17, "Cannot create a file when that file already exists")
+    os.replace(source, target)
+
+os.rename = rename
+"""
+QUORUMLAB = ("-m", "quorumlab.flows.cli.main")
+ALONE = ("orchestrator=none", "tracking=off", "output.plots=false")
+Python = Callable[..., subprocess.CompletedProcess[str]]
+
+
+def python_after(startup: str, folder: Path, **variables: str) -> Python:
+    """Return a function that runs Python in a folder. On Linux, `startup` comes first, also in children."""
+    (site := folder / "site").mkdir()
+    (site / "sitecustomize.py").write_text(startup if sys.platform == "linux" else "")
+    (project := folder / "project").mkdir()
+    variables |= {"PYTHONPATH": str(site), "QUORUMLAB_WORKSPACE": str(project / "workspace")}
+
+    def python(*argv: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(
+            [sys.executable, "-P", *argv], cwd=project, env=os.environ | variables,
+            stdin=subprocess.DEVNULL, capture_output=True, encoding="utf-8", errors="replace",
+            check=False,
+        )  # fmt: skip
+
+    return python
+
+
+@pytest.fixture
+def macos(tmp_path: Path) -> Python:
+    """As on a Mac, the temporary folder has a long path and is behind a link."""
+    if sys.platform == "win32":
+        pytest.skip("needs Linux or macOS")
+    (tmp_path / "private").mkdir()
+    (temporary := tmp_path / "var").symlink_to("private")
+    return python_after(MACOS, tmp_path, TMPDIR=str(temporary))
+
+
+@pytest.fixture
+def windows(tmp_path: Path) -> Python:
+    """As on Windows, redirected output is not UTF-8."""
+    if sys.platform == "darwin":
+        pytest.skip("needs Linux or Windows")
+    return python_after(WINDOWS, tmp_path, PYTHONIOENCODING="cp1252")
+
+
+def runs_of(project: Path) -> list[dict]:
+    (summary,) = project.glob("workspace/experiments/*/summary.json")
+    return json.loads(summary.read_bytes())["runs"]
+
+
+def test_macos_runs_a_sweep_of_a_users_model(macos: Python, tmp_path: Path) -> None:
+    (tmp_path / "project" / "model.py").write_text(
+        "import os\n"
+        "def f(x=1, seed=None):\n"
+        "    return {'square': x * x, 'affinity': hasattr(os, 'sched_getaffinity')}\n"
+    )
+    sweep = ("-m", "--model", "model.py:f", "parameters.x=2,3", "experiment.replicates=1")
+    done = macos(*QUORUMLAB, "run", *sweep, "limits.memory_mb=4000", *ALONE)
+    assert done.returncode == 0, done.stderr
+    metrics = [run["metrics"] for run in runs_of(tmp_path / "project")]
+    assert [(each["square"], each["affinity"]) for each in metrics] == [(4, 0), (9, 0)]
+
+
+def test_macos_runs_the_built_in_model(macos: Python, tmp_path: Path) -> None:
+    tiny = ("simulation.nodes=8", "simulation.steps=10", "experiment.replicates=1")
+    done = macos(*QUORUMLAB, "run", *tiny, *ALONE)
+    assert done.returncode == 0, done.stderr
+    assert [run["state"] for run in runs_of(tmp_path / "project")] == ["finished"]
+
+
+@pytest.mark.parametrize(
+    ("argv", "expected"),
+    [("--help", "compare"), ("--version", "quorumlab"), ("run --help", "--multirun")],
+)
+def test_windows_shows_help_and_version(windows: Python, argv: str, expected: str) -> None:
+    done = windows(*QUORUMLAB, *argv.split())
+    assert (done.returncode, done.stderr) == (0, "")
+    assert expected in done.stdout
+
+
+def test_windows_compares_a_file_and_replaces_its_reports(windows: Python, tmp_path: Path) -> None:
+    project = tmp_path / "project"
+    rows = ["kind,β", "a,1", "a,2", "a,1", "b,8", "b,9", "b,8"]
+    (project / "results.csv").write_bytes("\r\n".join(rows).encode())
+    (project / "workspace" / "versions").mkdir(parents=True)  # from WSL
+    reports = [project / f"report.{kind}" for kind in ("json", "csv", "html")]
+    for report in reports:
+        report.write_text("old")
+    options = [f"--{report.suffix[1:]}={report.name}" for report in reports]
+    done = windows(*QUORUMLAB, "compare", "results.csv", *options)
+    assert done.returncode == 0, done.stderr
+    (found,) = json.loads(reports[0].read_bytes())["comparisons"]
+    assert (found["metric"], found["verdict"]) == ("β", "higher")
+    assert all("β" in report.read_text("utf-8") for report in reports[1:])
+
+
+@pytest.mark.parametrize("argv", ["run", "up", "compare experiment", "compare mlflow:mine"])
+def test_windows_points_other_commands_to_wsl(windows: Python, argv: str, tmp_path: Path) -> None:
+    done = windows(*QUORUMLAB, *argv.split())
+    (line,) = done.stderr.splitlines()
+    assert done.returncode == 2
+    assert "wsl --install" in line
+    assert not list((tmp_path / "project").iterdir())
+
+
+def test_windows_points_the_python_interface_to_wsl(windows: Python) -> None:
+    assert "wsl --install" in windows("-c", "from quorumlab import run").stderr
