@@ -120,7 +120,6 @@ nav:
       - guides/upgrade.md
       - guides/troubleshooting.md
   - Reference:
-      - reference/capabilities.md
       - reference/commands.md
       - reference/configuration.md
       - reference/api.md

@@ -26,108 +26,27 @@ BASE = (CONF / "config.yaml", CONF / "model" / "network.yaml")
 PAGE = DOCS / "reference" / "configuration.md"
 BEGIN = "<!-- written by docs/write_configuration.py: begin -->"
 END = "<!-- written by docs/write_configuration.py: end -->"
-HEAD = "| key | default | range | unit | meaning |\n|---|---|---|---|---|"
+HEAD = "| Key | Default | Meaning (range) |\n|---|---|---|"
+TOPICS = {
+    "Signatures, votes and churn": ("signature", "voting", "response", "churn"),
+    "Measurement and intervention": ("metrics", "intervention"),
+    "Files, checkpoints and limits": ("workspace", "checkpoint", "limits", "output", "retention"),
+    "Monitoring": ("adaptation", "monitoring", "alerts", "profiling", "logging"),
+}
+"""Small sections that share a heading and a table."""
+DESCRIBED = {
+    "adversary": "../explanation/model.md#77-vote",
+    "consensus": "../explanation/model.md#78-decide",
+    "design": "../guides/sweep.md#generate-points",
+    "detector": "detectors.md",
+    "dissemination": "../explanation/model.md#76-disseminate",
+    "topology": "../explanation/model.md#76-disseminate",
+    "validation": "../guides/your-own-model.md#validate-results",
+}
+"""Groups whose choices another page explains."""
 
-UNITS = {
-    "attachments": "edges",
-    "attempts": "attempts",
-    "batch": "proposals and decisions",
-    "blacklist_capacity": "signatures",
-    "bins": "bins",
-    "blocked": "per flow",
-    "committee": "nodes",
-    "competence": "probability",
-    "day_amplitude": "standard deviations",
-    "drift": "standard deviations per 1,000 steps",
-    "duration": "steps",
-    "every": "steps",
-    "fanout": "neighbours",
-    "features": "features",
-    "first_infected": "nodes",
-    "flows_per_node": "flows per step",
-    "from_step": "step",
-    "half_width": "the metric's",
-    "within": "the metric's",
-    "height": "levels",
-    "intensity": "factor",
-    "join_step": "step",
-    "lags": "values",
-    "latency": "steps",
-    "learning_rate": "weight",
-    "loss": "probability",
-    "match_radius": "scales",
-    "max_benign_coverage": "share of recent flows",
-    "max_in_flight": "batches",
-    "max_overflow": "connections",
-    "max_runs": "runs",
-    "mean_degree": "neighbours",
-    "neighbours": "neighbours",
-    "partitions": "processes",
-    "nice": "levels",
-    "maximum": "runs per point",
-    "min_support": "flows",
-    "min_nodes": "nodes",
-    "port": "none",
-    "min_turnout": "share of nodes",
-    "missed": "per flow",
-    "pool_size": "connections",
-    "mixture_alpha": "none",
-    "nodes": "nodes",
-    "num_cpus": "processes",
-    "replicates": "runs per point",
-    "relative": "share of the mean",
-    "seed": "none",
-    "segments_at_once": "segments",
-    "start": "step",
-    "steps": "steps",
-    "intervention.step": "step",
-    "refit_every": "steps",
-    "rewire": "probability",
-    "design.samples": "draws",
-    "optimise.trials": "points",
-    "slack": "standard deviations",
-    "smallest_effect": "share of the mean",
-    "split_alpha": "none",
-    "transmission": "probability",
-    "trees": "trees",
-    "value": "score",
-    "wal_checkpoint_pages": "pages",
-    "vote_deadline": "steps",
-    "wake_reputation": "mean reputation",
-    "warmup_flows": "flows per node",
-    "weight": "weight",
-    "window": "flows",
-    "accept_probability": "probability",
-    "alpha": "probability",
-    "auroc_every": "steps",
-    "confirm": "runs per point",
-    "count": "nodes",
-    "cpus": "CPUs",
-    "detector.samples": "flows",
-    "levels": "values",
-    "lifetime": "steps",
-    "min_history": "flows",
-    "min_scale": "standard deviations",
-    "minimum": "runs per point",
-    "optimise.batch": "points",
-    "ridge": "none",
-    "size_limit": "share of the window",
-    "experiment.until.step": "runs per point",
-    "unseen_neighbours": "flows",
-    "unseen_radius": "scales",
-    "width": "cells",
-}
-"""Unit of each number by the last part of its key; see also SUFFIXES."""
-SUFFIXES = {
-    "_percent": "%",
-    "share": "share",
-    "_rate": "per step",
-    "_days": "days",
-    "_hours": "hours",
-    "_steps": "steps",
-    "_seconds": "s",
-    "_mb": "MiB",
-}
+LOWER = {"exclusiveMinimum": ">", "minimum": "≥"}
+UPPER = {"exclusiveMaximum": "<", "maximum": "≤"}
 
 Schema = dict[str, Any]
 
@@ -136,16 +55,25 @@ def generated() -> str:
     """Return the generated part of the page."""
     schema = NetworkExperiment.model_json_schema()
     results, rest = [], []
-    del schema["properties"]["model"]  # each model's schema knows only its own name
-    for name, field in schema["properties"].items():
-        part = "\n\n".join(section(name, field, schema["$defs"]))
-        (results if name in NetworkConfig.model_fields else rest).append(part)
+    fields = schema["properties"]
+    del fields["model"]  # each model's schema knows only its own name
+    topics: dict[str, dict[str, Schema]] = {}
+    for name, field in fields.items():
+        title = next((title for title, names in TOPICS.items() if name in names), name)
+        topics.setdefault(title, {})[name] = field
+    for title, members in topics.items():
+        if (CONF / title).is_dir():
+            parts = list(group(title, fields[title], schema["$defs"]))
+        else:
+            rows = table("", {"properties": members}, base_values(), schema["$defs"])
+            parts = ["\n".join([HEAD, *map(str, rows)])]
+        is_of_model = members.keys() <= NetworkConfig.model_fields.keys()
+        (results if is_of_model else rest).extend([f"### {title}", *parts])
     return "\n\n".join(
         [
             "## Your own model",
             *own_model(),
             "## The built-in model",
-            "These keys affect results.",
             *results,
             "## Execution, storage and analysis",
             *rest,
@@ -159,37 +87,23 @@ def own_model() -> Iterator[str]:
     values: Any = OmegaConf.to_container(OmegaConf.load(CONF / "model" / "external.yaml"))
     shared = NetworkExperiment.model_fields.keys() - {"metrics"}  # same name, another meaning
     own = {name: field for name, field in schema["properties"].items() if name not in shared}
-    yield "[Adapt to your model](../guides/model-options.md) has examples."
     rows = table("", schema | {"properties": own}, values, schema["$defs"])
     yield "\n".join([HEAD, *map(str, rows)])
-    yield "These keys have other defaults than for the built-in model:"
     text = (CONF / "model" / "external.yaml").read_text("utf-8")
     found = re.findall(r"^(\w+):\n +(\w+): (\S+)(?: # (?:null: )?(.+))?$", text, flags=re.MULTILINE)
-    yield "\n".join(
-        f"- `{name}.{key}={value}`" + (f": {comment}" if comment else "")
+    others = [
+        f"`{name}.{key}={value}`" + (f" ({comment})" if comment else "")
         for name, key, value, comment in found
         if name in shared
-    )
+    ]
+    yield f"These defaults differ from those of the built-in model: {', '.join(others)}."
 
 
-def section(name: str, field: Schema, definitions: Schema) -> Iterator[str]:
-    """Yield the paragraphs about one top-level key: its choices, and a table of their keys."""
-    yield f"### {name}"
-    folder = CONF / name
-    chosen, purpose = default_choices().get(name, ("", ""))
-    if purpose:
-        yield f"{purpose[0].upper()}{purpose[1:]}. Default: `{name}={chosen}`."
+def group(name: str, field: Schema, definitions: Schema) -> Iterator[str]:
+    """Yield the paragraphs about a folder of conf/: its choices, and a table of their keys."""
+    chosen = default_choices()[name]
     shapes = [definitions[ref] for ref in references(field)]
-    if not shapes:
-        yield f"{HEAD}\n{row_of(name, field, conf_default(base_values(), name, field))}"
-        return
-    files = {path.stem: path for path in sorted(folder.glob("*.yaml"))}
-    if not files:
-        yield shapes[0]["description"]
-        rows = list(table(name, shapes[0], base_values()[name], definitions))
-        if rows:
-            yield "\n".join([HEAD, *map(str, rows)])
-        return
+    files = {path.stem: path for path in sorted((CONF / name).glob("*.yaml"))}
     members = {}
     for shape in shapes:
         named = shape["properties"].get("kind", {})
@@ -198,14 +112,23 @@ def section(name: str, field: Schema, definitions: Schema) -> Iterator[str]:
             values = OmegaConf.to_container(OmegaConf.load(files[kind]))
             members[kind] = list(table(name, shape, values, definitions))
     rows, others = merged_rows(members)
-    lines = []
-    for stem, path in files.items():
-        line = f"- `{name}={stem}`: {first_comment(path)}"
-        lines.append(f"{line} Here {', '.join(others[stem])}." if others.get(stem) else line)
-    yield "\n".join(lines)
+    if name in DESCRIBED:
+        *most, last = (
+            f"`{stem}`" + (f" (where {' and '.join(others[stem])})" if stem in others else "")
+            for stem in files
+            if stem != chosen
+        )
+        choices = f"{', '.join(most)} and {last}"
+        yield f"The default is `{name}={chosen}`. The [other choices]({DESCRIBED[name]}) are {choices}."
+    else:
+        yield "\n".join(
+            f"- `{name}={stem}`{' (default)' * (stem == chosen)}: {first_comment(path)}"
+            + (f" Here {', '.join(others[stem])}." if stem in others else "")
+            for stem, path in files.items()
+        )
     if rows:
         yield "\n".join([HEAD, *map(str, rows)])
-    yield from entries(name, shapes, files, chosen, definitions)
+    yield from entries(name, shapes, definitions)
 
 
 def merged_rows(members: dict[str, list[Row]]) -> tuple[list[Row], dict[str, list[str]]]:
@@ -233,20 +156,14 @@ def merged_rows(members: dict[str, list[Row]]) -> tuple[list[Row], dict[str, lis
     return merged, others
 
 
-def entries(
-    name: str, shapes: list[Schema], files: dict[str, Path], chosen: str, definitions: Schema
-) -> Iterator[str]:
-    """Yield the keys of list entries, and the default entries."""
-    values = OmegaConf.to_container(OmegaConf.load(files[chosen]))
-    assert isinstance(values, dict)
+def entries(name: str, shapes: list[Schema], definitions: Schema) -> Iterator[str]:
+    """Yield the keys of list entries."""
     lists = {key: item for shape in shapes for key, item in shape["properties"].items()}
     for key, item in lists.items():
         if "$ref" in item.get("items", {}):
             entry = definitions[item["items"]["$ref"].rpartition("/")[2]]
-            yield f"Entries of `{name}.{key}`: {lower_first(entry['description'])}"
+            yield f"Each entry of `{name}.{key}` has these keys:"
             yield "\n".join([HEAD, *map(str, table("", entry, {}, definitions))])
-            listed = OmegaConf.to_yaml(OmegaConf.create({key: values[key]})).strip()
-            yield f"By default:\n\n```yaml\n{listed}\n```"
 
 
 def table(prefix: str, shape: Schema, values: Any, definitions: Schema) -> Iterator[Row]:
@@ -271,7 +188,11 @@ def row_of(key: str, field: Schema, default: str) -> Row:
     """Return the row of a field."""
     meaning = " ".join(field["description"].split())
     meaning = re.sub(r"(?<=\d)\*\*(?=\d)", "^", meaning)  # Markdown would read bold text
-    return Row(key, default, allowed(field), unit(key, field), meaning)
+    parts = field.get("anyOf", [field])
+    if default == "`null`" or "null" in meaning.lower():
+        parts = [part for part in parts if part.get("type") != "null"]
+    values = " or ".join(filter(None, (allowed(part, default, meaning) for part in parts)))
+    return Row(key, default, values, meaning)
 
 
 class Row(NamedTuple):
@@ -280,7 +201,6 @@ class Row(NamedTuple):
     key: str
     default: str
     allowed: str = ""
-    unit: str = ""
     meaning: str = ""
     of: str = ""
     """Choices that have it, where not all do."""
@@ -288,7 +208,7 @@ class Row(NamedTuple):
     def __str__(self) -> str:
         """Return the row as Markdown."""
         meaning = f"{self.of}: {self.meaning}" if self.of else self.meaning
-        cells = [f"`{self.key}`", self.default, self.allowed, self.unit, meaning]
+        cells = [f"`{self.key}`", self.default, meaning + f" ({self.allowed})" * bool(self.allowed)]
         return f"| {' | '.join(cell.replace('|', chr(92) + '|') for cell in cells)} |"
 
 
@@ -302,7 +222,7 @@ def conf_default(values: Any, name: str, field: Schema) -> str:
     """Return a key's default as text: from conf/, or else from the schema."""
     value = values.get(name, field.get("default")) if isinstance(values, dict) else None
     if isinstance(value, list):
-        return f"{len(value)} entries, see below" if value else "`[]`"
+        return f"{len(value)} entries" if value else "`[]`"
     if isinstance(value, bool) or value is None:
         return f"`{str(value).lower()}`" if value is not None else "`null`"
     if isinstance(value, float):
@@ -310,34 +230,28 @@ def conf_default(values: Any, name: str, field: Schema) -> str:
     return f"`{value}`"
 
 
-def allowed(field: Schema) -> str:
-    """Return the range or the choices of a field as text.
+def allowed(field: Schema, default: str = "", meaning: str = "") -> str:
+    """Return the range or the choices of a field, unless its default or meaning shows them.
 
     >>> allowed({"type": "number", "exclusiveMinimum": 0, "maximum": 1})
     '> 0, ≤ 1'
+    >>> allowed({"type": "integer", "minimum": 1, "maximum": 9}), allowed({"type": "array"}, "`[]`")
+    ('1–9', '')
     """
-    if "anyOf" in field:
-        return ", or ".join(allowed(part) for part in field["anyOf"])
-    if "oneOf" in field:
-        return "a choice of its group"
     if "const" in field or "enum" in field:
-        return ", ".join(f"`{choice}`" for choice in field.get("enum", [field.get("const")]))
+        choices = [f"`{choice}`" for choice in field.get("enum", [field.get("const")])]
+        return "" if all(c in f"{default} {meaning}" for c in choices) else ", ".join(choices)
     if "pattern" in field:
         return f"`{field['pattern']}`"
-    marks = {"exclusiveMinimum": ">", "minimum": "≥", "exclusiveMaximum": "<", "maximum": "≤"}
-    limits = [f"{mark} {number(field[key])}" for key, mark in marks.items() if key in field]
-    if limits and field["type"] == "integer":
-        limits.insert(0, "whole number")
-    words = {
-        "array": "list",
-        "boolean": "`true`, `false`",
-        "integer": "whole number",
-        "null": "`null`",
-        "object": "mapping",
-        "number": "number",
-        "string": "text",
-    }
-    return " ".join(limits).replace(" ≤", ", ≤").replace(" <", ", <") or words[field["type"]]
+    if field.get("type") == "null":
+        return "`null`"
+    if field.get("type") in ("array", "boolean") and default == "`null`":
+        return "a list" if field["type"] == "array" else "`true`, `false`"
+    low = [(mark, number(field[key])) for key, mark in LOWER.items() if key in field]
+    high = [(mark, number(field[key])) for key, mark in UPPER.items() if key in field]
+    if [mark for mark, _ in low + high] == ["≥", "≤"]:
+        return f"{low[0][1]}–{high[0][1]}"
+    return ", ".join(f"{mark} {value}" for mark, value in low + high)
 
 
 def number(value: float) -> str:
@@ -351,49 +265,20 @@ def number(value: float) -> str:
     return f"{value:,.0f}" if value == int(value) else f"{value:g}"
 
 
-def unit(key: str, field: Schema) -> str:
-    """Return the unit of a field; only numbers have one.
-
-    Raises:
-        KeyError: neither UNITS nor SUFFIXES has it.
-    """
-    kinds = {part.get("type") for part in [field, *field.get("anyOf", ())]}
-    if not kinds & {"integer", "number"}:
-        return ""
-    last = key.rpartition(".")[2]
-    known = UNITS.get(key) or UNITS.get(last)
-    if known is not None:
-        return known.replace("none", "")
-    for ending, words in SUFFIXES.items():
-        if last.endswith(ending):
-            return words
-    raise KeyError(f"{key}: enter its unit in UNITS of {__file__}")
-
-
 def base_values() -> Any:
     """Return the keys that belong to no group."""
     return OmegaConf.to_container(OmegaConf.merge(*map(OmegaConf.load, BASE)))
 
 
-def default_choices() -> dict[str, tuple[str, str]]:
-    """Return, per group, the default choice and what the group is for, from the defaults list."""
+def default_choices() -> dict[str, str]:
+    """Return the default choice of each group, from the defaults list."""
     text = "".join(path.read_text("utf-8") for path in BASE)
-    found = re.findall(r"^ +- /?(\w+): (\w+) # (.+)$", text, flags=re.MULTILINE)
-    return {group: (choice, purpose) for group, choice, purpose in found}
+    return dict(re.findall(r"^ +- /?(\w+): (\w+) # .+$", text, flags=re.MULTILINE))
 
 
 def first_comment(path: Path) -> str:
     """Return the description in the first line of a file in conf/."""
     return path.read_text("utf-8").splitlines()[0].removeprefix("#").strip()
-
-
-def lower_first(text: str) -> str:
-    """Return a sentence that can follow a colon.
-
-    >>> lower_first("One attack.")
-    'one attack.'
-    """
-    return text[:1].lower() + text[1:]
 
 
 def page_with(tables: str, page: str) -> str:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 
 from quorumlab.sim_core import errors
@@ -15,24 +14,23 @@ from quorumlab.sim_core.ledger.transactions import POSTGRES_ERRORS, SQLITE_ERROR
 PAGE = Path(__file__).resolve().parent / "reference" / "errors.md"
 HEAD = """# Errors
 
-This page is generated from `sim_core/errors.py`. Each error is handled in one of three ways:
+Each message says what went wrong and what to do. An error is handled in one of three ways:
 
 - **retried**: quorumlab tries again. If that fails too, the run or the command ends.
 - **degraded**: the experiment continues without the affected part, and warns you.
 - **fatal**: the command ends. Saved results are kept.
 
-Invalid keys, values, data files and names fail with [exit code 2](commands.md#exit-codes) before anything starts.
-See also [Troubleshooting](../guides/troubleshooting.md).
+Mistakes in keys, values, data files and names are not listed: they fail with [exit code 2](commands.md#exit-codes) before anything starts.
 
-| Error | Cause | Handling | Exit code | Message |
-|---|---|---|---|---|
+| Class in `sim_core/errors.py` | Cause | Handling | Exit code |
+|---|---|---|---|
 """
 CODES = """
 ## Database error codes
 
 These are prefixes of SQLite error names and PostgreSQL SQLSTATE codes. The longest match applies.
 
-| error | SQLite | PostgreSQL |
+| Error | SQLite | PostgreSQL |
 |---|---|---|
 """
 
@@ -53,17 +51,7 @@ def _row(kind: type[QuorumlabError]) -> str:
     event = " ".join((kind.__doc__ or "").split()).rstrip(".")
     goes_on = kind.handling is Handling.DEGRADED and not issubclass(kind, RunFailed)
     code = 0 if goes_on else kind.exit_code
-    message = in_capitals(kind.message)
-    return f"| `{kind.__name__}` | {event} | **{kind.handling}** | {code} | {message} |\n"
-
-
-def in_capitals(message: str) -> str:
-    """Return a message with its placeholders in capitals.
-
-    >>> in_capitals("run {run} of {place!r}: {reason}")
-    'run RUN of PLACE: REASON'
-    """
-    return re.sub(r"\{(\w+)[^}]*\}", lambda found: found[1].upper(), message)
+    return f"| `{kind.__name__}` | {event} | {kind.handling} | {code} |\n"
 
 
 def _codes(kind: type[QuorumlabError]) -> str:

@@ -1,4 +1,4 @@
-"""Write the tables of docs/reference/laws.md: what runs give beside the exact values of theory.
+"""Write the table of docs/reference/laws.md, and print each case beside its exact value.
 
     .venv/bin/python -m docs.write_laws [LAW ...]
 
@@ -15,34 +15,28 @@ from pathlib import Path
 from tests.laws import LAWS, Row, rows_of
 
 PAGE = Path(__file__).resolve().parent / "reference" / "laws.md"
-HEAD = "| parameters | quantity | exact | measured | 99.9 % interval | n | verdict |\n"
 
 
-def line(row: Row) -> str:
-    """Return a row of a table; measured values have two digits of their uncertainty."""
+def cells(row: Row) -> str:
+    """Return a case as cells of the table; measured values have two digits of their uncertainty."""
     half = (row.high - row.low) / 2
     places = min(9, max(0, 1 - math.floor(math.log10(half)))) if half > 0 else 6
-    cells = (
-        row.parameters,
-        row.quantity,
-        f"{row.exact:.6g}",
-        f"{row.measured:.{places}f}",
-        f"{row.low:.{places}f} to {row.high:.{places}f}",
-        row.n,
-        "agrees" if row.agrees else "differs",
-    )
-    return f"| {' | '.join(cells)} |\n"
+    measured = f"{row.measured:.{places}f} ({row.low:.{places}f} to {row.high:.{places}f})"
+    return f"{row.quantity} at {row.parameters} | {row.exact:.6g} | {measured}, {row.n}"
 
 
 def page_with(title: str, rows: list[Row], page: str) -> str:
-    """Return the page with the table below a heading replaced."""
-    table = HEAD + "| --- " * 7 + "|\n" + "".join(map(line, rows))
-    before, heading, after = page.partition(f"\n## {title}\n")
-    assert heading, f"{PAGE} has no heading {title!r}"
-    return before + heading + re.sub(r"(?m)(?:^\|.*\n)+", lambda _: table, after, count=1)
+    """Return the page with the row of a law replaced."""
+    line = f"| {title} | {sum(row.agrees for row in rows)} of {len(rows)} | {cells(rows[0])} |"
+    page, n_found = re.subn(rf"(?m)^\| {re.escape(title)} \|.*$", lambda _: line, page)
+    assert n_found == 1, f"{PAGE} has no row {title!r}"
+    return page
 
 
 if __name__ == "__main__":
     for name in sys.argv[1:] or LAWS:
         law = LAWS[name]
-        PAGE.write_text(page_with(law.title, rows_of(law), PAGE.read_text("utf-8")), "utf-8")
+        found = rows_of(law)
+        for case in found:
+            sys.stdout.write(f"{name} | {cells(case)} | {'agrees' if case.agrees else 'differs'}\n")
+        PAGE.write_text(page_with(law.title, found, PAGE.read_text("utf-8")), "utf-8")

@@ -36,27 +36,8 @@ BEGIN = "<!-- written by docs/write_real_data.py: begin -->"
 END = "<!-- written by docs/write_real_data.py: end -->"
 
 NAB_HEAD = """\
-| detector | best threshold, everything learned | best threshold, what is not flagged learned | own threshold |
+| Detector | Best threshold, learning all flows | Best threshold, learning unflagged flows | Own threshold |
 |---|---|---|---|"""
-
-REFERENCES = {
-    "nsl_kdd_detectors": {
-        "zscore": ".898, NumPy",
-        "mahalanobis": ".924, NumPy",
-        "half_space_trees": ".814 to .852, River, fit-all",
-        "isolation_forest": ".9227 (.0058), scikit-learn",
-        "ecod": ".848, PyOD, fit-all",
-        "hbos": ".838, PyOD, fit-all",
-    },
-    "smtp_detectors": {
-        "zscore": ".801, running z-score",
-        "half_space_trees": ".735 to .823, River; .796 (.008), ledio7/ADBench",
-        "isolation_forest": ".9059 (.0103), scikit-learn; .9099, linkedin/isolation-forest",
-        "ecod": ".880, PyOD, fit-all",
-        "hbos": ".806, PyOD, fit-all",
-    },
-}
-"""AUROC elsewhere; normal-only unless it says fit-all or names a streaming detector."""
 
 SLOW = "detector.learning_rate=0.001"
 LAGS = "traffic.lags=8"
@@ -91,21 +72,19 @@ def generated() -> str:
     """Return the generated part of the page."""
     return "\n\n".join(
         [
-            "### AUROC of whole runs\n\nMean ± half the 95 % interval over 5 replicates.",
-            auroc_table("nsl_kdd_detectors", "KDDTest+"),
-            auroc_table("smtp_detectors", "smtp"),
-            "### Scores of the Numenta benchmark",
+            auroc_table(),
+            "These are the scores on five streams of the Numenta benchmark:",
             nab_table(),
+            published_range(),
         ]
     )
 
 
-def auroc_table(study: str, title: str) -> str:
-    """Return the table of a study: AUROC of each point beside figures of others."""
-    lines = [f"| {title} | AUROC of runs | elsewhere |", "|---|---|---|"]
-    for label, found in study_aurocs(study).items():
-        lines.append(f"| {label} | {plus_minus(found)} | {REFERENCES[study].get(label, '')} |")
-    return "\n".join(lines)
+def auroc_table() -> str:
+    """Return the AUROC of each detector in both studies."""
+    nsl_kdd, smtp = study_aurocs("nsl_kdd_detectors"), study_aurocs("smtp_detectors")
+    rows = [f"| {name} | {plus_minus(nsl_kdd[name])} | {plus_minus(smtp[name])} |" for name in smtp]
+    return "\n".join(["| Detector | AUROC on KDDTest+ | AUROC on smtp |", "|---|---|---|", *rows])
 
 
 def study_aurocs(study: str) -> dict[str, Interval]:
@@ -136,10 +115,21 @@ def plus_minus(found: Interval) -> str:
 
 
 def nab_table() -> str:
-    """Return the table of scores on the five streams: ours, and the published ones."""
-    ours = [nab_row(label, overrides) for label, overrides in NAB_RUNS.items()]
-    theirs = [f"| *{name}* | {score:.1f} | | |" for name, score in published_totals()]
-    return "\n".join([NAB_HEAD, *ours, "| *published* | | | |", *theirs])
+    """Return the table of our scores on the five streams."""
+    return "\n".join([NAB_HEAD, *(nab_row(label, each) for label, each in NAB_RUNS.items())])
+
+
+def published_range() -> str:
+    """Return a sentence about the published scores on the same streams."""
+    scores = dict(published_totals())
+    chance = scores.pop("random")
+    del scores["null"]
+    best, *_, worst = scores
+    return (
+        f"On the same streams, Numenta's {len(scores)} published detectors score from "
+        f"{scores[worst]:.1f} ({worst}) to {scores[best]:.1f} ({best}), with a median of "
+        f"{np.median(list(scores.values())):.0f}. Random scores get {chance:.1f}."
+    )
 
 
 def nab_row(label: str, overrides: list[str]) -> str:

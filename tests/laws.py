@@ -1,6 +1,6 @@
 """Theoretical results that the model must reproduce, with exact and measured values.
 
-`python -m docs.write_laws` writes them all to docs/reference/laws.md.
+`python -m docs.write_laws` prints them all, and sums them up in docs/reference/laws.md.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Law:
     """A theoretical result, its test points and its measurement."""
 
     title: str
-    """Heading of its table in docs/reference/laws.md."""
+    """Name of its row in docs/reference/laws.md."""
     quantities: tuple[str, ...]
     replicates: int
     points: Callable[[], Iterator[Point]]
@@ -129,7 +129,7 @@ def condorcet() -> Iterator[Point]:
         steps = 20 if nodes > n else 100
         model = proposals(nodes, steps, p, f, malicious="colluder", consensus=consensus)
         exact = theory.jury_right(n, p, always_wrong=f)
-        yield Point(f"n={n}, p={p}{f', {f} lie' if f else ''}", (exact,), model)
+        yield Point(f"n={n}, p={p}{f', {f} malicious' if f else ''}", (exact,), model)
 
 
 BYZANTINE = {"kind": "bft", "min_turnout": 0.0, "vote_deadline": 1}
@@ -142,7 +142,7 @@ def bft_confirm() -> Iterator[Point]:
     ):  # fmt: skip
         model = proposals(n, steps, p, f, malicious="silent", consensus=BYZANTINE)
         exact = theory.bft_confirms(n, f, p, liars_accept=False)
-        yield Point(f"n={n}, p={p}, {f} lie", (exact,), model)
+        yield Point(f"n={n}, p={p}, {f} malicious", (exact,), model)
 
 
 def bft_false_confirm() -> Iterator[Point]:
@@ -154,7 +154,7 @@ def bft_false_confirm() -> Iterator[Point]:
         model = proposals(
             nodes, steps, p, f, malicious="colluder", consensus=committee, campaigns=[]
         )
-        which = f"of {nodes} nodes, {f} lie" if nodes > n else f"{f} lie"
+        which = f"of {nodes} nodes, {f} malicious" if nodes > n else f"{f} malicious"
         exact = theory.bft_committee_confirms(n, nodes, f, 1 - p)
         yield Point(f"n={n}, p={p}, {which}", (exact,), model)
 

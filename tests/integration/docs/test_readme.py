@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import sys
-
-from tests.pages import README, ROOT, assert_output_is_shown, blocks_of, execute, follow_page
+from tests.pages import README, ROOT, assert_output_is_shown, follow_page
 from tests.program import Program
 
 GUIDES = ROOT / "docs" / "guides"
@@ -17,11 +15,10 @@ def test_first_run_ends_with_the_verdicts_of_the_readme(program: Program) -> Non
 
 
 def test_commands_of_the_readme_work(program: Program) -> None:
-    (write_flows,) = (b.text for b in blocks_of(GUIDES / "traffic.md") if b.language == "python")
-    execute(program, sys.executable, "-c", write_flows)
     output = follow_page(program, README)
     assert "speed-1.5 is better" in output
     assert "fast is better" in output
+    assert "halved is higher" in output
 
 
 def test_page_on_own_models_ends_with_the_verdict_that_it_shows(program: Program) -> None:

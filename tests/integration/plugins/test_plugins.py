@@ -13,9 +13,9 @@ from typing import Any
 
 import pytest
 
+from tests.pages import ROOT, links_of
 from tests.program import Program
 
-ROOT = Path(__file__).resolve().parents[3]
 EXAMPLE = Path(__file__).parent / "example_package"
 SMALL = (
     "experiment.replicates=1", "simulation.nodes=10", "checkpoint.every=4",
@@ -76,7 +76,8 @@ def test_own_kinds_run_everywhere_and_changed_code_makes_new_runs(program: Progr
     assert program.run("verify").returncode == 0, "a ledger outlives the package of its runs"
 
 
-def test_guides_show_the_code_of_the_package():
-    guides = (ROOT / "docs" / "guides" / "plugins.md").read_text()
-    files = [*EXAMPLE.glob("*.toml"), *EXAMPLE.glob("*/[!_]*.py")]
-    assert [file.name for file in files if file.read_text() not in guides] == []
+def test_guide_shows_or_links_each_file_of_the_package():
+    page = ROOT / "docs" / "guides" / "plugins.md"
+    linked = {(page.parent / link).resolve() for link in links_of(page)}
+    files = {*EXAMPLE.glob("*.toml"), *EXAMPLE.glob("*/[!_]*.py")} - linked
+    assert [file.name for file in files if file.read_text() not in page.read_text()] == []

@@ -52,10 +52,9 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
     def save(page: str, path: Path, language: str = "yaml") -> None:
         blocks = [b for b in blocks_of(GUIDES / page) if b.file in (None, path.name)]
         text = next(b.text for b in blocks if b.language == language)
-        path.write_text(text.replace("/srv/models", str(tmp_path)))
+        path.write_text(text)
 
     save("sweep.md", shell.folder / "conf/study/mine.yaml")
-    save("your-own-model.md", shell.folder / "conf/model/epidemic.yaml")
     save("your-own-model.md", tmp_path / "epidemic.py", "python")
     save("traffic.md", tmp_path / "firewall.yaml")
     rows = (f"{n % 7},{n % 11},{n % 13},1,{'accept' if n % 9 else 'drop'}" for n in range(9_000))
@@ -65,6 +64,7 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
         {ACTIVATE}
         cd {tmp_path}
         quorumlab run +study=mine
+        quorumlab init --model epidemic.py:Epidemic
         quorumlab run model=epidemic
         quorumlab run traffic=table traffic.path=log.csv traffic.catalogue=firewall.yaml --dry-run
     """)

@@ -1,4 +1,4 @@
-"""Rows 20 and 23 of the matrix: many experiments at once, other code, another configuration."""
+"""Many experiments at once, other code, another configuration."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ N_EXPERIMENTS = 8
 
 
 def test_many_experiments_at_once_share_a_workspace(tmp_path: Path) -> None:
-    """Row 20: no error, and no row lost."""
+    """No error, and no row lost."""
     program = Program(tmp_path)
     overrides = [
         (f"experiment.name=crowd-{seed}", f"experiment.seed={seed}")
@@ -36,7 +36,7 @@ def test_many_experiments_at_once_share_a_workspace(tmp_path: Path) -> None:
 
 
 def test_other_code_or_configuration_is_refused(tmp_path: Path) -> None:
-    """Row 23: docstrings of the model may change, its code may not."""
+    """Docstrings of the model may change, its code may not."""
     code = tmp_path / "code"
     shutil.copytree(ROOT / "deployments" / "package", code)  # with the content of its links
     program = Program(tmp_path, {"PYTHONPATH": str(code)})

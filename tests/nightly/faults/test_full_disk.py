@@ -1,4 +1,4 @@
-"""Row 21 of the matrix on a full file system: ledger, checkpoints, results, MLflow."""
+"""A full file system: ledger, checkpoints, results, MLflow."""
 
 from __future__ import annotations
 

@@ -1,7 +1,4 @@
-"""The program dies, stops or runs out of disk at each named point; the same command finishes it.
-
-The first parameter of a test is the row of the matrix in docs/explanation/reliability.md.
-"""
+"""The program dies, stops or runs out of disk at each named point; the same command finishes it."""
 
 from __future__ import annotations
 
@@ -26,22 +23,22 @@ from tests.program import Program
 
 pytestmark = pytest.mark.timeout(1_200)
 DRIVER_DIES = [
-    (2, "checkpoint.write:3"),
-    (3, "checkpoint.rename:3"),
-    (5, "commit.after:3"),
-    (5, "write.begin:1"),
-    (6, "commit.rows:3"),
-    (18, "publish.begin:1"),
-    (18, "publish.created:1"),
-    (19, "publish.logged:1"),
-    (22, "validate.begin:1"),
-    (22, "validate.end:1"),
+    "checkpoint.write:3",
+    "checkpoint.rename:3",
+    "commit.after:3",
+    "write.begin:1",
+    "commit.rows:3",
+    "publish.begin:1",
+    "publish.created:1",
+    "publish.logged:1",
+    "validate.begin:1",
+    "validate.end:1",
 ]
 
 
-@pytest.mark.parametrize(("row", "point"), DRIVER_DIES)
+@pytest.mark.parametrize("point", DRIVER_DIES)
 def test_driver_that_is_killed_goes_on(
-    program: Program, undisturbed: dict[str, Any], row: int, point: str
+    program: Program, undisturbed: dict[str, Any], point: str
 ) -> None:
     assert end_with(program, f"{point}:kill")[0] == -signal.SIGKILL
     assert_nothing_torn(program)
@@ -51,14 +48,14 @@ def test_driver_that_is_killed_goes_on(
 def test_driver_that_is_killed_again_and_again_goes_on(
     program: Program, undisturbed: dict[str, Any]
 ) -> None:
-    """Row 7. Deaths before the first commit do not count as failures of a run."""
+    """Deaths before the first commit do not count as failures of a run."""
     for point in ("commit.rows:1", "commit.begin:1", "checkpoint.rename:1", "commit.rows:3"):
         assert end_with(program, f"{point}:kill")[0] == -signal.SIGKILL
     resume(program, undisturbed)
 
 
 def test_plots_that_were_not_uploaded_are_uploaded_by_the_next_start(program: Program) -> None:
-    """Row 18: MLflow has the runs, but not the files that a later command makes."""
+    """MLflow has the runs, but not the files that a later command makes."""
     without_files = program.run(*command(program, "output.plots=false", "output.tables=false"))
     assert without_files.returncode == 0, without_files.stderr
     assert end_with(program, "publish.logged:1:kill")[0] == -signal.SIGKILL
@@ -76,7 +73,7 @@ def test_plots_that_were_not_uploaded_are_uploaded_by_the_next_start(program: Pr
 def test_worker_that_is_killed_in_a_step_costs_nothing(
     program: Program, undisturbed: dict[str, Any], tmp_path: Path, call: int
 ) -> None:
-    """Row 1: the same command continues from the last checkpoint."""
+    """The same command continues from the last checkpoint."""
     once = tmp_path / "once"
     code, errors = end_with(program, f"step:{call}:kill:{once}")
     assert code == 0, errors
@@ -85,7 +82,7 @@ def test_worker_that_is_killed_in_a_step_costs_nothing(
 
 
 def test_run_that_always_dies_fails_alone(program: Program, undisturbed: dict[str, Any]) -> None:
-    """Row 17: it fails after three attempts, and the other run finishes."""
+    """It fails after three attempts, and the other run finishes."""
     code, errors = end_with(program, "segment.0:1:kill")
     assert code == 1, errors
     states = {run["replicate"]: run["state"] for run in program.summary()["runs"]}
@@ -99,7 +96,6 @@ def test_run_that_always_dies_fails_alone(program: Program, undisturbed: dict[st
 def test_disk_that_fails_interrupts_the_experiment(
     program: Program, undisturbed: dict[str, Any], point: str, action: str
 ) -> None:
-    """Row 21."""
     code, errors = end_with(program, f"{point}:4:{action}")
     assert code == 1, errors
     assert "Traceback" not in errors
@@ -108,7 +104,7 @@ def test_disk_that_fails_interrupts_the_experiment(
 
 
 def test_damaged_checkpoint_is_refused_and_the_one_before_used(program: Program) -> None:
-    """Row 4: a longer run starts ten steps earlier and reaches the same head."""
+    """A longer run starts ten steps earlier and reaches the same head."""
     assert program.run(*command(program)).returncode == 0
     query = "SELECT run_key, name FROM checkpointfile JOIN run ON run.id = run WHERE step = 60"
     damaged, name = min(program.query(query))
@@ -127,7 +123,7 @@ def test_damaged_checkpoint_is_refused_and_the_one_before_used(program: Program)
 def test_stopped_driver_that_wakes_up_changes_nothing(
     program: Program, undisturbed: dict[str, Any]
 ) -> None:
-    """Row 8: another command has finished the experiment in the meantime."""
+    """Another command has finished the experiment in the meantime."""
     first = start_with(program, "checkpoint.write:3:stop")
     program.wait_for(first, lambda: is_stopped(first))
     second = program.run(*command(program))
@@ -141,7 +137,6 @@ def test_stopped_driver_that_wakes_up_changes_nothing(
 def test_same_experiment_twice_at_once_has_one_owner_per_run(
     program: Program, undisturbed: dict[str, Any]
 ) -> None:
-    """Row 9."""
     both = [program.start(*command(program)) for _ in range(2)]
     for process in both:
         _, errors = process.communicate(timeout=1_000)

@@ -1,4 +1,4 @@
-"""Rows 10 to 16, 18 and 19 of the matrix: Prefect, Ray, MLflow or memory go away."""
+"""Prefect, Ray, MLflow or memory go away."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def reconcile(program: Program) -> str:
 def test_killed_flow_goes_on_under_the_same_id(
     program: Program, service: Service, undisturbed: dict[str, Any], worker_dies: bool
 ) -> None:
-    """Row 10, and row 12: without its worker a dead flow run stays Running."""
+    """Without its worker a dead flow run stays Running."""
     flow_run = service.trigger(command(program)[1:], program.workspace)
     process = stopped_flow(service, program)
     if worker_dies:
@@ -98,7 +98,6 @@ def test_killed_flow_goes_on_under_the_same_id(
 def test_experiment_outlives_a_killed_worker(
     program: Program, service: Service, undisturbed: dict[str, Any]
 ) -> None:
-    """Row 11."""
     flow_run = service.trigger(command(program)[1:], program.workspace)
     process = stopped_flow(service, program)
     kill_worker(service)
@@ -114,7 +113,7 @@ def test_experiment_outlives_a_killed_worker(
 def test_form_that_died_with_its_worker_crashes_and_goes_on(
     program: Program, service: Service
 ) -> None:
-    """Row 12. The server itself marks the flow run as crashed, which frees its slot."""
+    """The server itself marks the flow run as crashed, which frees its slot."""
     service.register_zombies()
     parameters = {
         "name": "form",
@@ -170,7 +169,7 @@ def flow_states(server: PrefectServer) -> list[str]:
 def test_server_may_be_away_and_come_back(
     tmp_path: Path, stop_once: str, server: PrefectServer, undisturbed: dict[str, Any]
 ) -> None:
-    """Row 13: the flow run completes."""
+    """The flow run completes."""
     program = Program(tmp_path, {"PREFECT_API_URL": server.url, "QUORUMLAB_FAULT": stop_once})
     process = start_until_stopped(program)
     server.kill()
@@ -185,7 +184,7 @@ def test_server_may_be_away_and_come_back(
 def test_server_may_stay_away(
     tmp_path: Path, stop_once: str, server: PrefectServer, undisturbed: dict[str, Any]
 ) -> None:
-    """Row 14: the experiment finishes, and `reconcile` updates the flow run later."""
+    """The experiment finishes, and `reconcile` updates the flow run later."""
     program = Program(tmp_path, {"PREFECT_API_URL": server.url, "QUORUMLAB_FAULT": stop_once})
     process = start_until_stopped(program)
     server.kill()
@@ -205,7 +204,7 @@ def test_server_may_stay_away(
 def test_ray_may_be_killed(
     tmp_path: Path, stop_once: str, undisturbed: dict[str, Any], victim: str
 ) -> None:
-    """Row 15: the experiment finishes, at the latest when the command is repeated."""
+    """The experiment finishes, at the latest when the command is repeated."""
     program = Program(tmp_path, {"QUORUMLAB_FAULT": stop_once})
     process = start_until_stopped(program, *ON_RAY)
     members = psutil.Process(process.pid).children(recursive=True)
@@ -223,7 +222,7 @@ def test_ray_may_be_killed(
 def test_worker_that_is_killed_for_memory_fails_its_run_after_some_tries(
     tmp_path: Path, undisturbed: dict[str, Any]
 ) -> None:
-    """Row 16: Ray kills workers where memory is short; with enough memory the runs finish."""
+    """Ray kills workers where memory is short; with enough memory the runs finish."""
     full = {"RAY_memory_usage_threshold": "0.001", "RAY_memory_monitor_refresh_ms": "20"}
     program = Program(tmp_path, full)
     failed = program.run(*command(program, *ON_RAY))
@@ -238,7 +237,7 @@ def test_worker_that_is_killed_for_memory_fails_its_run_after_some_tries(
 
 @pytest.mark.parametrize("point", ["publish.begin:1", "publish.created:2", "publish.logged:2"])
 def test_mlflow_may_go_away(tmp_path: Path, undisturbed: dict[str, Any], point: str) -> None:
-    """Rows 18 and 19: the experiment finishes, and `reconcile` publishes it later."""
+    """The experiment finishes, and `reconcile` publishes it later."""
     port, database = free_port(), tmp_path / "served.db"
     url = f"http://127.0.0.1:{port}"
 
