@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from quorumlab.flows.cli.application import app
+from quorumlab.flows.cli.main import app
 from quorumlab.flows.config.hydra_errors import known_keys
 from quorumlab.sim_core.errors import Interrupted, ServiceUnavailable, UserError
 from quorumlab.sim_core.ledger.tables import (
@@ -36,6 +36,7 @@ from quorumlab.sim_core.network.entries import (
 from quorumlab.sim_core.network.metrics import derived_ratios, summarise
 from quorumlab.tasks.monitoring.exporters import METRICS
 from tests.pages import ROOT
+from tests.surface import record
 
 DOCS = ROOT / "docs"
 RECORDS = (EXPERIMENTS, RUNS, EXPERIMENT_RUNS, SUMMARIES, CHECKPOINTS, BLOCKS)
@@ -100,6 +101,12 @@ def test_every_command_and_exit_code_is_described() -> None:
         assert f"\n| {error.exit_code} |" in page
     targets = re.findall(r"^([a-z-]+):.*## ", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE)
     assert [target for target in targets if f"\n| `make {target}` |" not in page] == []
+
+
+def test_every_flag_is_described() -> None:
+    described = set(re.findall(r"(?<![\w-])--?[a-z][\w-]*", reference("commands")))
+    flags = {flag for each in record.commands().values() for flag in each if flag.startswith("-")}
+    assert flags - described == set()
 
 
 def columns_below(heading: str) -> list[tuple[str, str]]:

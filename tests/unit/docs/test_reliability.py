@@ -11,7 +11,7 @@ FAULTS = ROOT / "tests" / "nightly" / "faults"
 
 def test_the_matrix_names_every_fault_test_and_no_other() -> None:
     page = (ROOT / "docs" / "explanation" / "reliability.md").read_text("utf-8")
-    _, *rows = re.findall(r"(?m)^\| .+ \| (.+) \|$", page.partition("## The matrix")[2])
+    _, *rows = re.findall(r"(?m)^\| .+ \| (.+) \|$", page.partition("## Real faults")[2])
     names = tuple(re.findall(r"`(\w+)`", " ".join(rows)))
     code = "".join(path.read_text("utf-8") for path in FAULTS.glob("test_*.py"))
     tests = re.findall(r"(?m)^def test_(\w+)", code)
