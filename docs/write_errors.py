@@ -9,7 +9,6 @@ from pathlib import Path
 
 from quorumlab.sim_core import errors
 from quorumlab.sim_core.errors import Handling, QuorumlabError, RunFailed
-from quorumlab.sim_core.ledger.transactions import POSTGRES_ERRORS, SQLITE_ERRORS
 
 PAGE = Path(__file__).resolve().parent / "reference" / "errors.md"
 HEAD = """# Errors
@@ -25,21 +24,12 @@ Mistakes in keys, values, data files and names are not listed: they fail with [e
 | Class in `sim_core/errors.py` | Cause | Handling | Exit code |
 |---|---|---|---|
 """
-CODES = """
-## Database error codes
-
-These are prefixes of SQLite error names and PostgreSQL SQLSTATE codes. The longest match applies.
-
-| Error | SQLite | PostgreSQL |
-|---|---|---|
-"""
 
 
 def generated() -> str:
     """Return the page."""
     rows = [kind for kind in vars(errors).values() if is_row(kind)]
-    codes = dict.fromkeys((*SQLITE_ERRORS.values(), *POSTGRES_ERRORS.values()))
-    return HEAD + "".join(map(_row, rows)) + CODES + "".join(map(_codes, codes))
+    return HEAD + "".join(map(_row, rows))
 
 
 def is_row(kind: object) -> bool:
@@ -52,14 +42,6 @@ def _row(kind: type[QuorumlabError]) -> str:
     goes_on = kind.handling is Handling.DEGRADED and not issubclass(kind, RunFailed)
     code = 0 if goes_on else kind.exit_code
     return f"| `{kind.__name__}` | {event} | {kind.handling} | {code} |\n"
-
-
-def _codes(kind: type[QuorumlabError]) -> str:
-    cells = [
-        ", ".join(f"`{code}`" for code, of in codes.items() if of is kind)
-        for codes in (SQLITE_ERRORS, POSTGRES_ERRORS)
-    ]
-    return f"| `{kind.__name__}` | {' | '.join(cells)} |\n"
 
 
 if __name__ == "__main__":
