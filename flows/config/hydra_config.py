@@ -23,6 +23,7 @@ from pydantic import BaseModel, ValidationError
 
 from quorumlab.flows.config.design_points import value_at
 from quorumlab.flows.config.hydra_errors import explained, owners_of
+from quorumlab.flows.config.interpolations import refuse_large_interpolations
 from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
 from quorumlab.flows.config.project_files import leaves, project_files
 from quorumlab.flows.config.search_path import CONF, files_of, own_folders
@@ -92,7 +93,7 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
     Raises:
         HydraException: as `hydra.compose` does.
         OmegaConfBaseException: as `hydra.compose` does.
-        ConfigurationError: a value is missing, or reads the environment.
+        ConfigurationError: a value is missing, reads the environment, or resolves to too much.
     """
     composition = unresolved(config_name, overrides)
     texts = {key: text for key, text in leaves(composition.values) if isinstance(text, str)}
@@ -108,6 +109,7 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
     points = {
         key: values.pop(key) for key in ("points",) if key in values
     }  # resolved in each point
+    refuse_large_interpolations(values)
     needs_hydra = any("${hydra:" in text for text in texts.values())
     config = OmegaConf.create({**values, "hydra": composition.hydra if needs_hydra else None})
     OmegaConf.get_cache(config)["now"] = _times

@@ -21,6 +21,7 @@ from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import shortened, shown
 from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.yaml_limits import open_yaml
 
 MAX_MESSAGE = 400
 """Characters of Hydra's own message that are shown."""
@@ -91,7 +92,7 @@ def owners_of(key: str) -> list[str]:
 
 def _has_key(file: Path, key: str) -> bool:
     try:
-        content = OmegaConf.to_container(OmegaConf.load(file))
+        content = OmegaConf.to_container(OmegaConf.load(open_yaml(file)))
     except (OSError, ValueError, YAMLError, OmegaConfBaseException):  # reported if it is chosen
         return False
     return any(f"{known}.".startswith(f"{key}.") for known, _ in leaves(content))

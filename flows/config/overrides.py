@@ -171,14 +171,16 @@ def _objection(override: Any) -> str | None:
     """Return why an override is refused; None if it is accepted."""
     if not isinstance(override, str):
         return "expected a string KEY=VALUE"
-    if len(override) > MAX_CHARACTERS or CONTROL.search(override):
-        return f"expected at most {MAX_CHARACTERS:,} characters, and no control characters"
+    if len(override) > MAX_CHARACTERS:
+        return f"longer than {MAX_CHARACTERS:,} characters. Put the value in a file in conf/"
+    if CONTROL.search(override):
+        return "expected no control characters"
     if reason := not_data(override):
         return reason
     key, _, value = override.partition("=")
     depths = accumulate((letter in "[{(") - (letter in "]})") for letter in value)
     if max(depths, default=0) > MAX_NESTING or key.count(".") > MAX_NESTING:
-        return f"nested more than {MAX_NESTING} deep"
+        return f"nested more than {MAX_NESTING} deep. Put the value in a file in conf/"
     group = key.lstrip("+~").partition("@")[0].strip()
     if re.match(r"hydra\b", group) and not re.match(r"hydra\.(mode|sweeper\.params)\b", group):
         return hydra_advice(group)

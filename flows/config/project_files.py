@@ -22,6 +22,7 @@ from yaml import YAMLError  # type: ignore[import-untyped]
 from quorumlab.flows.config.search_path import CONF, groups, in_project, is_config_path, own_folders
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import MAX_REASON, shortened
+from quorumlab.sim_core.yaml_limits import open_yaml
 
 BASE = "quorumlab"
 """Second name of the package's `config.yaml`, by which a file of the same name can extend it."""
@@ -75,17 +76,18 @@ class ProjectSource(FileConfigSource):
         """Read a file.
 
         Raises:
-            ConfigurationError: it is not a YAML mapping.
+            ConfigurationError: it is not a YAML mapping, or is too large.
         """
         name = config_path.removesuffix(".yaml")
         file = Path(self.path, f"{name}.yaml")
         if name == BASE and not file.exists():
             return FileConfigSource("main", str(CONF)).load_config("config")
         try:
+            text = open_yaml(file).read()
             result = super().load_config(config_path)
-        except (OSError, ValueError, YAMLError, OmegaConfBaseException, RecursionError) as error:
+        except (OSError, ValueError, YAMLError, OmegaConfBaseException) as error:
             raise unreadable(file, error) from error
-        if header := HEADER.search(file.read_text("utf-8-sig")):
+        if header := HEADER.search(text):
             result.header["package"] = header[1]
         elif name.startswith("study/"):
             result.header["package"] = "_global_"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 import math
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 
 from hydra.core.global_hydra import GlobalHydra
@@ -14,6 +14,7 @@ from hydra.core.override_parser.types import Override, RangeSweep
 from quorumlab.flows.config.hydra_errors import explained, owners_of
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import listed, shortened
 
 MAX_COMBINATIONS = 10_000
 """Maximum number of points in a sweep."""
@@ -40,14 +41,26 @@ def expand(overrides: Sequence[str]) -> list[list[str]]:
             f"every point with the same {len(seeds)} seeds and compares them in pairs"
         )
     parts = list(found.values())
-    if not 0 < math.prod(map(len, parts)) <= MAX_COMBINATIONS:
-        raise ConfigurationError(f"expected a sweep of 1 to {MAX_COMBINATIONS:,} combinations")
+    _check_size(found)
     choices = [word for words in parts if len(words) > 1 for word in words if is_choice(word)]
     sweeps = []
     for combination in itertools.product(*parts):
         others = [word for word in choices if word not in combination]
         sweeps.append([word for word in combination if not _is_of(word, others, combination)])
     return [list(sweep) for sweep in dict.fromkeys(map(tuple, sweeps))]
+
+
+def _check_size(alternatives: Mapping[str, Sequence[str]]) -> None:
+    if empty := [key for key, words in alternatives.items() if not words]:
+        raise ConfigurationError(
+            f"{shortened(empty[0])}: the sweep has no values. Check its bounds or its pattern"
+        )
+    if math.prod(map(len, alternatives.values())) > MAX_COMBINATIONS:
+        swept = [shortened(key) for key, words in alternatives.items() if len(words) > 1]
+        raise ConfigurationError(
+            f"{listed(swept)}: the sweep has more than {MAX_COMBINATIONS:,} combinations. Use fewer "
+            "values, or sample them with design=sobol"
+        )
 
 
 def key_of(override: str) -> str:

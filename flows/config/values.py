@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from omegaconf import OmegaConf
+from omegaconf.errors import OmegaConfBaseException
 from pydantic import ValidationError
 from yaml import YAMLError  # type: ignore[import-untyped]
 
@@ -20,13 +21,14 @@ from quorumlab.flows.config.hydra_config import (
 from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.models import located
 from quorumlab.flows.config.overrides import as_name, refuse_hostile
-from quorumlab.flows.config.project_files import BASE, files_read
+from quorumlab.flows.config.project_files import BASE, files_read, unreadable
 from quorumlab.flows.config.search_path import CONF, files_of, groups
 from quorumlab.sim_core.compat.keys import translate_settings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, expect_known, shortened
 from quorumlab.sim_core.model_registry import load_model, model_names
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.yaml_limits import open_yaml
 
 
 def load_values(
@@ -123,8 +125,6 @@ def in_point(label: str) -> Iterator[None]:
 def _read_list(file: Path) -> Any:
     """Return the content of a YAML file. The schema validates it later."""
     try:
-        return OmegaConf.to_container(OmegaConf.load(file))
-    except (OSError, ValueError, YAMLError) as error:
-        raise ConfigurationError(
-            f"validation.expectations={file}: {shortened(str(error))}"
-        ) from error
+        return OmegaConf.to_container(OmegaConf.load(open_yaml(file)))
+    except (OSError, ValueError, YAMLError, OmegaConfBaseException) as error:
+        raise ConfigurationError(f"validation.expectations={unreadable(file, error)}") from error

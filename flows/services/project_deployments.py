@@ -19,6 +19,7 @@ from quorumlab.flows.services.start_stop import POOL
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, expect_known
 from quorumlab.sim_core.project import project_folder
+from quorumlab.sim_core.yaml_limits import open_yaml
 
 FILE = "prefect.yaml"
 FORMS = "quorumlab.flows.forms"
@@ -109,11 +110,10 @@ def project_deployments(warn: Callable[[str], None]) -> Iterator[Deployment]:
 def _read() -> dict[str, Any]:
     file = project_folder() / FILE
     try:
-        with file.open("rb") as stream:
-            content = yaml.safe_load(stream) or {"deployments": []}
+        content = yaml.safe_load(open_yaml(file)) or {"deployments": []}
     except FileNotFoundError:
         return {}
-    except (OSError, ValueError, yaml.YAMLError, RecursionError) as error:
+    except (OSError, ValueError, yaml.YAMLError) as error:
         raise unreadable(file, error) from error
     if not isinstance(content, dict) or not isinstance(content.get("deployments", ""), list | None):
         raise ConfigurationError(f"{FILE}: deployments: expected a list")

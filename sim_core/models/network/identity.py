@@ -10,15 +10,17 @@ from typing import Any
 
 import numba
 import numpy as np
+from yaml import YAMLError  # type: ignore[import-untyped]
 
 from quorumlab.sim_core.errors import ConfigurationError, DataError
 from quorumlab.sim_core.hashing import code_hash, content_hash, file_hash, library_versions
-from quorumlab.sim_core.messages import shown
+from quorumlab.sim_core.messages import MAX_REASON, shortened, shown
 from quorumlab.sim_core.models.network.pin import file_hashes, read_pin
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic import data_files
 from quorumlab.sim_core.plugins import ENTRY_POINTS, PLUGINS, load, offers, package_of, plugins_in
 from quorumlab.sim_core.schema import dump_for_key
+from quorumlab.sim_core.yaml_limits import open_yaml
 
 FOLDER = Path(__file__).parents[2] / "network"
 
@@ -52,6 +54,8 @@ def identity(config: NetworkConfig) -> dict[str, Any]:
     ):
         relevant[group].pop(key, None)
     relevant["data"] = data_hashes(config)
+    if catalogue := getattr(config.traffic, "catalogue", None):
+        _check_catalogue(catalogue)
     if corrections := read_pin().readers.get(config.traffic.kind):
         relevant["reader"] = corrections
     if plugins := plugins_of(config):
@@ -91,6 +95,17 @@ def _data_hash(path: Path) -> list[str]:
     if not stat.S_ISREG(status.st_mode):
         raise OSError(0, "not a regular file")
     return [path.name, file_hash(path.absolute(), status.st_mtime_ns, status.st_size)]
+
+
+def _check_catalogue(name: str) -> None:
+    """Refuse a catalogue beyond the limits of YAML. Every run is planned before it reads one."""
+    try:
+        open_yaml(Path(name).expanduser())
+    except (OSError, ValueError, YAMLError) as error:
+        reason = shortened(str(error), MAX_REASON)
+        raise DataError(
+            f"traffic.catalogue={name} is not a valid YAML catalogue: {reason}"
+        ) from error
 
 
 def plugins_of(config: NetworkConfig) -> dict[str, dict[str, Any]]:

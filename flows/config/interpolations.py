@@ -1,0 +1,70 @@
+"""Measure what interpolations stand for, before OmegaConf resolves them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import shortened
+from quorumlab.sim_core.yaml_limits import MAX_DEPTH, Extent
+
+REFERENCE = re.compile(r"\$\{\s*(?:oc\.[\w.]+\s*:\s*['\"]?)?(\.*)([\w.\[\]-]+)\s*['\"]?\s*[,}]")
+"""`${a.b}`, `${..b}`, or the key that a resolver such as `oc.select` is given."""
+Key = tuple[str, ...]
+
+
+def refuse_large_interpolations(values: Mapping[str, Any]) -> None:
+    """Check that a configuration stays within the limits of YAML when its interpolations are resolved.
+
+    Raises:
+        ConfigurationError: it does not.
+    """
+    measure, whole = _Measure(values), Extent()
+    for key in values:
+        try:
+            whole.add(measure.extent((str(key),)))
+        except ValueError as error:
+            place = ".".join(measure.pending[-1]) if measure.pending else str(key)
+            raise ConfigurationError(f"{shortened(place)}: {error}") from None
+
+
+class _Measure:
+    """Visits each key once, however often others refer to it."""
+
+    def __init__(self, values: Mapping[str, Any]) -> None:
+        self.pending: list[Key] = []
+        self._parts: dict[Key, list[Key]] = {}
+        self._extents: dict[Key, Extent] = {}
+        self._note((), values)
+
+    def _note(self, key: Key, value: Any) -> None:
+        self._extents[key] = Extent(characters=len(value) if isinstance(value, str) else 0)
+        if isinstance(value, str):
+            self._parts[key] = [_target(key, *found) for found in REFERENCE.findall(value)]
+        elif isinstance(value, Mapping | list):
+            named = list(value.items() if isinstance(value, Mapping) else enumerate(value))
+            self._parts[key] = [(*key, str(name)) for name, _ in named]
+            for name, part in named:
+                self._note((*key, str(name)), part)
+
+    def extent(self, key: Key) -> Extent:
+        if key not in self._extents or key in self.pending:  # OmegaConf reports both mistakes
+            return Extent()
+        self.pending.append(key)
+        if len(self.pending) > 2 * MAX_DEPTH:
+            raise ValueError("too long a chain of interpolations. Refer to the value directly")
+        for part in self._parts.pop(key, ()):
+            self._extents[key].add(self.extent(part))
+        self.pending.pop()
+        return self._extents[key]
+
+
+def _target(key: Key, dots: str, path: str) -> Key:
+    """Return the key that a reference in the value of `key` names.
+
+    >>> _target(("a", "b", "c"), "..", "d[0]"), _target(("a", "b"), "", "d.e")
+    (('a', 'd', '0'), ('d', 'e'))
+    """
+    return (*(key[: -len(dots)] if dots else ()), *re.findall(r"[\w-]+", path))
