@@ -302,6 +302,10 @@ class Model(ABC):
         """Return an estimate of the memory that a run needs beyond the program itself, in MiB."""
         return 0.0
 
+    def least_step_seconds(self, settings: Any) -> float:
+        """Return a time in which no processor can simulate a step. 0 if it is unknown."""
+        return 0.0
+
     def change_step(self, settings: Any) -> int | None:
         """Return the first step in which a run differs from `settings_before_change`, or None.
 

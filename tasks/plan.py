@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.machine import refuse_what_does_not_fit
 
 
@@ -13,9 +15,23 @@ def plan_experiment(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
     """Return the runs of an experiment. Without points, the configuration is the only one.
 
     Raises:
-        UserError: a point or a data file cannot be used, or the runs do not fit into memory.
+        UserError: a point or a data file cannot be used, or the runs do not fit into memory or time.
     """
     plan = plan_runs(config, points)
+    for spec in {run.spec.point: run.spec for run in plan.runs}.values():
+        _refuse_certain_timeout(spec)
     limit = config.limits.max_estimated_mb
     refuse_what_does_not_fit(plan.configs, len(plan.runs), config.executor, limit)
     return plan
+
+
+def _refuse_certain_timeout(spec: RunSpec) -> None:
+    """Refuse a run that cannot reach a checkpoint in time. The clock is only read between steps."""
+    n_steps = min(spec.steps, spec.checkpoint_every)
+    seconds = n_steps * spec.model.least_step_seconds(spec.config) / spec.partitions
+    if seconds > spec.max_seconds:
+        raise ConfigurationError(
+            f"point {spec.point}: a run of size {spec.model.size(spec.config):,} needs at least "
+            f"{seconds:,.1f} s to reach its first checkpoint, more than "
+            f"limits.max_seconds={spec.max_seconds:g}. Lower the sizes in `simulation`, or raise the limit"
+        )

@@ -9,7 +9,7 @@ import numpy as np
 from pydantic import model_validator
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import CheckpointMismatch
+from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.models.network.metric_meanings import METRICS
 from quorumlab.sim_core.network.arrays import Ints
@@ -30,6 +30,9 @@ if TYPE_CHECKING:
 
     from quorumlab.sim_core.ledger.expectations import Rules
     from quorumlab.sim_core.simulation import LedgerReader
+
+MAX_FLOWS_PER_SECOND = 200_000_000
+"""More than one processor can draw and score, by a wide margin."""
 
 
 class NetworkExperiment(NetworkConfig, ExperimentConfig):
@@ -107,10 +110,25 @@ class Network(Model):
         return settings.simulation.nodes
 
     def memory_mb(self, settings: NetworkConfig) -> float:
-        """Return an estimate from two small networks."""
+        """Return an estimate from two small networks.
+
+        Raises:
+            ConfigurationError: even these do not fit into memory.
+        """
         from quorumlab.sim_core.models.network.dry_run import estimated_mb
 
-        return estimated_mb(settings)
+        try:
+            return estimated_mb(settings)
+        except MemoryError as error:
+            raise ConfigurationError(
+                f"even a few nodes with detector={settings.detector.kind} do not fit into memory "
+                f"({error}). Lower the sizes in `detector` and `traffic`"
+            ) from error
+
+    def least_step_seconds(self, settings: NetworkConfig) -> float:
+        """Return the time that the flows of a step take at the least."""
+        size = settings.simulation
+        return size.nodes * size.flows_per_node / MAX_FLOWS_PER_SECOND
 
     def change_step(self, settings: NetworkConfig) -> int | None:
         """Return the step of the intervention."""
