@@ -17,13 +17,11 @@ LENGTH = "length"
 OF_VALUES: dict[str, Callable[[Floats], Any]] = {
     "max": np.max,
     "min": np.min,
-    "mean": np.mean,
-    "sum": np.sum,
     "first": lambda values: values[0],
     "last": lambda values: values[-1],
 }
 OF_STEPS: dict[str, Callable[[Floats], Any]] = {"argmax": np.argmax, "argmin": np.argmin}
-FUNCTIONS = (*OF_VALUES, *OF_STEPS)
+FUNCTIONS = ("max", "min", "mean", "sum", "first", "last", *OF_STEPS)
 OPERATORS: dict[str, np.ufunc] = {
     "<=": np.less_equal,
     ">=": np.greater_equal,
@@ -81,13 +79,15 @@ class Expression:
             return None
         length = int(at[-1]) + 1
         series, at = series[is_defined], at[is_defined]
+        counts = np.ones(len(series))
         if self.window is not None:
             start, stop = self._bounds(length, horizon)
-            carried = _later_steps(at, max(length, start), stop)
+            later, n_times = _ends(_later_steps(at, max(length, start), stop))
             is_inside = (start <= at) & (at < stop)
-            series = np.concatenate([series[is_inside], np.full(len(carried), series[-1])])
-            at = np.concatenate([at[is_inside], carried])
-        return self._reduce(series, at)
+            series = np.concatenate([series[is_inside], np.full(len(later), series[-1])])
+            counts = np.concatenate([counts[is_inside], n_times])
+            at = np.concatenate([at[is_inside], later])
+        return self._reduce(series, at, counts)
 
     def carries_forward(self, length: int, horizon: int | None = None) -> bool:
         """Return whether the window uses the final state of a run for steps after it stopped."""
@@ -106,7 +106,8 @@ class Expression:
             return first, end + stop
         return first, stop if horizon is None else min(stop, end)
 
-    def _reduce(self, series: Floats, at: NDArray[Any]) -> float | None:
+    def _reduce(self, series: Floats, at: NDArray[Any], counts: Floats) -> float | None:
+        """Apply the function to values at steps, each of which stands for `counts` equal ones."""
         if self.condition is not None:
             operator, number = self.condition
             holds = OPERATORS[operator](series, number)
@@ -118,16 +119,31 @@ class Expression:
         if self.function in OF_STEPS:
             return float(at[OF_STEPS[self.function](series)])
         with np.errstate(over="ignore", invalid="ignore"):  # infinities are values
-            found = float(OF_VALUES[self.function](series))
-            if self.function == "mean" and not math.isfinite(found):  # the sum may overflow
-                found = float(np.sum(series / len(series)))
+            if self.function in OF_VALUES:
+                found = float(OF_VALUES[self.function](series))
+            else:
+                divisor = counts.sum() if self.function == "mean" else 1.0
+                found = float(np.sum(series * counts) / divisor)
+                if not math.isfinite(found):  # the sum may overflow where the mean does not
+                    found = float(np.sum(series / divisor * counts))
         return None if math.isnan(found) else found
 
 
-def _later_steps(at: NDArray[Any], start: int, stop: int) -> NDArray[Any]:
+def _later_steps(at: NDArray[Any], start: int, stop: int) -> range:
     """Return the steps from `start` to `stop - 1` at which a series would have been recorded."""
     every = max(1, int(np.median(np.diff(at)))) if len(at) > 1 else 1
-    return np.arange(start + (int(at[-1]) - start) % every, stop, every)
+    return range(start + (int(at[-1]) - start) % every, stop, every)
+
+
+def _ends(steps: range) -> tuple[list[int], list[int]]:
+    """Return the first and last step, and how many each stands for. A window may have millions.
+
+    >>> _ends(range(10, 100, 10))
+    ([10, 90], [8, 1])
+    """
+    if len(steps) < 2:
+        return list(steps), [1] * len(steps)
+    return [steps[0], steps[-1]], [len(steps) - 1, 1]
 
 
 def parse_expression(text: str, known: Container[str] = ()) -> Expression | None:

@@ -18,6 +18,7 @@ from quorumlab.sim_core.messages import expect_known, listed, shown
 
 SAMPLE = 500
 """Rows that decide how a table is read."""
+MAX_ABSENT_CELLS = 100_000_000
 TOTAL = re.compile(
     r"((grand |sub)?totals?|sum|summe|gesamt|overall|mean|average|avg|median|std|sd|stdev|min|max)\W*",
     re.IGNORECASE,
@@ -143,8 +144,22 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
             "every column a name"
         )
     names = _unique([header[0].removeprefix("# "), *header[1:]])
+    refuse_sparse(len(data), len(names), sum(map(len, data.values())))
     padded = [row + [""] * (len(names) - len(row)) for row in data.values()]
     return Cells(pd.DataFrame(padded, index=list(data), columns=names, dtype=object), tuple(notes))
+
+
+def refuse_sparse(n_rows: int, n_columns: int, n_given: int) -> None:
+    """Check that filling up short rows does not make a huge table of a small file.
+
+    Raises:
+        UserError: it does.
+    """
+    if n_rows * n_columns - n_given > MAX_ABSENT_CELLS:
+        raise UserError(
+            f"its {n_rows:,} rows lack more than {MAX_ABSENT_CELLS:,} cells of its {n_columns:,} "
+            "columns. Save only the columns that the runs share"
+        )
 
 
 def _trimmed(row: Sequence[object]) -> Row:
@@ -207,9 +222,12 @@ def _has_row_names(header: Row, rows: Sequence[Row]) -> bool:
 
 def _unique(names: Sequence[str]) -> list[str]:
     """Name empty and repeated headings as pandas does."""
-    found: list[str] = []
+    found: dict[str, None] = {}
+    copies = Counter[str]()
     for index, name in enumerate(names):
-        own = " ".join(name.split()) or f"Unnamed: {index}"
-        choices = (f"{own}.{copy}" if copy else own for copy in range(len(names)))
-        found.append(next(choice for choice in choices if choice not in found))
-    return found
+        choice = own = " ".join(name.split()) or f"Unnamed: {index}"
+        while choice in found:
+            copies[own] += 1
+            choice = f"{own}.{copies[own]}"
+        found[choice] = None
+    return list(found)

@@ -8,6 +8,8 @@ import gzip
 import io
 import json
 import re
+import zipfile
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from itertools import islice
@@ -16,7 +18,13 @@ from typing import Any
 
 import pandas as pd
 
-from quorumlab.sim_core.analysis.tables.cells import SAMPLE, Cells, cells_of_frame, cells_of_rows
+from quorumlab.sim_core.analysis.tables.cells import (
+    SAMPLE,
+    Cells,
+    cells_of_frame,
+    cells_of_rows,
+    refuse_sparse,
+)
 from quorumlab.sim_core.analysis.tables.numbers import canonical, is_number
 from quorumlab.sim_core.delimited import FALLBACK_ENCODING, SEPARATORS
 from quorumlab.sim_core.errors import UserError
@@ -25,6 +33,9 @@ from quorumlab.sim_core.messages import expect_known, listed
 SEPARATOR_NAMES = {"\t": "tabs", ";": "semicolons", "|": "bars", " ": "spaces"}
 WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 HEAD_CHARACTERS = 200_000
+MAX_UNPACKED_BYTES = 2**30
+MAX_DEPTH = 50
+TOO_DEEP = f"it is nested more than {MAX_DEPTH} deep. Save a list with an object for each run"
 
 
 def read_cells(content: bytes, keys: Sequence[str] = (), sheet: str | None = None) -> Cells:
@@ -38,7 +49,7 @@ def read_cells(content: bytes, keys: Sequence[str] = (), sheet: str | None = Non
         ValueError: it is damaged.
     """
     if content.startswith(b"\x1f\x8b"):
-        content = gzip.decompress(content)
+        content = _unpacked(content)
     if content.startswith(WORKBOOKS):
         return _workbook(content, keys, sheet)
     if sheet is not None:
@@ -49,6 +60,20 @@ def read_cells(content: bytes, keys: Sequence[str] = (), sheet: str | None = Non
     is_json = re.match(r"\s*(\{|\[\s*[\[\]{])", text)
     cells = _json(text, keys) if is_json else _delimited(text, keys)
     return replace(cells, notes=(*notes, *cells.notes))
+
+
+def _unpacked(content: bytes) -> bytes:
+    with gzip.open(io.BytesIO(content)) as file:
+        while file.read(2**20):  # only to measure it
+            _check_unpacked(file.tell())
+    return gzip.decompress(content)
+
+
+def _check_unpacked(n_bytes: int) -> None:
+    if n_bytes > MAX_UNPACKED_BYTES:
+        raise UserError(
+            f"it unpacks to more than {MAX_UNPACKED_BYTES >> 30} GiB. Save fewer rows, or a plain CSV file"
+        )
 
 
 def _decoded(content: bytes) -> tuple[str, list[str]]:
@@ -104,13 +129,16 @@ def _workbook(content: bytes, keys: Sequence[str], sheet: str | None) -> Cells:
     from python_calamine import CalamineError, CalamineWorkbook
 
     try:
+        if content.startswith(b"PK"):
+            parts = zipfile.ZipFile(io.BytesIO(content)).infolist()
+            _check_unpacked(sum(part.file_size for part in parts))
         book = CalamineWorkbook.from_filelike(io.BytesIO(content))
         expect_known("sheet", [sheet] if sheet else [], book.sheet_names)
         sheets = {
             name: book.get_sheet_by_name(name).to_python()
             for name in ([sheet] if sheet else book.sheet_names)
         }
-    except CalamineError as error:
+    except (CalamineError, zipfile.BadZipFile, NotImplementedError) as error:
         raise UserError(f"it cannot be read as a workbook ({error}). Save it as CSV") from error
     tables = [
         name
@@ -136,7 +164,10 @@ def _json(text: str, keys: Sequence[str]) -> Cells:
             document, position = decoder.raw_decode(text, start.start())
         except json.JSONDecodeError as error:
             raise UserError(f"it is not valid JSON: {error}") from error
+        except RecursionError:
+            raise UserError(TOO_DEEP) from None
         documents.append(document)
+    _refuse_deep(documents)
     found = documents[0] if len(documents) == 1 else documents
     if isinstance(found, dict):
         found = _rows_of_object(found)
@@ -144,10 +175,34 @@ def _json(text: str, keys: Sequence[str]) -> Cells:
         return cells_of_rows(found, keys)
     if not _is_list_of(dict, found):
         raise UserError("it holds no table. Save a list with an object for each run")
-    if all({"command", "times"} <= row.keys() for row in found):
+    if all(map(_is_timing, found)):
         timed = cells_of_frame(pd.DataFrame(_timed_runs(found)))
         return replace(timed, notes=("timings of hyperfine",))
+    given = Counter(path for row in found for path in _paths(row))
+    refuse_sparse(len(found), len(given), given.total())
     return cells_of_frame(pd.json_normalize(found))
+
+
+def _refuse_deep(level: list[Any]) -> None:
+    for _ in range(MAX_DEPTH):
+        level = [
+            part
+            for value in level
+            if isinstance(value, dict | list)
+            for part in (value.values() if isinstance(value, dict) else value)
+            if isinstance(part, dict | list)
+        ]
+    if level:
+        raise UserError(TOO_DEEP)
+
+
+def _paths(row: dict[str, Any], prefix: str = "") -> Iterator[str]:
+    """Yield the names of the columns that an object fills."""
+    for name, value in row.items():
+        if isinstance(value, dict):
+            yield from _paths(value, f"{prefix}{name}.")
+        else:
+            yield f"{prefix}{name}"
 
 
 def _is_list_of(kind: type, value: object) -> bool:
@@ -168,7 +223,14 @@ def _rows_of_object(document: dict[str, Any]) -> list[Any]:
     if all(isinstance(v, dict) and not all(map(str.isdigit, v)) for v in document.values()):
         return [{"index": name, **row} for name, row in document.items()]
     columns = {name: pd.Series(value, dtype=object) for name, value in document.items()}
+    labels = {label for column in columns.values() for label in column.index}
+    refuse_sparse(len(labels), len(columns), sum(map(len, columns.values())))
     return pd.DataFrame(columns).to_dict("records")
+
+
+def _is_timing(row: dict[str, Any]) -> bool:
+    lists = row.get("times"), row.get("exit_codes") or []
+    return "command" in row and all(isinstance(each, list) for each in lists)
 
 
 def _timed_runs(results: Sequence[dict[str, Any]]) -> Iterator[dict[str, str]]:

@@ -20,7 +20,7 @@ from .report import MAX_NESTED, Report, is_label
 MAX_BYTES = 16 * 2**20
 """Most that is read of printed text or of a result file."""
 MAX_LINE = 1_000
-NUMBER = r"[-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|inf(?:inity)?|nan)"
+NUMBER = r"[-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|(?a:inf(?:inity)?)|nan)"
 SEPARATOR = re.compile(r"=|(?<!\d):|:(?!\d\d)")
 """What stands between a name and its value, unlike the colon in 12:30."""
 VALUE = re.compile(rf"[$€£]?({NUMBER})(?:\s*%|\.|s)?(?:\s+([^\d:=]*))?", re.IGNORECASE)
@@ -58,14 +58,14 @@ def parse_printed(text: str, report: Report) -> Values:
         match.end() - 1 for match in re.finditer(r'^[ \t]*\{(?=\s*")', text, re.MULTILINE)
     ]:
         if start >= end:
-            with suppress(ValueError):
-                found, end = json.JSONDecoder().raw_decode(text, start)
+            with suppress(ValueError, RecursionError):  # it only looks like JSON
+                found, end = _object_at(text, start)
     if end == len(text):
         return found
     lines = [DECORATION.sub("", line) for line in text.splitlines() if len(line) < MAX_LINE]
     last = DECORATION.sub("", text.rpartition("\n")[2])
     if last.startswith("{'"):  # print() of a dictionary
-        with suppress(ValueError, SyntaxError, TypeError):
+        with suppress(ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
             return dict(ast.literal_eval(NUMPY_SCALAR.sub(r"\1", last)))
     if re.fullmatch(NUMBER, last, re.IGNORECASE):
         found["result"] = float(last)
@@ -84,6 +84,25 @@ def parse_printed(text: str, report: Report) -> Values:
         else:
             found[name] = values if len(values) > 1 else values[0]
     return found or _spaced_pairs(last)
+
+
+def _object_at(text: str, start: int) -> tuple[Values, int]:
+    """Return the JSON object that starts at a position, and its end.
+
+    The decoder gets more lines only while it needs them, because each of its errors counts all
+    lines before it.
+    """
+    size = 1
+    while True:
+        part = text[start : text.find("\n", start + size) + 1 or len(text)]
+        try:
+            found, length = json.JSONDecoder().raw_decode(part)
+        except json.JSONDecodeError as error:
+            if error.pos < len(part) or start + len(part) == len(text):
+                raise
+            size = 2 * len(part)
+        else:
+            return found, start + length
 
 
 def _pairs(line: str) -> list[tuple[str, str]]:
@@ -154,6 +173,8 @@ class ResultFile:
             opened.note_output(path)
         try:
             return parse_file(path.read_bytes(), path.suffix.lower(), report)
+        except RecursionError:
+            raise Unusable(f"{key} is nested too deeply: write names with numbers") from None
         except (ValueError, csv.Error) as error:
             raise Unusable(f"{key} cannot be read: {error}") from error
 
@@ -175,7 +196,7 @@ def parse_file(content: bytes, suffix: str, report: Report) -> Any:
     if suffix == ".json":
         return json.loads(text)
     if suffix == ".jsonl":
-        return [json.loads(line) for line in text.splitlines() if line.strip()]
+        return [json.loads(line) for line in re.split(r"[\r\n]", text) if line.strip()]
     return _table(text) if suffix in (".csv", ".tsv") else parse_printed(text, report)
 
 
