@@ -127,6 +127,7 @@ nav:
       - reference/detectors.md
       - reference/ledger.md
       - reference/errors.md
+      - reference/limits.md
       - reference/laws.md
   - Explanation:
       - explanation/model.md

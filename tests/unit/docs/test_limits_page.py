@@ -1,0 +1,64 @@
+"""The page of limits states the numbers that the code enforces."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from quorumlab.flows.config import overrides, sweeps
+from quorumlab.sim_core import run_row, yaml_limits
+from quorumlab.sim_core.analysis import designs
+from quorumlab.sim_core.analysis.tables import cells, formats
+from quorumlab.sim_core.config.experiment import LimitsConfig
+from quorumlab.sim_core.models.external import outputs
+from quorumlab.sim_core.models.external.worker import protocol, report, snapshots, text
+from quorumlab.sim_core.models.network import dry_run, model
+from quorumlab.sim_core.network.settings import SimulationConfig
+from quorumlab.sim_core.network.settings.traffic import TableTraffic
+from quorumlab.sim_core.versions import fingerprints, freeze
+from tests.pages import ROOT
+
+UNITS = {"": 1, " MiB": 2**20, " GiB": 2**30}
+
+
+def bound(schema: Any, key: str) -> int:
+    return int(schema.model_json_schema()["properties"][key]["maximum"])
+
+
+def test_page_has_the_limits_of_the_code() -> None:
+    page = (ROOT / "docs" / "reference" / "limits.md").read_text("utf-8")
+    stated = {
+        what: [
+            int(number.replace(",", "")) * UNITS[unit]
+            for number, unit in re.findall(r"(\d[\d,]*)( [MG]iB)?", rest)
+        ]
+        for what, rest in re.findall(r"(?m)^\| (.+?) \|(.+)$", page)[1:]
+    }
+    assert stated == {
+        "YAML file": [yaml_limits.MAX_BYTES, yaml_limits.MAX_VALUES, yaml_limits.MAX_DEPTH],
+        "Override": [overrides.MAX_CHARACTERS, overrides.MAX_NESTING],
+        "Sweep": [sweeps.MAX_COMBINATIONS],
+        "Design": [designs.MAX_ROWS],
+        "Experiment": [LimitsConfig().max_runs],
+        "Run": [run_row.MAX_STEPS],
+        "Built-in model": [bound(SimulationConfig, key) for key in ("nodes", "flows_per_node")],
+        "Its time per run": [LimitsConfig().max_seconds, model.MAX_FLOWS_PER_SECOND],
+        "Its memory": [dry_run.MAX_SMALL_NODES],
+        "Its traffic table": [TableTraffic().max_mb],
+        "Your model's printed output": [text.MAX_BYTES],
+        "Its `collect.file`": [text.MAX_BYTES],
+        "Its result": [report.MAX_DEPTH, report.MAX_NESTED, report.MAX_SERIES],
+        "Its files kept per run": [outputs.MAX_KEPT_BYTES],
+        "Its checkpoint": [snapshots.MAX_BYTES],
+        "One answer of its process": [protocol.MAX_LINE_BYTES],
+        "Its project": [fingerprints.MAX_FILES, freeze.MAX_PROJECT_BYTES],
+        "Its files copied to the workspace": [
+            fingerprints.MAX_COPIED_BYTES,
+            freeze.MAX_COPIED_IN_ALL,
+        ],
+        "Table for `compare`": [
+            formats.MAX_UNPACKED_BYTES,
+            formats.MAX_DEPTH,
+            cells.MAX_ABSENT_CELLS,
+        ],
+    }
