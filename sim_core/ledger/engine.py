@@ -21,7 +21,12 @@ from sqlalchemy.exc import DatabaseError
 
 from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.config.ledger import checked_url
-from quorumlab.sim_core.errors import ConfigurationError, LedgerUnreachable, LedgerUnreadable
+from quorumlab.sim_core.errors import (
+    ConfigurationError,
+    LedgerUnreachable,
+    LedgerUnreadable,
+    WorkspaceError,
+)
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of, upgrade
 from quorumlab.sim_core.ledger.row_checks import read_json
 from quorumlab.sim_core.ledger.sqlite_files import (
@@ -48,6 +53,8 @@ SLOW_QUERY_SECONDS = 1.0
 """Queries that take longer are logged with their plan: those of the dashboard should take a tenth of it."""
 MAX_REASON = 600
 """Maximum length of a quoted database message."""
+MIN_SQLITE = (3, 35)
+"""The first version with RETURNING."""
 CLOCK_INSTRUCTIONS = 100_000
 """SQLite instructions between two timeout checks: a few milliseconds."""
 
@@ -104,6 +111,11 @@ def reading_url(engine: Engine) -> URL:
 
 
 def _open_file(path: Path, settings: SqliteLedger, *, as_it_is: bool) -> Engine:
+    if sqlite3.sqlite_version_info < MIN_SQLITE:
+        raise WorkspaceError(
+            f"ledger {path} needs SQLite {MIN_SQLITE[0]}.{MIN_SQLITE[1]} or newer, but this Python "
+            f"has {sqlite3.sqlite_version}. Use a Python from uv or conda, or set ledger=postgresql"
+        )
     reader = _sqlite_engine(path, settings, read_from=path)
     found = _schema(reader, str(path)) if path.exists() else None
     needs_upgrade = found != HEAD and not as_it_is
@@ -241,6 +253,14 @@ def _postgres_engine(settings: PostgresLedger) -> Engine:
     )
     limit = int((settings.statement_timeout_seconds or 0) * 1000)
     patience = int(settings.lock_timeout_seconds * 1000)
+
+    @event.listens_for(engine, "connect", insert=True)
+    def configure(connection: Any, _: Any) -> None:
+        """Prepare no statements behind a pooler, where each transaction may get another session."""
+        (session,) = connection.execute("SELECT pg_backend_pid()").fetchone()
+        connection.rollback()
+        if session != connection.info.backend_pid:  # a pooler makes this number up
+            connection.prepare_threshold = None
 
     @event.listens_for(engine, "begin")
     def begin(connection: Connection) -> None:

@@ -1,6 +1,6 @@
 """Locks that show which experiments are running. They are only a hint: epochs guard the writes.
 
-A driver takes a shared lock on a file next to the ledger (SQLite) or in a session (PostgreSQL).
+A driver takes a shared lock on a file next to the ledger (SQLite) or in a transaction (PostgreSQL).
 The system releases it when the driver dies.
 """
 
@@ -29,8 +29,12 @@ def present(engine: Engine, experiment: str) -> Iterator[None]:
             fcntl.flock(file, fcntl.LOCK_SH)
             yield
         return
-    with _session(engine) as connection:
-        connection.execute(text("SELECT pg_advisory_lock_shared(:key)"), {"key": _key(experiment)})
+    with _transaction(engine) as connection:
+        # Without parameters, the server keeps no snapshot, which would hold up its vacuuming.
+        connection.exec_driver_sql(
+            "SET LOCAL idle_in_transaction_session_timeout = 0; "
+            f"SELECT pg_advisory_xact_lock_shared({_key(experiment)})"
+        )
         yield
 
 
@@ -46,8 +50,8 @@ def is_at_work(engine: Engine, experiment: str) -> bool:
             except BlockingIOError:
                 return True
             return False
-    with _session(engine) as connection:
-        taken = text("SELECT pg_try_advisory_lock(:key)")
+    with _transaction(engine) as connection:
+        taken = text("SELECT pg_try_advisory_xact_lock(:key)")
         return not connection.execute(taken, {"key": _key(experiment)}).scalar_one()
 
 
@@ -56,9 +60,12 @@ def _lock_path(engine: Engine, experiment: str) -> Path:
 
 
 @contextmanager
-def _session(engine: Engine) -> Iterator[Connection]:
-    """Yield a dedicated connection. Closing it releases its locks."""
-    connection = engine.connect().execution_options(isolation_level="AUTOCOMMIT")
+def _transaction(engine: Engine) -> Iterator[Connection]:
+    """Yield a dedicated connection, whose transaction and locks end with the block.
+
+    Locks of a session would stay behind in a pooler such as PgBouncer.
+    """
+    connection = engine.connect().execution_options(isolation_level="READ COMMITTED")
     connection.detach()
     try:
         yield connection

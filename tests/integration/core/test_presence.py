@@ -13,6 +13,7 @@ from sqlalchemy import Engine
 from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work, present
+from tests.postgres import Postgres
 
 AT_WORK = """
 import sys
@@ -62,3 +63,15 @@ def test_killed_process_is_not_at_work(engine: Engine, url: str, tmp_path: Path)
         process.kill()
     while is_at_work(engine, "experiment"):  # a database notices it a moment later
         pass
+
+
+def test_lock_outlasts_the_limit_for_idle_transactions_and_holds_up_no_vacuum(postgres: Postgres):
+    engine = open_engine(
+        Path("unused"), PostgresLedger(url=postgres.create(), lock_timeout_seconds=0.2)
+    )
+    holders = "pg_stat_activity JOIN pg_locks USING (pid) WHERE locktype = 'advisory'"
+    with present(engine, "experiment"), engine.connect() as connection:
+        connection.exec_driver_sql("SELECT pg_sleep(0.4)")
+        held = connection.exec_driver_sql(f"SELECT backend_xmin, backend_xid FROM {holders}").all()
+    engine.dispose()
+    assert held == [(None, None)]

@@ -27,6 +27,14 @@ def test_ledger_of_an_unknown_version_is_refused_and_not_changed(
     assert path.read_bytes() == before
 
 
+def test_sqlite_without_returning_is_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(sqlite3, "sqlite_version_info", (3, 34, 1))
+    monkeypatch.setattr(sqlite3, "sqlite_version", "3.34.1")
+    with pytest.raises(WorkspaceError, match=r"needs SQLite 3\.35 or newer.* has 3\.34\.1"):
+        open_engine(tmp_path / "ledger.db")
+    assert not (tmp_path / "ledger.db").exists()
+
+
 def test_file_that_is_no_database_is_refused(tmp_path: Path):
     path = tmp_path / "ledger.db"
     path.write_bytes(b"this is not a database" * 100)
