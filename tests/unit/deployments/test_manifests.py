@@ -179,3 +179,21 @@ def test_ray_accepts_the_configuration_of_a_cluster(name: str) -> None:
     schema = distribution("ray").locate_file("ray/autoscaler/ray-schema.json")
     (cluster,) = documents(DEPLOYMENTS / "ray" / name)
     jsonschema.validate(cluster, json.loads(Path(str(schema)).read_text()))
+
+
+def test_image_has_rsync_for_ray_up() -> None:
+    last_stage = (DEPLOYMENTS / "Dockerfile").read_text().rpartition("\nFROM ")[2]
+    assert re.search(r"^RUN .*apt-get install .*\brsync\b", last_stage, re.MULTILINE)
+
+
+def test_links_to_mlflow_lead_to_where_a_browser_finds_it() -> None:
+    (published,) = SERVICES["mlflow"]["ports"]
+    address = f"http://{published.rpartition(':')[0]}"
+    assert read_settings(BASE / "worker.env")["MLFLOW_UI_URL"] == address
+    (overlay,) = documents(BASE.parent / "overlays" / "example" / "kustomization.yaml")
+    settings = {each["name"]: each["literals"] for each in overlay["configMapGenerator"]}
+    (address,) = (
+        s["value"] for s in PODS["job"]["containers"][0]["env"] if s["name"] == "MLFLOW_UI_URL"
+    )
+    assert f"MLFLOW_UI_URL={address}" in settings["worker"]
+    assert f"MLFLOW_SERVER_CORS_ALLOWED_ORIGINS={address}" in settings["mlflow"]
