@@ -116,7 +116,7 @@ files:
 
   traffic/synthetic.py: 065af4b9661e2ef86b0431222d244a5a
 
-  traffic/tables.py: 3b82e4f7d5daabd4b60b9d748f20ae90
+  traffic/tables.py: 9a77f77d4282bf301b72055a165e6362
 
   traffic/user_table.py: 2ab12ab4a33019eec2386fa5a5a0c8ac
 

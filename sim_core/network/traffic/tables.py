@@ -1,5 +1,5 @@
 # ruff: noqa: S608 - the queries are built from quoted names only
-"""Read text, JSON lines, Parquet and npz tables from a file or folder, optionally compressed.
+"""Read text, JSON lines, Parquet and npz tables from a file or folder. Text may be gzipped.
 
 DuckDB does the reading. It is restricted to these files and cannot load extensions.
 """
@@ -278,7 +278,8 @@ def _read(
     kinds = set(map(_kind, heads))
     if len(kinds) > 1 or None in kinds:
         raise DataError(
-            f"{path}: expected text, JSON lines, Parquet or npz. All files in a folder must have the same format"
+            f"{path}: expected text, JSON lines, Parquet or npz. Unpack any compression but gzip. "
+            "All files in a folder must have the same format"
         )
     (kind,) = kinds
     table = Table(path, connection, {}, every=every)
@@ -372,6 +373,11 @@ def _read_text(
         table.notes.append("numbers have decimal commas")
         *_, columns = connection.execute(f"{sniff}, decimal_separator = ',')").fetchone()
     if names is None and not has_header:
+        if _has_numbered_header(head, delimiter):
+            raise DataError(
+                f"{file}: its first line looks like a header that numbers the columns, and would be "
+                "read as data. Give the columns names, such as x0 and x1, or remove the line"
+            )
         names = known.get(len(columns))
         table.notes.append("no header: the first row is data")
     table.has_header = has_header
@@ -506,6 +512,18 @@ def _lines_before(head: bytes) -> int:
         if width and 2 * n > len(lines):
             starts.append(next(whole, 0))
     return min(starts, default=0)
+
+
+def _has_numbered_header(head: bytes, delimiter: str) -> bool:
+    r"""Return whether the first line is `0,1,...,WORD`, as pandas writes it, and no row has that word.
+
+    >>> [_has_numbered_header(b"0,1,%s\n3,4,dos\n" % word, ",") for word in (b"label", b"dos")]
+    [True, False]
+    """
+    first, _, rest = head.decode("utf-8-sig", errors="replace").partition("\n")
+    *numbers, word = first.strip().split(delimiter)
+    is_numbered = len(numbers) > 1 and numbers == list(map(str, range(len(numbers))))
+    return is_numbered and word.isidentifier() and word not in rest
 
 
 def _has_decimal_commas(head: bytes) -> bool:

@@ -1,8 +1,10 @@
 """The traffic reader says what it replaces, and does not guess at dates."""
 
+import bz2
 from datetime import UTC, datetime
 
 import pytest
+import zstandard
 
 from quorumlab.sim_core.errors import DataError
 from quorumlab.sim_core.network.settings.traffic import TableColumns
@@ -41,3 +43,21 @@ def test_values_that_become_zero_are_counted(tmp_path):
     )
     notes = read_rows(file, TableColumns()).notes
     assert "20 of 140 values of dur are not numbers and became 0" in notes
+
+
+FLOWS = "".join(f"{k}.5,{k % 7}.25,{'normal' if k % 5 else 'dos'}\n" for k in range(50))
+
+
+def test_header_of_numbers_does_not_become_an_attack(tmp_path):
+    (file := tmp_path / "flows.csv").write_text(f"0,1,label\n{FLOWS}")
+    with pytest.raises(DataError, match="header that numbers the columns"):
+        read_rows(file, TableColumns())
+    (file := tmp_path / "headless.csv").write_text(f"0,1,dos\n{FLOWS}")
+    assert read_rows(file, TableColumns()).label.size == 51
+
+
+@pytest.mark.parametrize("compress", [bz2.compress, zstandard.compress])
+def test_other_compression_than_gzip_is_to_be_unpacked(tmp_path, compress):
+    (file := tmp_path / "flows").write_bytes(compress(f"a,b,label\n{FLOWS}".encode()))
+    with pytest.raises(DataError, match="Unpack any compression but gzip"):
+        read_rows(file, TableColumns())
