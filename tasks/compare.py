@@ -6,9 +6,7 @@ from dataclasses import replace
 
 from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
 from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
-from quorumlab.sim_core.analysis.results import (
-    ExperimentResults,
-)
+from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.rounds import PointSearch

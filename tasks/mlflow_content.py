@@ -13,8 +13,10 @@ from typing import TYPE_CHECKING, Any, Literal
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
+from quorumlab.sim_core.analysis.frames import runs_frame
+from quorumlab.sim_core.analysis.intervals import CONFIDENCE, Interval
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.analysis.results import CONFIDENCE, ExperimentResults, Interval, runs_frame
+from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.escaping import csv_text, for_json, for_markdown, mlflow_keys
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.tables import Experiment

@@ -18,7 +18,8 @@ from prefect.artifacts import (
 from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.analysis.comparison.formatting import probability
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.results import ExperimentResults, mean_cell
+from quorumlab.sim_core.analysis.intervals import mean_cell
+from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.errors import PrefectUnseen
 from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log

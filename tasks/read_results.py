@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.analysis.results import (
-    collect_results,
-)
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.run_row import ENDED, State
 from quorumlab.tasks.outcome import Effort, Outcome

@@ -9,8 +9,9 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from quorumlab.sim_core.analysis.frames import runs_frame
 from quorumlab.sim_core.analysis.optimisation.report import document
-from quorumlab.sim_core.analysis.results import RunRecord, runs_frame
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
 from quorumlab.sim_core.escaping import for_json, yaml_text

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 from rich.progress import track
 
-from quorumlab.sim_core.analysis.results import collect_results, runs_frame
+from quorumlab.sim_core.analysis.frames import runs_frame
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.compat.files import with_digest_columns
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened

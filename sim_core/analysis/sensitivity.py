@@ -15,7 +15,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.analysis.results import CONFIDENCE
+from quorumlab.sim_core.analysis.intervals import CONFIDENCE
 
 Floats = NDArray[np.float64]
 RESAMPLES = 1_000

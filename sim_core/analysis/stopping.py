@@ -14,8 +14,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 from quorumlab.sim_core.analysis.events import ROUNDING, are_many
-from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.analysis.results import Interval, RunRecord, finished_metrics, interval
+from quorumlab.sim_core.analysis.intervals import Interval, finished_metrics, interval
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.selection import Race, Selection, select_best
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.metrics.meanings import Direction, directed

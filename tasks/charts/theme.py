@@ -16,7 +16,7 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.analysis.events import are_events, share_interval
-from quorumlab.sim_core.analysis.results import CONFIDENCE
+from quorumlab.sim_core.analysis.intervals import CONFIDENCE
 from quorumlab.sim_core.escaping import printable
 from quorumlab.sim_core.simulation import Metric
 from quorumlab.sim_core.workspace import write_whole

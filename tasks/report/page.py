@@ -29,8 +29,9 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Verdict, most_significant
-from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.analysis.results import RunRecord, in_words, run_warnings, shown_metrics
+from quorumlab.sim_core.analysis.intervals import in_words, shown_metrics
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.analysis.run_warnings import run_warnings
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.workspace import write_whole
 

@@ -10,7 +10,8 @@ from operator import ne
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.results import Interval, RunRecord, point_intervals
+from quorumlab.sim_core.analysis.intervals import Interval, point_intervals
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.runs.point_values import differing_settings
 
 

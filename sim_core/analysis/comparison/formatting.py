@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Sequence
 
-from quorumlab.sim_core.analysis.results import LARGEST_PLAIN, MAX_DIGITS, SMALLEST_PLAIN
+from quorumlab.sim_core.analysis.intervals import LARGEST_PLAIN, MAX_DIGITS, SMALLEST_PLAIN
 
 MAX_NAMED, MAX_NAMED_CHARACTERS = 4, 70
 

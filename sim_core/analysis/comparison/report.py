@@ -37,14 +37,9 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
     needed,
     verdict_of,
 )
-from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.analysis.results import (
-    RunRecord,
-    are_copies,
-    is_binary_metric,
-    metric_names,
-    run_warnings,
-)
+from quorumlab.sim_core.analysis.intervals import is_binary_metric
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.run_warnings import are_copies, run_warnings
 from quorumlab.sim_core.analysis.selection import Race
 from quorumlab.sim_core.analysis.stopping import race_of
 from quorumlab.sim_core.compat import bootstrap

@@ -9,6 +9,7 @@ from typing import Any
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, SmallestEffect, Verdict
+from quorumlab.sim_core.analysis.intervals import Interval, in_words, interval
 from quorumlab.sim_core.analysis.optimisation.trials import (
     Aim,
     Trial,
@@ -16,8 +17,7 @@ from quorumlab.sim_core.analysis.optimisation.trials import (
     best_so_far,
     best_trial,
 )
-from quorumlab.sim_core.analysis.records import meanings_of
-from quorumlab.sim_core.analysis.results import Interval, RunRecord, in_words, interval
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.config import ExperimentConfig
 
 MIN_FRESH = 5

@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.results import Interval, RunRecord, interval
+from quorumlab.sim_core.analysis.intervals import Interval, interval
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import CONSTRAINT
 from quorumlab.sim_core.errors import ConfigurationError

@@ -1,0 +1,88 @@
+"""Runs and their steps as data frames."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.escaping import as_text, fits_one_column
+from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX, under_own_names
+from quorumlab.sim_core.model_registry import stored_model
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from quorumlab.sim_core.ledger.store import Ledger
+
+
+def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
+    """Return a row per run: identity, the point's values, state, metrics."""
+    import pandas as pd
+
+    settings = {key for record in records for key in record.point}
+    taken = COLUMNS | settings
+    rows = [
+        {
+            "run_id": r.run_id,
+            "label": r.label,
+            **r.point,
+            "replicate": r.replicate,
+            "state": r.state,
+            "steps": r.steps,
+            "ledger_head": r.ledger_head,
+            "ledger_rows": r.ledger_rows,
+            **{PREFIX + m if m in taken else m: value for m, value in r.metrics.items()},
+            "error": r.error,
+        }
+        for r in records
+    ]
+    for key in settings:
+        if not fits_one_column(row.get(key) for row in rows):
+            rows = [row | {key: as_text(row.get(key))} for row in rows]
+    return pd.DataFrame(rows)
+
+
+def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
+    """Return a row per run and step with its metrics; undefined values are NaN.
+
+    Columns `run_id`, `label` and `replicate` come first.
+    """
+    import pandas as pd
+
+    runs = pd.DataFrame(
+        [(r.number, r.run_id, r.label, r.replicate, r.horizon) for r in records],
+        columns=["run", "run_id", "label", "replicate", "horizon"],
+    )
+    groups: dict[tuple[str, int], dict[int, int]] = {}
+    for r in records:  # of several experiments, which may share runs
+        groups.setdefault((r.config["model"], r.horizon), {})[r.number] = r.horizon
+    steps = [_steps(ledger, model, own).assign(horizon=n) for (model, n), own in groups.items()]
+    found = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
+    frame = runs.merge(found, on=["run", "horizon"], how="inner")
+    return frame.drop(columns=["run", "horizon"]).reset_index(drop=True)
+
+
+def _steps(ledger: Ledger, model: str, horizons: Mapping[int, int]) -> pd.DataFrame:
+    """Return the columns `run` and `step`, and one for each series of a model's runs."""
+    import pandas as pd
+
+    from quorumlab.sim_core.ledger.series import read_series
+
+    if (own := stored_model(model).step_metrics(ledger, list(horizons))) is not None:
+        return own[own["step"] < own["run"].map(horizons)]
+    runs = dict(read_series(ledger, horizons))
+    lengths = np.array([max(map(len, own.values()), default=0) for own in runs.values()], dtype=int)
+    starts, n_rows = np.cumsum(lengths) - lengths, int(lengths.sum())
+    names = sorted({name for series in runs.values() for name in series})
+    columns = {name: np.full(n_rows, np.nan) for name in names}
+    for start, series in zip(starts, runs.values(), strict=True):
+        for name, values in series.items():
+            columns[name][start : start + len(values)] = values
+    place = {
+        "run": np.repeat(np.array(list(runs), dtype=int), lengths),
+        "step": np.arange(n_rows) - np.repeat(starts, lengths),
+    }
+    return pd.DataFrame({**place, **under_own_names(columns, COLUMNS)})

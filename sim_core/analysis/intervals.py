@@ -1,0 +1,149 @@
+"""Means with their confidence intervals, as numbers and as text."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.events import are_events, scale_of, share_interval
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.run_row import State
+from quorumlab.sim_core.simulation import Metrics
+
+if TYPE_CHECKING:
+    pass
+
+CONFIDENCE = 0.95
+ROUNDING = 1e-9
+"""A half-width below this fraction of the mean is treated as rounding error."""
+MAX_DIGITS = 8
+SMALLEST_PLAIN, LARGEST_PLAIN = 1e-6, 1e15
+"""Numbers outside this range are written with an exponent."""
+
+
+@dataclass(frozen=True)
+class Interval:
+    """A mean with its confidence interval. `n` counts only the defined values."""
+
+    n: int
+    mean: float | None
+    ci_low: float | None
+    ci_high: float | None
+    sd: float | None
+
+    @property
+    def half_width(self) -> float | None:
+        """Half-width of the interval, or None with fewer than two values."""
+        if self.ci_low is None or self.ci_high is None:
+            return None
+        return self.ci_high / 2 - self.ci_low / 2
+
+
+def interval(values: Sequence[float | None], *, is_binary: bool | None = None) -> Interval:
+    """Return mean, sd and the 95 % t interval of the values that are defined.
+
+    A metric that is 0 or 1 gets an exact interval. `is_binary` says so; by default, the values do.
+
+    >>> found = interval([1.0, 2.0, 3.0, None])
+    >>> found.n, found.mean, round(found.ci_low, 3)
+    (3, 2.0, -0.484)
+    """
+    finite = np.array([v for v in values if v is not None and math.isfinite(v)], dtype=np.float64)
+    if finite.size == 0:
+        return Interval(0, None, None, None, None)
+    scale = scale_of(finite)
+    mean = float((finite / scale).mean()) * scale + 0.0
+    if finite.size == 1:
+        return Interval(1, mean, None, None, None)
+    from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
+
+    sd = float((finite / scale).std(ddof=1)) * scale
+    if are_events(values) if is_binary is None else is_binary:
+        ends = share_interval(int(finite.sum()), finite.size, 1 - CONFIDENCE)
+        return Interval(int(finite.size), mean, *ends, sd)
+    quantile = float(stdtrit(finite.size - 1, (1 + CONFIDENCE) / 2))
+    half = quantile * sd / math.sqrt(finite.size)
+    return Interval(int(finite.size), mean, mean - half, mean + half, sd)
+
+
+def in_words(found: Interval | None) -> str:
+    """Return mean and half width of the interval for a table.
+
+    >>> in_words(Interval(3, 0.5, 0.4, 0.6, 0.05)), in_words(Interval(3, 1200.0, 1100.0, 1300.0, 9.0))
+    ('0.500 ± 0.100', '1,200 ± 100')
+    >>> in_words(Interval(3, 0.0004, 0.0002, 0.0006, 0.0001))
+    '0.0004 ± 0.0002'
+    """
+    if found is None or found.mean is None:
+        return "-"
+    size = max(abs(found.mean), found.half_width or 0.0)
+    if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
+        margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
+        return f"{found.mean:.4g}{margin}"
+    digits = 3 if abs(found.mean) < 10 else 1 if abs(found.mean) < 1000 else 0
+    half = found.half_width or 0.0
+    smallest = half if half > ROUNDING * abs(found.mean) else abs(found.mean)
+    if smallest > 0:
+        digits = min(MAX_DIGITS, max(digits, -math.floor(math.log10(smallest))))
+    text = f"{found.mean:,.{digits}f}"
+    if found.ci_high is None:
+        return text
+    if abs(found.ci_high - found.mean - half) > ROUNDING * size:
+        return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
+    return f"{text} ± {half:,.{digits}f}"
+
+
+def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
+    """Return a point's mean for a table, with the number of values if some runs have none.
+
+    >>> mean_cell({"a": interval([2.0, math.inf]), "b": interval([2.0, 3.0])}, "a")
+    '2.000 (n=1)'
+    """
+    found = point.get(metric)
+    if found is not None and 0 < found.n < max(other.n for other in point.values()):
+        return f"{in_words(found)} (n={found.n})"
+    return in_words(found)
+
+
+def finished_metrics(
+    records: Sequence[RunRecord], labels: Sequence[str]
+) -> dict[str, list[Metrics]]:
+    """Return the metrics of each point's finished runs."""
+    finished: dict[str, list[Metrics]] = {label: [] for label in labels}
+    for record in records:
+        if record.state == State.FINISHED:
+            finished[record.label].append(record.metrics)
+    return finished
+
+
+def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
+    """Return whether a metric is 0 or 1 in all runs, and not declared to be a count."""
+    return (
+        are_events(r.metrics.get(name) for r in records)
+        and not meanings_of(records).of(name).is_count
+    )
+
+
+def point_intervals(
+    records: Sequence[RunRecord], labels: Sequence[str]
+) -> list[dict[str, Interval]]:
+    """Return, per point, the interval of each metric over its finished runs."""
+    names = metric_names(records)
+    binary = {name for name in names if is_binary_metric(records, name)}
+    return [
+        {
+            name: interval([metrics.get(name) for metrics in runs], is_binary=name in binary)
+            for name in names
+        }
+        for runs in finished_metrics(records, labels).values()
+    ]
+
+
+def shown_metrics(points: Sequence[Mapping[str, Interval]], meanings: Meanings) -> list[str]:
+    """Return the main metrics that have values, for summary tables."""
+    return meanings.main(m for point in points for m in point if point[m].n)

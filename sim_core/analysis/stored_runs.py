@@ -1,0 +1,151 @@
+"""Read the runs of an experiment from the ledger, with all their metrics."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from itertools import chain
+from typing import TYPE_CHECKING, Any
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.config.design import ComparisonConfig
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.metrics.expressions import LENGTH
+from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
+from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.run_row import RunRow, State
+from quorumlab.sim_core.simulation import Metrics
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.ledger.tables import Experiment
+
+
+@dataclass(frozen=True)
+class Execution:
+    """Work that the current command did on a run. Reused runs have none."""
+
+    resumed_from_step: int = 0
+    steps_executed: int = 0
+    """Steps since the run last started or resumed."""
+    steps_shared: int = 0
+    """Steps reused from another run's prefix."""
+    is_over: bool = False
+
+    def advanced(self, steps: int, *, is_over: bool, shared: bool = False) -> Execution:
+        """Return a copy updated for one more segment."""
+        if shared:
+            return replace(self, steps_shared=self.steps_shared + steps, is_over=is_over)
+        return replace(self, steps_executed=self.steps_executed + steps, is_over=is_over)
+
+
+def run_records(
+    ledger: Ledger,
+    name: str,
+    labels: Sequence[str],
+    values: Sequence[Mapping[str, Any]],
+    executions: Mapping[str, Execution] | None = None,
+    metrics: Sequence[str] = (),
+) -> list[RunRecord]:
+    """Return the runs of an experiment in order of point and replicate.
+
+    They have the expressions that its settings name, those among `metrics`, and `length` if a
+    run stopped early.
+    """
+    # Imported here, because it needs `quorumlab[all]`.
+    from quorumlab.sim_core.analysis.series import with_expressions, with_hidden_peaks
+
+    experiment, rows = ledger.experiment(name), ledger.runs_of(name)
+    if experiment is None or not rows:
+        return []
+    weights = validated(ComparisonConfig, experiment.config.get("comparison", {})).cost
+    settings = named_metrics(experiment.config)
+    parts = settings.pop("comparison.cost")
+    has_stopped = any(row.details.get(LENGTH, row.horizon) < row.horizon for row in rows)
+    named = tuple(directed(chain(*settings.values(), metrics, [LENGTH] if has_stopped else [])))
+    meanings = Meanings(_declared(experiment, rows[0]), named, has_cost=bool(weights))
+    counts = ledger.row_counts([row.id for row in rows])
+    records = []
+    for row in rows:
+        executed = (executions or {}).get(row.run_key, Execution())
+        records.append(
+            RunRecord(
+                run_id=row.run_key,
+                number=row.id,
+                point_index=row.point,
+                label=labels[row.point],
+                point=dict(values[row.point]),
+                state=str(State.FINISHED if row.is_finished else row.state),
+                steps=row.steps_done,
+                steps_executed=executed.steps_executed,
+                steps_shared=executed.steps_shared,
+                resumed_from_step=executed.resumed_from_step,
+                ledger_head=row.summary_head or row.head,
+                ledger_rows=counts[row.id],
+                metrics=_metrics(row, has_cost=bool(weights)),
+                claimed_at=row.claimed_at or 0.0,
+                replicate=row.replicate,
+                seed=row.seed,
+                horizon=row.horizon,
+                wall_seconds=row.wall_seconds,
+                config=row.config,
+                mlflow_run_id=row.mlflow_run_id,
+                published=row.published,
+                error=row.error,
+                details=row.details,
+                meanings=meanings,
+            )
+        )
+    records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
+    if not any(metric.is_main for metric in meanings.declared.values()):
+        records = with_hidden_peaks(ledger, records)
+    return _with_infinities([_with_cost(r, weights) for r in records] if weights else records)
+
+
+def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
+    """Return runs with a warning for each infinite metric, which no mean includes."""
+    infinite = [[m for m, value in r.metrics.items() if math.isinf(value or 0)] for r in records]
+    n_runs = sum(bool(record.metrics) for record in records)
+    warnings = {
+        metric: f"{metric} is infinite in {n:,} of {n_runs:,} runs. Its means leave these out"
+        for metric, n in Counter(chain(*infinite)).items()
+    }
+    pairs = zip(records, infinite, strict=True)
+    return [record.with_warnings([warnings[m] for m in metrics]) for record, metrics in pairs]
+
+
+def _declared(experiment: Experiment, run: RunRow) -> Mapping[str, Metric]:
+    """Return the stored descriptions of metrics. Older experiments get those of their model."""
+    if experiment.metrics is None:
+        return stored_model(str(run.config.get("model"))).metrics
+    return from_json(experiment.metrics)
+
+
+def _with_cost(record: RunRecord, weights: Mapping[str, float]) -> RunRecord:
+    """Return a run with the weighted sum of its metrics, which is undefined if a part is."""
+    if not record.metrics:
+        return record
+    cost = 0.0
+    for name, price in weights.items():
+        value = record.metrics.get(PREFIX + COST if name == COST else name)
+        if price:
+            cost += price * (math.nan if value is None else value)
+    return replace(record, metrics=record.metrics | {COST: None if math.isnan(cost) else cost})
+
+
+def _metrics(row: RunRow, *, has_cost: bool) -> Metrics:
+    """Return a run's metrics, or an empty dict if it has not finished."""
+    if not row.has_result:
+        return {}
+    seconds = row.wall_seconds
+    return {
+        **under_own_names(row.metrics, (*RESOURCES, COST) if has_cost else RESOURCES),
+        "steps_per_minute": row.steps * 60 / seconds if seconds else None,
+        "peak_rss_mb": row.peak_rss_mb,
+        "cpu_seconds": row.cpu_seconds,
+        "wall_seconds": seconds,
+    }
