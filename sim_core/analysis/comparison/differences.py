@@ -182,22 +182,36 @@ def _tested(found: Difference, values: Values, baseline: Values, alpha: float) -
 
     A factor makes Cohen's d unbiased (Hedges 1981). It is undefined for one degree of freedom.
     """
-    from scipy import stats
+    from scipy.special import stdtr, stdtrit
 
-    with warnings.catch_warnings():  # the caller handles constant values
-        warnings.filterwarnings("ignore", "Precision loss", RuntimeWarning)
-        if found.is_paired:
-            method, test = Method.PAIRED_T, stats.ttest_rel(values, baseline)
-        else:
-            method, test = Method.WELCH, stats.ttest_ind(values, baseline, equal_var=False)
-    ci, effect = test.confidence_interval(1 - alpha), None
+    effect = None
+    if found.is_paired:  # SciPy's `ttest_rel` takes twenty times as long
+        method, apart, n = Method.PAIRED_T, values - baseline, found.n
+        mean = apart.mean()
+        error = math.sqrt(((apart - mean) ** 2).mean() * (n / (n - 1)) / n)
+        tail = (1 - (1 - alpha)) / 2
+        low, high = stdtrit(n - 1, [tail, 1 - tail]) * error + mean
+        p = 2 * stdtr(n - 1, -abs(mean / error))
+    else:
+        method, (low, high, p) = Method.WELCH, _welch(values, baseline, alpha)
     degrees = found.n - 1 if found.is_paired else found.n + found.n_baseline - 2
     if degrees > 1 and found.difference is not None and found.sd:
         half = degrees / 2
         factor = math.exp(math.lgamma(half) - math.lgamma(half - 0.5)) / math.sqrt(half)
         effect = factor * found.difference / found.sd
-    low, high, p = float(ci.low), float(ci.high), float(test.pvalue)
+    low, high, p = float(low), float(high), float(p)
     return replace(found, test=method, ci_low=low, ci_high=high, p=p, effect_size=effect)
+
+
+def _welch(values: Values, baseline: Values, alpha: float) -> tuple[float, float, float]:
+    """Return the ends of the interval, and the p-value."""
+    from scipy import stats
+
+    with warnings.catch_warnings():  # the caller handles constant values
+        warnings.filterwarnings("ignore", "Precision loss", RuntimeWarning)
+        test = stats.ttest_ind(values, baseline, equal_var=False)
+    low, high = test.confidence_interval(1 - alpha)
+    return float(low), float(high), float(test.pvalue)
 
 
 def _exact(found: Difference, values: Values, baseline: Values, alpha: float) -> Difference:
@@ -267,7 +281,7 @@ def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool
     """
     if sd == 0:
         return 2
-    from scipy import stats
+    from scipy.special import nctdtr, stdtrit  # each call of scipy.stats costs fifty of these
 
     def is_enough(n: int) -> bool:
         shift = effect / sd * math.sqrt(n if is_paired else n / 2)
@@ -275,7 +289,7 @@ def replicates_needed(effect: float, sd: float, *, alpha: float, is_paired: bool
             return True
         freedom = n - 1 if is_paired else 2 * n - 2
         # one tail: the other adds nothing at such powers, and is NaN for some n (scipy 1.17)
-        return bool(stats.nct.sf(stats.t.isf(alpha / 2, freedom), freedom, shift) >= POWER)
+        return bool(nctdtr(freedom, -shift, stdtrit(freedom, alpha / 2)) >= POWER)
 
     numbers = range(2, MAX_REPLICATES + 1)
     found = bisect_left(numbers, True, key=is_enough)
