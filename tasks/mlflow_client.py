@@ -17,6 +17,7 @@ from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, MlflowAway, ServiceUnavailable
 from quorumlab.sim_core.messages import shortened, without_logins
+from quorumlab.tasks.mlflow_connections import keeping_connections
 from quorumlab.tasks.mlflow_database import DATABASE, FILES, provide_database
 
 if TYPE_CHECKING:  # importing mlflow takes seconds
@@ -74,7 +75,10 @@ def mlflow_client(
             fcntl.flock(lock, fcntl.LOCK_EX)
             if address == tracking_address(TrackingConfig(), workspace):
                 provide_database(workspace)
-            yield MlflowClient(tracking_uri=address)
+                with keeping_connections(address) as kept:
+                    yield MlflowClient(tracking_uri=kept)
+            else:
+                yield MlflowClient(tracking_uri=address)
     except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:
         reason = str(error).strip().partition("\n")[0][:300]
         if "Max retries exceeded" in reason:

@@ -107,7 +107,7 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
 
 
 def _mlflow_runs(name: str, workspace: Path) -> Iterator[Any]:
-    from quorumlab.tasks.mlflow_client import mlflow_client
+    from quorumlab.tasks.mlflow_client import mlflow_client, tracking_address
 
     address = os.environ.get("MLFLOW_TRACKING_URI")
     tracking = TrackingConfig(kind="mlflow_server" if address else "mlflow_local")
@@ -115,7 +115,8 @@ def _mlflow_runs(name: str, workspace: Path) -> Iterator[Any]:
     with mlflow_client(tracking, workspace, MlflowUnread) as client:
         experiment = client.get_experiment_by_name(name)
         if experiment is None:
-            raise UserError(f"there is no such experiment in {without_logins(client.tracking_uri)}")
+            place = without_logins(tracking_address(tracking, workspace))
+            raise UserError(f"there is no such experiment in {place}")
         token = None
         while True:
             found = client.search_runs(
