@@ -7,12 +7,13 @@ from __future__ import annotations
 
 import csv
 import hashlib
-import io
 import json
 import math
 import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import chain
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -102,13 +103,12 @@ def csv_text(rows: Sequence[Mapping[Any, Any]]) -> str:
     >>> csv_text([{"=1+1": -2.0, "b": None}]).split()
     ["'=1+1,b", '-2.0,']
     """
-    columns = list(dict.fromkeys(column for row in rows for column in row))
-    lines = []
-    for cells in (columns, *([row.get(column) for column in columns] for row in rows)):
-        line = io.StringIO()
-        csv.writer(line).writerow(map(_cell, cells))  # quotes both kinds of line break
-        lines.append(line.getvalue().removesuffix("\r\n") + "\n")
-    return "".join(lines)
+    columns = list(dict.fromkeys(chain.from_iterable(rows)))
+    lines: list[str] = []
+    writer = csv.writer(SimpleNamespace(write=lines.append))  # quotes both kinds of line break
+    writer.writerow(map(_cell, columns))
+    writer.writerows(map(_cell, map(row.get, columns)) for row in rows)
+    return "".join(line.removesuffix("\r\n") + "\n" for line in lines)
 
 
 def _cell(value: Any) -> Any:
@@ -123,11 +123,11 @@ def for_json(value: Any) -> Any:
     >>> for_json({"wait": [1.0, math.inf]})
     {'wait': [1.0, None]}
     """
+    if isinstance(value, float):
+        return value if math.isfinite(value) else None
     if isinstance(value, dict):
         return {key: for_json(part) for key, part in value.items()}
-    if isinstance(value, list | tuple):
-        return [for_json(part) for part in value]
-    return None if isinstance(value, float) and not math.isfinite(value) else value
+    return list(map(for_json, value)) if isinstance(value, (list, tuple)) else value
 
 
 def yaml_text(values: Mapping[str, Any]) -> str:

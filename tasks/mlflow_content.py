@@ -4,36 +4,37 @@ from __future__ import annotations
 
 import json
 import math
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property, partial
+from functools import cache, cached_property, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Literal
-
-import numpy as np
+from typing import Any, Literal
 
 from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
-from quorumlab.sim_core.analysis.frames import runs_frame
-from quorumlab.sim_core.analysis.intervals import CONFIDENCE, Interval
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame
+from quorumlab.sim_core.analysis.intervals import Interval
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.escaping import csv_text, for_json, for_markdown, mlflow_keys
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.expressions import LENGTH
-from quorumlab.sim_core.metrics.names import COLUMNS
 from quorumlab.sim_core.run_row import ENDED, State
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.versions.store import version_of
+from quorumlab.sim_core.versions.version import Version
 from quorumlab.sim_core.workspace import Workspace
-from quorumlab.tasks.monitoring.sampling import read_resources
+from quorumlab.tasks.mlflow_curves import (
+    BOUNDS,
+    MAX_ROWS,
+    Thinned,
+    Value,
+    mean_curves,
+    system_metrics,
+)
 from quorumlab.tasks.outcome import Outcome
 
-if TYPE_CHECKING:  # importing it takes seconds
-    import pandas as pd
-
-MAX_ROWS = 100
-"""Values of a curve, taken evenly. All are in steps.parquet."""
 FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
 MAX_POINTS = 1_000
@@ -41,10 +42,6 @@ MAX_POINTS = 1_000
 MAX_SENTENCES = 20
 MAX_NOTE = 4_000
 """Characters of a description, which leaves users some room in it."""
-BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
-"""Endings of the keys of an interval's bounds."""
-Value = tuple[str, float, int, int]
-"""Metric, value, milliseconds since 1970, step."""
 
 
 @dataclass(frozen=True)
@@ -72,7 +69,7 @@ class Content:
         key = "" if self.kind == "experiment" else self.records[0].run_id[:24]
         return f"{self.kind} {key}".strip()
 
-    @property
+    @cached_property
     def digest(self) -> str:
         """Hash by which a published run is found again."""
         heads = [[r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records]
@@ -84,7 +81,7 @@ class Content:
         """Whether all its replicates have a valid result."""
         return all(record.state == State.FINISHED for record in self.records)
 
-    @property
+    @cached_property
     def start_ms(self) -> int:
         """When its first replicate began."""
         return _start_ms(self.records)
@@ -100,7 +97,12 @@ def _start_ms(records: Sequence[RunRecord]) -> int:
 
 
 def contents_of(
-    outcome: Outcome, experiment: Experiment, workspace: Workspace, *, replicates: bool
+    outcome: Outcome,
+    experiment: Experiment,
+    workspace: Workspace,
+    steps_of: StepsOf,
+    *,
+    replicates: bool,
 ) -> list[Content]:
     """Return the points that have ended, their replicates if asked for, and the experiment."""
     findings, folder = outcome.findings, workspace.experiment(experiment.name)
@@ -109,7 +111,11 @@ def contents_of(
         if record.state in ENDED:
             ended.setdefault(record.point_index, []).append(record)
     params = _params({index: records[0] for index, records in ended.items()})
-    keys, tables = metric_keys(findings), _Tables(findings)
+    shown = list(ended.items())[:MAX_POINTS]
+    version = cache(lambda frozen: version_of(workspace.folder, {"frozen": frozen}))
+    keys, tables = metric_keys(findings), _Tables(findings.records)
+    rows = MAX_ROWS if len(findings.labels) <= FEW_POINTS else FEWER_ROWS
+    of_points = _Curves(steps_of, [records for _, records in shown], rows)
     points = [
         Content(
             name=records[0].label,
@@ -117,13 +123,15 @@ def contents_of(
             records=records,
             params=params[index],
             metrics=flat_intervals(findings.points[index], keys),
-            tags=_origin(experiment, experiment.points[index]["settings"], workspace),
-            curves=partial(tables.curves, records),
+            tags=_origin(experiment, experiment.points[index]["settings"], version),
+            curves=partial(of_points.values, number),
             texts=partial(tables.texts, records[0].label),
         )
-        for index, records in list(ended.items())[:MAX_POINTS]
+        for number, (index, records) in enumerate(shown)
     ]
-    nested = [_replicate(p, r, keys, tables) for p in points if replicates for r in p.records]
+    runs = [(point, record) for point in points if replicates for record in point.records]
+    of_runs = _Curves(steps_of, [[record] for _, record in runs], rows)
+    nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
     whole = Content(
         name=experiment.name,
         kind="experiment",
@@ -139,7 +147,7 @@ def contents_of(
 
 
 def _replicate(
-    point: Content, record: RunRecord, keys: Mapping[str, str], tables: _Tables
+    point: Content, record: RunRecord, keys: Mapping[str, str], curves: Callable[[], list[Value]]
 ) -> Content:
     results = record.metrics if record.state == State.FINISHED else {}
     return Content(
@@ -149,7 +157,7 @@ def _replicate(
         params={**point.params, "replicate": str(record.replicate)},
         metrics={key: value for m, key in keys.items() if (value := results.get(m)) is not None},
         tags={**point.tags, "quorumlab.run_key": record.run_id},
-        curves=partial(tables.curves, [record]),
+        curves=curves,
         parent=point.subject,
     )
 
@@ -172,7 +180,7 @@ def _params(runs: Mapping[int, RunRecord]) -> dict[int, dict[str, str]]:
 
 
 def _origin(
-    experiment: Experiment, point: Mapping[str, Any], workspace: Workspace
+    experiment: Experiment, point: Mapping[str, Any], version_by_id: Callable[[str], Version | None]
 ) -> dict[str, str]:
     """Return the tags that say which code a point ran with."""
     config, environment = {**experiment.config, **point}, experiment.environment
@@ -181,7 +189,7 @@ def _origin(
         "mlflow.source.name": config.get("program") or config["model"],
         "quorumlab.model_version": config.get("code") or environment.get("model_version"),
     }
-    version = version_of(workspace.folder, config)
+    version = version_by_id(str(config.get("frozen")))
     if version is not None and version.commit:
         tags["mlflow.source.git.commit"] = version.commit
         tags["quorumlab.commit"] = version.commit  # the comparison page hides MLflow's own tags
@@ -210,70 +218,40 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
 
 @dataclass(frozen=True)
 class _Tables:
-    """The tables of an experiment by point, read when they are first needed."""
+    """The rows of runs.parquet by point, made when they are first needed."""
 
-    findings: ExperimentResults
-
-    @cached_property
-    def _runs(self) -> dict[Any, pd.DataFrame]:
-        return dict(iter(runs_frame(self.findings.records).groupby("label")))
+    records: Sequence[RunRecord]
 
     @cached_property
-    def _steps(self) -> dict[Any, pd.DataFrame]:
-        return dict(iter(self.findings.steps.groupby("label")))
+    def _rows(self) -> dict[str, list[dict[str, Any]]]:
+        table, by_label = runs_frame(self.records), defaultdict(list)
+        names = list(map(str, table))
+        for cells in zip(*(table[name].tolist() for name in names), strict=True):
+            row = dict(zip(names, cells, strict=True))
+            by_label[row["label"]].append(row)
+        return by_label
 
     def texts(self, label: str) -> dict[str, str]:
-        return {"replicates.csv": csv_text(self._runs[label].to_dict("records"))}
+        return {"replicates.csv": csv_text(self._rows[label])}
 
-    def curves(self, records: Sequence[RunRecord]) -> list[Value]:
-        steps = self._steps.get(records[0].label)
-        finished = [record.run_id for record in records if record.state == State.FINISHED]
-        if steps is None or not finished:
+
+@dataclass(frozen=True)
+class _Curves:
+    """The curves of groups of runs, all read when the first is needed."""
+
+    steps_of: StepsOf
+    groups: Sequence[Sequence[RunRecord]]
+    rows: int
+
+    @cached_property
+    def _thinned(self) -> dict[int, Thinned]:
+        finished = [[r for r in group if r.state == State.FINISHED] for group in self.groups]
+        return mean_curves(self.steps_of, finished, self.rows)
+
+    def values(self, index: int) -> list[Value]:
+        if (curves := self._thinned.get(index)) is None:
             return []
-        rows = MAX_ROWS if len(self.findings.labels) <= FEW_POINTS else FEWER_ROWS
-        return mean_curves(steps[steps["run_id"].isin(finished)], records, rows)
-
-
-def mean_curves(
-    steps: pd.DataFrame, records: Sequence[RunRecord], rows: int = MAX_ROWS
-) -> list[Value]:
-    """Return mean and t interval of each step over the replicates whose rows are given."""
-    import pandas as pd
-    from scipy.special import stdtrit
-
-    from quorumlab.sim_core.analysis.curves import curves_of
-
-    keys = mlflow_keys((str(name) for name in steps if name not in COLUMNS), list(BOUNDS))
-    columns: dict[str, pd.Series[float]] = {}
-    for metric in meanings_of(records).main(keys):
-        values = curves_of(steps, metric, records).values.groupby("step")["value"]
-        with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
-            key, mean = keys[metric], values.mean()
-            half = values.sem() * stdtrit(values.count().to_numpy() - 1, (1 + CONFIDENCE) / 2)
-        columns |= {key: mean, f"{key}_ci_low": mean - half, f"{key}_ci_high": mean + half}
-    table = pd.DataFrame(columns)
-    return _values("steps", table, _start_ms(records) + table.index, rows)
-
-
-def system_metrics(folder: Path) -> list[Value]:
-    """Return what the machine and the processes of an experiment did, as far as it is kept."""
-    samples = read_resources(folder)
-    if samples.empty:
-        return []
-    times = [time.timestamp() * 1e3 for time in samples.pop("time")]
-    return _values("system", samples.drop(columns="seconds"), times)
-
-
-def _values(
-    prefix: str, table: pd.DataFrame, times: Iterable[float], rows: int = MAX_ROWS
-) -> list[Value]:
-    every = max(1, math.ceil(len(table) / rows))
-    return [
-        (f"{prefix}/{name}", value, round(time), step)
-        for name, column in table.items()
-        for step, time, value in list(zip(table.index, times, column, strict=True))[::-every]
-        if math.isfinite(value)
-    ]
+        return curves.values((_start_ms(self.groups[index]) + curves.steps).tolist())
 
 
 def _within_limit(note: str) -> str:

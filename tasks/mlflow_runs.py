@@ -33,7 +33,7 @@ from quorumlab.tasks.mlflow_additions import (
 )
 from quorumlab.tasks.mlflow_client import find_experiment as find_group
 from quorumlab.tasks.mlflow_client import mlflow_client, optional_files, search_runs
-from quorumlab.tasks.mlflow_content import Content, contents_of, metric_keys
+from quorumlab.tasks.mlflow_content import MAX_POINTS, Content, contents_of, metric_keys
 from quorumlab.tasks.mlflow_database import DATABASE, FILES
 from quorumlab.tasks.mlflow_groups import (
     BEGAN,
@@ -47,6 +47,7 @@ from quorumlab.tasks.mlflow_groups import (
 )
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.write_results import steps_source
 
 if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient
@@ -86,8 +87,19 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         outcome.findings,
     )
     experiment = find_experiment(session.ledger, outcome.name)
-    contents = contents_of(outcome, experiment, session.workspace, replicates=tracking.replicates)
+    contents = contents_of(
+        outcome,
+        experiment,
+        session.workspace,
+        steps_source(session),
+        replicates=tracking.replicates,
+    )
     points = [content for content in contents if content.kind == "point"]
+    if len(points) == MAX_POINTS < len(findings.labels):
+        session.listener.note(
+            f"MLflow gets the first {MAX_POINTS:,} of {len(findings.labels):,} points. "
+            "All are in summary.json"
+        )
     problems: list[str] = []
     with mlflow_client(tracking, workspace) as client:
         follow_renames(client, session.ledger, experiment.name)
@@ -130,7 +142,7 @@ def _provide(target: Target, content: Content, same: Run | None, parent: str | N
     run, tags = str(same.info.run_id), same.data.tags
     if parent and tags.get(PARENT) != parent:
         target.client.set_tag(run, PARENT, parent)
-    if LACKS_FILES in tags and _upload(target, run, content.texts(), content.folder):
+    if LACKS_FILES in tags and _upload(target, same, content.texts(), content.folder):
         target.client.delete_tag(run, LACKS_FILES)
     return run
 
@@ -158,7 +170,7 @@ def _create(target: Target, content: Content, parent: str | None) -> str:
     fault_point("publish.created")
     client.log_batch(run, metrics, [Param(*param) for param in content.params.items()])
     fault_point("publish.logged")
-    if not _upload(target, run, texts, content.folder):
+    if not _upload(target, created, texts, content.folder):
         client.set_tag(run, LACKS_FILES, "true")
     client.set_terminated(run, "FINISHED" if content.is_finished else "FAILED", content.end_ms)
     return run
@@ -172,14 +184,27 @@ def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
     return sizes
 
 
-def _upload(target: Target, run: str, texts: Mapping[str, str], folder: Path | None) -> bool:
-    with target.optional_files(run):
+def _upload(target: Target, run: Run, texts: Mapping[str, str], folder: Path | None) -> bool:
+    run_id, own = run.info.run_id, _files_in(target.workspace, run)
+    with target.optional_files(run_id):
         for name, text in texts.items():
-            target.client.log_text(run, text, name)
+            if own is None:
+                target.client.log_text(run_id, text, name)
+            else:  # MLflow would read the whole run again, only to find this folder
+                own.mkdir(parents=True, exist_ok=True)
+                (own / name).write_bytes(text.encode())
         if folder is not None:
-            target.client.log_artifacts(run, str(folder))
+            target.client.log_artifacts(run_id, str(folder))
         return True
     return False
+
+
+def _files_in(workspace: Path, run: Run) -> Path | None:
+    """Return the folder of a run's files, if it is in the workspace."""
+    address = urlsplit(run.info.artifact_uri)
+    files = Path(unquote(address.path))
+    is_here = address.scheme in ("file", "") and files.is_relative_to(workspace.absolute() / FILES)
+    return files if is_here else None
 
 
 def _successors(
@@ -243,6 +268,5 @@ def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
     """Delete runs, and their files in the workspace, which MLflow would keep until `mlflow gc`."""
     for run in runs:
         client.delete_run(run.info.run_id)
-        files = Path(unquote(urlsplit(run.info.artifact_uri).path))
-        if files.is_relative_to(workspace.absolute() / FILES):
+        if (files := _files_in(workspace, run)) is not None:
             shutil.rmtree(files.parent, ignore_errors=True)

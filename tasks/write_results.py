@@ -5,11 +5,14 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.analysis.frames import runs_frame
+import msgspec
+
+from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_parts
 from quorumlab.sim_core.analysis.optimisation.report import document
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.stopping import stops_of
@@ -29,7 +32,7 @@ if TYPE_CHECKING:  # charts are slow to import
     from quorumlab.tasks.charts.theme import Picture
 
 HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "meanings"}
-OPTIMISATION, RECORD = "optimisation.json", "made.json"
+OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
 
@@ -74,15 +77,26 @@ def report_page(session: Session, outcome: Outcome) -> Path | None:
     return session.folder / "report.html" if is_made else None
 
 
+def steps_source(session: Session) -> StepsOf:
+    """Return where to read steps once the files are written. Their table is quickest to read."""
+    from quorumlab.sim_core.analysis.steps_file import read_steps  # imports pandas
+
+    path = session.folder / STEPS
+    if session.config.output.tables and path.exists():
+        return lambda _: read_steps(path)
+    return partial(steps_in_parts, session.ledger)
+
+
 def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
     files: list[Path] = []
     findings, counts, environment = outcome.findings, outcome.counts, outcome.environment
     if session.config.output.tables:
-        tables = {"runs.parquet": runs_frame(findings.records), "steps.parquet": findings.steps}
-        for name, table in tables.items():
-            write_whole(session.folder / name, table.to_parquet(index=False))
-            files.append(session.folder / name)
+        from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
+
+        files += [session.folder / "runs.parquet", session.folder / STEPS]
+        write_whole(files[0], runs_frame(findings.records).to_parquet(index=False))
+        write_steps(files[1], partial(steps_in_parts, session.ledger, findings.records))
     page = report_page(session, outcome)
     if page is None and not session.config.output.plots:
         return files
@@ -98,7 +112,8 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
         findings.labels,
         findings.records,
         outcome.comparison,
-        lambda runs: findings.steps[findings.steps["run_id"].isin([r.run_id for r in runs])],
+        steps_source(session),
+        intervals=findings.points,
     )
     pictures: dict[str, list[Picture]] = {}
     if session.config.output.plots:
@@ -137,7 +152,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
             "point": point["values"],
             "n": max((found.n for found in intervals.values()), default=0),
             "mlflow_run_id": mlflow_runs.get(label),
-            "metrics": {name: asdict(found) for name, found in intervals.items()},
+            "metrics": {name: vars(found) for name, found in intervals.items()},
             "until": asdict(stops[label]) if label in stops else None,
         }
         for label, point, intervals in zip(
@@ -174,7 +189,19 @@ def write_summary(session: Session, outcome: Outcome) -> None:
 
 def write_json(path: Path, content: object) -> None:
     """Write a JSON file atomically."""
-    write_whole(path, json.dumps(for_json(content), indent=2, allow_nan=False) + "\n")
+    try:
+        text = json.dumps(content, allow_nan=False)
+    except ValueError:  # looking for such numbers beforehand would double the time
+        text = json.dumps(for_json(content), allow_nan=False)
+    write_whole(path, _indented(text) + "\n")
+
+
+def _indented(text: str) -> str:
+    """Return JSON with a value on each line. Python's own indenting takes five times as long."""
+    try:
+        return msgspec.json.format(text, indent=2)
+    except msgspec.DecodeError:  # it refuses text that is not valid Unicode, as file names may be
+        return json.dumps(json.loads(text), indent=2)
 
 
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
-import numpy as np
 import pandas as pd
 from sqlalchemy import case, event, func, select
 
-from quorumlab.sim_core.analysis.curves import curves_of
-from quorumlab.sim_core.analysis.results import collect_results, steps_frame
+from quorumlab.sim_core.analysis.curves import point_curves
+from quorumlab.sim_core.analysis.frames import steps_in_parts
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.series import stored_series
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
@@ -136,17 +138,19 @@ def _series_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> p
     n_points = len({record.label for record in records})
     n_replicates = max(1, MAX_ROWS // (n_points * max(1, *(r.ledger_rows for r in records))))
     records = [record for record in records if record.replicate < n_replicates]
-    steps = steps_frame(ledger, records)
     column = PREFIX + metric if metric in COLUMNS else metric
-    if column not in steps:
+    steps_of, finite = partial(steps_in_parts, ledger), sys.float_info.max
+    curves = point_curves(steps_of, records, {column}.intersection, finite).get(column)
+    if curves is None:
         return pd.DataFrame(columns=["point", "step", "mean", "runs"])
-    values, is_carried = curves_of(steps, column, records)
-    every = -(-(int(values["step"].max()) + 1) * n_points // max_points)
-    values = values[np.isfinite(values["value"]) & (values["step"] % every == 0)]
-    means: pd.DataFrame = (
-        values.groupby(["label", "step"])["value"].agg(mean="mean", runs="count").reset_index()
-    )
-    return means.rename(columns={"label": "point"}).assign(is_carried=is_carried)
+    tables = [
+        pd.DataFrame({"point": label, "step": c.steps, "mean": c.mean, "runs": c.n.astype(int)})
+        for label, c in sorted(curves.items())
+    ]
+    means = pd.concat(tables, ignore_index=True)
+    every = -(-(int(means["step"].max()) + 1) * n_points // max_points)
+    means = means[(means["runs"] > 0) & (means["step"] % every == 0)].reset_index(drop=True)
+    return means.assign(is_carried=any(curve.is_carried for curve in curves.values()))
 
 
 def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd.DataFrame:

@@ -15,7 +15,8 @@ from rich.console import Console
 from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
-from quorumlab.sim_core.analysis.results import RunRecord, collect_results, steps_frame
+from quorumlab.sim_core.analysis.frames import steps_in_parts
+from quorumlab.sim_core.analysis.results import RunRecord, collect_results
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.meanings import merged
@@ -107,7 +108,7 @@ def compare_experiments(
         from quorumlab.tasks.charts.gallery import gallery
         from quorumlab.tasks.report.page import ReportData, write_report
 
-        steps_of = partial(steps_frame, ledger)
+        steps_of = partial(steps_in_parts, ledger)
         subject = ReportData(title, origins, labels, records, report, steps_of, notes=notes)
         pictures = gallery(subject.points, records, report, subject.steps_of)
         write_report(subject, pictures, html_file)

@@ -7,7 +7,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-import pandas as pd
 from rich.console import Console
 
 from quorumlab.flows.commands.compare import parse_smallest
@@ -74,9 +73,7 @@ def _write_page(
     from quorumlab.tasks.report.page import ReportData, write_report
 
     title = Path(source).name
-    subject = ReportData(
-        title, [], table.labels, table.runs, report, lambda _: pd.DataFrame(), notes
-    )
+    subject = ReportData(title, [], table.labels, table.runs, report, lambda _: (), notes)
     try:
         from quorumlab.tasks.charts.gallery import gallery
 

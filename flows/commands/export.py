@@ -7,6 +7,7 @@ import json
 import math
 import shutil
 from collections.abc import Sequence
+from functools import partial
 from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -14,7 +15,7 @@ from typing import TYPE_CHECKING
 from rich.console import Console
 from rich.progress import track
 
-from quorumlab.sim_core.analysis.frames import runs_frame
+from quorumlab.sim_core.analysis.frames import runs_frame, steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.compat.files import with_digest_columns
 from quorumlab.sim_core.errors import UserError
@@ -50,6 +51,8 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     Raises:
         UserError: there is no such experiment; the folder is not empty.
     """
+    from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
+
     if target.exists() and (not target.is_dir() or any(target.iterdir())):
         raise UserError(f"{target} exists and is not empty. Choose another folder")
     with opened(folder) as (place, ledger):
@@ -61,7 +64,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         described["config"] = config.model_dump(mode="json", exclude={"workspace"})
         write_whole(target / "experiment.json", json.dumps(described, indent=2, allow_nan=False))
         write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
-        write_whole(target / "steps.parquet", results.steps.to_parquet(index=False))
+        write_steps(target / "steps.parquet", partial(steps_in_parts, ledger, results.records))
         for file in COPIED:
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)

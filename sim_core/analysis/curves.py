@@ -2,64 +2,141 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import math
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from itertools import groupby
 from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
+from numpy.typing import NDArray
 
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.analysis.running_sums import Curve, RunningSums, finish
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
+from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import COLUMNS, COST, PREFIX, RESOURCES
 
 CARRIED = "runs that stopped early keep their final value"
-RUN = ["label", "run_id"]
+Choice = Callable[[Sequence[str]], Iterable[str]]
+"""Returns those of the series that are wanted."""
 
 
-class Curves(NamedTuple):
-    """One series of some runs."""
-
-    values: pd.DataFrame
-    """Columns `label`, `run_id`, `step` and `value`."""
-    is_carried: bool
-    """Whether the final value of a run stands in for later steps."""
-
-
-def series_behind(metric: str, steps: pd.DataFrame, *, has_cost: bool = False) -> str | None:
+def series_behind(metric: str, names: Collection[str], *, has_cost: bool = False) -> str | None:
     """Return the column of `steps_frame` that a metric or an expression comes from, if any."""
     if metric in RESOURCES or (metric == COST and has_cost):
         return None
-    if metric not in steps and (expression := parse_expression(metric, steps)) is not None:
+    if metric not in names and (expression := parse_expression(metric, names)) is not None:
         metric = expression.series
     column = PREFIX + metric if metric in COLUMNS else metric
-    return column if column in steps else None
+    return column if column in names else None
 
 
-def curves_of(steps: pd.DataFrame, column: str, records: Sequence[RunRecord]) -> Curves:
-    """Return a column of `steps_frame` so that its mean is not that of the surviving runs alone.
+@dataclass(frozen=True)
+class GroupSums:
+    """The series of a group of runs, such as those of a point."""
 
-    Counts per step become cumulative.
+    names: dict[str, None] = field(default_factory=dict)
+    """All series, also those that were not chosen."""
+    series: dict[str, RunningSums] = field(default_factory=dict)
+
+
+class _Runs(NamedTuple):
+    """Runs of one group that follow each other in a frame."""
+
+    group: int
+    names: Sequence[str]
+    columns: Mapping[str, Values]
+    """The chosen series, a value for each row."""
+    places: tuple[NDArray[np.intp], NDArray[np.intp]]
+    """Run and step of each row."""
+    lengths: Values
+    ends: Values
+
+
+def sum_groups(
+    steps_of: StepsOf,
+    groups: Sequence[Sequence[RunRecord]],
+    choose: Choice,
+    largest: float = math.inf,
+) -> Iterator[tuple[int, GroupSums]]:
+    """Yield the index and the sums of each group that has steps. Counts become cumulative.
+
+    Only one group's sums and a few runs are in memory at a time. Values whose size exceeds
+    `largest` are left out.
     """
-    values = steps[[*RUN, "step"]].assign(value=steps[column].astype("float64"))
-    if meanings_of(records).of(column).is_count:
-        values["value"] = values.groupby(RUN)["value"].cumsum()
-    defined = values.dropna(subset="value")
-    recorded = np.unique(defined["step"])
-    final = defined.groupby(RUN).tail(1)
-    early = final[final["step"] < recorded.max(initial=0)]
-    if early.empty:
-        return Curves(values, is_carried=False)
-    has_any = steps.drop(columns=list(COLUMNS), errors="ignore").notna().any(axis=1)
-    ends = steps[has_any].groupby(RUN)["step"].max().to_dict()
-    runs, later = {(r.label, r.run_id): r for r in records}, []
-    for label, run_id, last, value in early.itertuples(index=False):
-        record, after = runs[label, run_id], recorded[recorded > last]
-        if record.horizon > 1:  # a gap in a run that goes on stays a gap
-            length = record.details.get(LENGTH, ends[label, run_id] + 1)
-            after = after[(length <= after) & (after < record.steps)]
-        later += [(label, run_id, step, value) for step in after]
-    if not later:
-        return Curves(values, is_carried=False)
-    return Curves(
-        pd.concat([defined, pd.DataFrame(later, columns=values.columns)]), is_carried=True
-    )
+    records = [record for group in groups for record in group]
+    known = {(r.label, r.run_id): (index, r) for index, group in enumerate(groups) for r in group}
+    meanings = meanings_of(records)
+    parts = (part for steps in steps_of(records) for part in _split(steps, known, choose))
+    for index, own in groupby(parts, key=lambda part: part.group):
+        sums = GroupSums()
+        for part in own:
+            _add(sums, part, meanings, largest)
+        yield index, sums
+
+
+def _split(
+    steps: pd.DataFrame, known: Mapping[tuple[str, str], tuple[int, RunRecord]], choose: Choice
+) -> Iterator[_Runs]:
+    """Yield the known runs of a frame by group."""
+    names = [str(name) for name in steps if name not in COLUMNS]
+    columns = {
+        name: np.asarray(steps[name].astype("float64"), np.float64) for name in choose(names)
+    }
+    if steps.empty or not columns:
+        return
+    owners, step = steps[["label", "run_id"]], steps["step"].to_numpy(np.intp)
+    is_first = (owners != owners.shift()).any(axis=1).to_numpy()
+    run, starts = np.cumsum(is_first) - 1, np.flatnonzero(is_first)
+    has_any = steps[names].notna().any(axis=1).to_numpy()
+    lengths = (np.maximum.reduceat(np.where(has_any, step, -1), starts) + 1).tolist()
+    keys = zip(*(owners[name].iloc[starts].tolist() for name in owners), strict=True)
+    found, bounds = [known.get(key) for key in keys], [*starts.tolist(), len(steps)]
+    for group, together in groupby(enumerate(found), key=lambda pair: pair[1] and pair[1][0]):
+        if group is not None:
+            own = {number: pair[1] for number, pair in together if pair is not None}
+            first, rows = min(own), slice(bounds[min(own)], bounds[max(own) + 1])
+            spans = np.array([_stand_in(record, lengths[n]) for n, record in own.items()])
+            values = {name: column[rows] for name, column in columns.items()}
+            yield _Runs(group, names, values, (run[rows] - first, step[rows]), *spans.T)
+
+
+def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
+    """Return the steps for which a final value may stand in. A gap in a run that goes on stays."""
+    if record.horizon > 1:
+        return record.details.get(LENGTH, length), record.steps
+    return 0, math.inf
+
+
+def _add(sums: GroupSums, part: _Runs, meanings: Meanings, largest: float) -> None:
+    sums.names.update(dict.fromkeys(part.names))
+    has_step = np.bincount(part.places[1]) > 0
+    for name, column in part.columns.items():
+        values = np.full((len(part.ends), len(has_step)), np.nan)
+        values[part.places] = column
+        if meanings.of(name).is_count:
+            with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
+                values = np.where(np.isnan(values), np.nan, np.nancumsum(values, axis=1))
+        if name not in sums.series:
+            sums.series[name] = RunningSums(largest)
+        sums.series[name].add(values, has_step, part.lengths, part.ends)
+
+
+def point_curves(
+    steps_of: StepsOf, records: Sequence[RunRecord], choose: Choice, largest: float
+) -> dict[str, dict[str, Curve]]:
+    """Return the curves of a few points that are shown together, by series and label."""
+    runs: dict[str, list[RunRecord]] = {}
+    for record in records:
+        runs.setdefault(record.label, []).append(record)
+    labels = list(runs)
+    points = {labels[n]: s for n, s in sum_groups(steps_of, [*runs.values()], choose, largest)}
+    curves = {}
+    for name in choose(list(dict.fromkeys(name for s in points.values() for name in s.names))):
+        if own := {label: s.series[name] for label, s in points.items() if name in s.series}:
+            curves[name] = dict(zip(own, finish([*own.values()]), strict=True))
+    return curves

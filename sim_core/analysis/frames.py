@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -16,6 +16,12 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.ledger.store import Ledger
+
+StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
+"""Yields parts of a `steps_frame` that has at least these runs, in order. No run is split."""
+VALUES_AT_ONCE = 250_000
+VALUES_PER_STEP = 10
+"""Assumed at least, since one row of the ledger may hold many."""
 
 
 def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
@@ -63,6 +69,26 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     found = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
     frame = runs.merge(found, on=["run", "horizon"], how="inner")
     return frame.drop(columns=["run", "horizon"]).reset_index(drop=True)
+
+
+def steps_in_parts(ledger: Ledger, records: Sequence[RunRecord]) -> Iterator[pd.DataFrame]:
+    """Yield the `steps_frame` of a few runs at a time; an empty one only if no run has steps."""
+    is_empty = True
+    for part in _parts(records):
+        if len(steps := steps_frame(ledger, part)):
+            is_empty = False
+            yield steps
+    if is_empty:
+        yield steps_frame(ledger, records[:1])
+
+
+def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
+    first = n_values = 0
+    for end, record in enumerate(records, 1):
+        n_values += max(record.ledger_rows, VALUES_PER_STEP * record.horizon)
+        if n_values >= VALUES_AT_ONCE or end == len(records):
+            yield records[first:end]
+            first, n_values = end, 0
 
 
 def _steps(ledger: Ledger, model: str, horizons: Mapping[int, int]) -> pd.DataFrame:

@@ -70,7 +70,7 @@ class ExperimentResults:
         """Per-step metrics of all runs, loaded on first access; see `steps_frame`."""
         return steps_frame(self._ledger, self.records)
 
-    @property
+    @cached_property
     def warnings(self) -> list[str]:
         """What the model's runs say against trusting the results."""
         return run_warnings(self.records)

@@ -69,9 +69,9 @@ def run_records(
     named = tuple(directed(chain(*settings.values(), metrics, [LENGTH] if has_stopped else [])))
     meanings = Meanings(_declared(experiment, rows[0]), named, has_cost=bool(weights))
     counts = ledger.row_counts([row.id for row in rows])
-    records = []
+    records, known, reused = [], executions or {}, Execution()
     for row in rows:
-        executed = (executions or {}).get(row.run_key, Execution())
+        executed = known.get(row.run_key, reused)
         records.append(
             RunRecord(
                 run_id=row.run_key,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 from collections import ChainMap
-from collections.abc import Callable, Sequence
+from collections.abc import Mapping, Sequence
 from itertools import islice
 from typing import Any
 
@@ -15,28 +15,29 @@ import pandas as pd
 from quorumlab.sim_core.analysis.comparison.factors import PointResult
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
-from quorumlab.sim_core.analysis.curves import CARRIED, curves_of, series_behind
+from quorumlab.sim_core.analysis.curves import CARRIED, point_curves, series_behind
+from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.running_sums import Curve
 from quorumlab.sim_core.escaping import for_file
-from quorumlab.sim_core.metrics.names import COLUMNS
+from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings, values_of
 from quorumlab.tasks.charts.theme import (
     BLUE,
     GREEN,
     GREY,
+    MAX_DRAWN,
     ORANGE,
     Picture,
     heading,
-    mean_table,
     metric_label,
     render_chart,
     series,
+    with_intervals,
 )
 
-StepsOf = Callable[[Sequence[RunRecord]], pd.DataFrame]
-"""Returns the steps of runs, as `quorumlab.sim_core.analysis.results.steps_frame` does."""
 KINDS = {
     "trial": (GREY, "circle"),
     "breaks a constraint": (ORANGE, "cross"),
@@ -83,16 +84,21 @@ def gallery(
     found = filter(None, (over_factors(finished, metric, points) for metric in ranked))
     sections["Factors"] = dict(ChainMap(*islice(found, MAX_METRICS)))
     clearest = _labels_to_plot(points, report)
-    steps = steps_of([record for record in finished if record.label in clearest])
-    main = meanings.main(str(name) for name in steps if name not in COLUMNS)
-    counts = [m for m in main if meanings.of(m).is_count]
-    lists = [m for m in main if m not in drawn][:2]  # series that have no final value
-    over_steps = dict.fromkeys(
-        series_behind(metric, steps, has_cost=meanings.has_cost)
-        for metric in (shown[0], *counts, *ranked[:2], *lists)
-    )
-    curves = {m: step_curves(steps, m, finished, len(points)) for m in over_steps if m is not None}
-    sections["Over steps"] = {f"curve_{m}": curve for m, curve in curves.items() if curve}
+
+    def choose(names: Sequence[str]) -> list[str]:
+        main = meanings.main(names)
+        counts = [m for m in main if meanings.of(m).is_count]
+        lists = [m for m in main if m not in drawn][:2]  # series that have no final value
+        wanted = (shown[0], *counts, *ranked[:2], *lists)
+        behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in wanted)
+        return [name for name in dict.fromkeys(behind) if name is not None]
+
+    runs = [record for record in finished if record.label in clearest]
+    curves = {
+        f"curve_{metric}": step_curves(own, metric, meanings, len(points))
+        for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN).items()
+    }
+    sections["Over steps"] = {name: chart for name, chart in curves.items() if chart}
     return {
         title: [render_chart(for_file(name, charts), chart) for name, chart in charts.items()]
         for title, charts in sections.items()
@@ -111,18 +117,25 @@ def _labels_to_plot(points: Sequence[PointResult], report: Report | None) -> lis
 
 
 def step_curves(
-    steps: pd.DataFrame, metric: str, records: Sequence[RunRecord], n_points: int
+    curves: Mapping[str, Curve], metric: str, meanings: Meanings, n_points: int
 ) -> alt.TopLevelMixin | None:
     """Plot a metric over steps, one curve per point. Return None if there is too little data.
 
-    `steps` comes from `steps_frame` and may cover only some of the `n_points` points.
+    `curves` may cover only some of the `n_points` points.
     """
-    if steps.empty:
-        return None
-    values, is_carried = curves_of(steps, metric, records)
-    label = metric_label(metric, meanings_of(records).of(metric))
-    means = mean_table(values, label, ["label", "step"])
-    means = means[means["step"] % -(-int(means["step"].max() + 1) // MAX_X_VALUES) == 0]
+    label = metric_label(metric, meanings.of(metric))
+    tables = [
+        pd.DataFrame({"label": x, "step": c.steps, "mean": c.mean, "sd": c.sd, "n": c.n})
+        for x, c in curves.items()
+    ]
+    means = pd.concat(tables, ignore_index=True).astype({"n": int})
+    means = with_intervals(
+        means[means["step"] % -(-int(means["step"].max() + 1) // MAX_X_VALUES) == 0],
+        label,
+        is_binary=all(curve.are_events for curve in curves.values()),
+        is_never_negative=all(curve.is_never_negative for curve in curves.values()),
+    )
+    is_carried = any(curve.is_carried for curve in curves.values())
     if means.dropna(subset="mean")["step"].nunique() < 2:
         return None
     labels = list(dict.fromkeys(means["label"]))

@@ -103,21 +103,30 @@ def mean_table(values: pd.DataFrame, metric: Metric, by: Sequence[str]) -> pd.Da
     >>> mean_table(pd.DataFrame({"label": "a", "value": [0.5, 0.7]}), Metric(is_share=True), ["label"]).round(2).values.tolist()
     [['a', 0.6, 0.0, 1.0, 2]]
     """
+    numbers = drawable(values["value"])
+    groups = numbers.groupby([values[name] for name in by], sort=False)
+    table = groups.agg(mean="mean", sd="std", n="count").reset_index()
+    return with_intervals(
+        table, metric, is_binary=are_events(numbers), is_never_negative=values["value"].min() >= 0
+    )
+
+
+def with_intervals(
+    means: pd.DataFrame, metric: Metric, *, is_binary: bool, is_never_negative: bool
+) -> pd.DataFrame:
+    """Return a table of `mean`, `sd` and `n` with `low` and `high` in place of `sd`."""
     from scipy.special import stdtrit  # Student's t without the 60 MB of scipy.stats
 
-    groups = drawable(values["value"]).groupby([values[name] for name in by], sort=False)
-    table = groups.agg(["mean", "std", "count"]).reset_index()
-    n = table["count"]
-    if not metric.is_count and are_events(drawable(values["value"])):
-        counts = zip(groups.sum(), n, strict=True)
-        ends = [share_interval(int(k), m) if m > 1 else (np.nan, np.nan) for k, m in counts]
+    mean, n, table = means["mean"], means["n"], means.drop(columns=["sd", "n"])
+    if is_binary and not metric.is_count:
+        counts = zip(mean * n, n, strict=True)
+        ends = [share_interval(round(k), m) if m > 1 else (np.nan, np.nan) for k, m in counts]
         lows, highs = np.reshape(ends, (-1, 2)).T
-        return table[[*by, "mean"]].assign(low=lows, high=highs, n=n)
-    half = stdtrit(n.clip(lower=2) - 1, (1 + CONFIDENCE) / 2) * table["std"] / np.sqrt(n)
-    is_share = metric.is_share
-    low = (table["mean"] - half).clip(lower=0 if is_share or values["value"].min() >= 0 else None)
-    high = (table["mean"] + half).clip(upper=1 if is_share else None)
-    return table[[*by, "mean"]].assign(low=low, high=high, n=n)
+        return table.assign(low=lows, high=highs, n=n)
+    half = stdtrit(n.clip(lower=2) - 1, (1 + CONFIDENCE) / 2) * means["sd"] / np.sqrt(n)
+    low = (mean - half).clip(lower=0 if metric.is_share or is_never_negative else None)
+    high = (mean + half).clip(upper=1 if metric.is_share else None)
+    return table.assign(low=low, high=high, n=n)
 
 
 def heading(metric: Metric, means: pd.DataFrame, note: str, *more: str) -> alt.Title:

@@ -29,14 +29,15 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Verdict, most_significant
-from quorumlab.sim_core.analysis.intervals import in_words, shown_metrics
+from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.intervals import Interval, in_words, shown_metrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.run_warnings import run_warnings
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:  # charts are slow to import
-    from quorumlab.tasks.charts.gallery import Gallery, StepsOf
+    from quorumlab.tasks.charts.gallery import Gallery
 
 MAX_ROWS = 100
 MARKS = {
@@ -91,11 +92,13 @@ class ReportData:
     """None if nothing was compared."""
     steps_of: StepsOf
     notes: Sequence[str] = ()
+    intervals: Sequence[Mapping[str, Interval]] = ()
+    """Of each point, if they are known already."""
 
     @cached_property
     def points(self) -> list[PointResult]:
         """The points with their results."""
-        return point_results(self.labels, self.records)
+        return point_results(self.labels, self.records, self.intervals)
 
 
 def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:

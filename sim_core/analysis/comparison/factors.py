@@ -25,11 +25,15 @@ class PointResult:
     intervals: Mapping[str, Interval]
 
 
-def point_results(labels: Sequence[str], records: Sequence[RunRecord]) -> list[PointResult]:
-    """Return each point with its distinguishing settings and its means."""
+def point_results(
+    labels: Sequence[str],
+    records: Sequence[RunRecord],
+    intervals: Sequence[Mapping[str, Interval]] = (),
+) -> list[PointResult]:
+    """Return each point with its distinguishing settings and its means, which may be given."""
     configs = {record.label: record.config for record in records}
     values = differing_settings([configs.get(label, {}) for label in labels])
-    return list(map(PointResult, labels, values, point_intervals(records, labels)))
+    return list(map(PointResult, labels, values, intervals or point_intervals(records, labels)))
 
 
 @dataclass(frozen=True)

@@ -187,7 +187,7 @@ class Report:
                 "metric": c.metric,
                 "verdict": str(c.verdict),
                 "sentence": c.sentence,
-                **{k: str(v) if k == "test" else v for k, v in asdict(c.found).items()},
+                **{k: str(v) if k == "test" else v for k, v in vars(c.found).items()},
                 "p_holm": c.p_adjusted,
                 "smallest_effect": c.smallest_effect,
                 "replicates_needed": c.replicates_needed,

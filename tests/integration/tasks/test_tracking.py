@@ -133,7 +133,7 @@ def test_metrics_are_published_to_a_server_that_stores_no_files(
 ) -> None:
     with mlflow_client(TrackingConfig(), folder) as client:
         client.create_experiment("experiment", artifact_location=storage)
-    server = ("tracking=mlflow_server", f"tracking.uri={client.tracking_uri}")
+    server = ("tracking=mlflow_server", f"tracking.uri={client_of(folder).tracking_uri}")
     run(folder, *server, "logging.level=WARNING")
     assert [each.info.status for each in published(folder)] == ["FINISHED"] * 3
     assert caplog.text.count("--serve-artifacts") == 1
@@ -186,6 +186,16 @@ def test_changed_points_are_replaced_and_others_stay(folder: Path) -> None:
     assert len(grown["none"]["curve"]) == 14
     left = {path.name for path in (folder / "mlartifacts" / "experiment").iterdir()}
     assert left == {each.info.run_id for each in published(folder)}
+
+
+def test_output_names_the_points_that_are_left_out(
+    folder: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    for module in ("content", "runs"):
+        monkeypatch.setattr(f"quorumlab.tasks.mlflow_{module}.MAX_POINTS", 1)
+    done = call("run", "-m", *SMALL, f"workspace={folder}")
+    assert "MLflow gets the first 1 of 2 points" in done.out
+    assert content(folder).keys() == {"mine", "none"}
 
 
 class KilledError(BaseException):

@@ -62,7 +62,7 @@ def make_records(points: Mapping[str, Mapping[str, Any]]) -> list[RunRecord]:
     ]
 
 
-def make_steps(records: Sequence[RunRecord]) -> pd.DataFrame:
+def make_steps(records: Sequence[RunRecord]) -> list[pd.DataFrame]:
     columns = dict.fromkeys(
         ("honest_tp", "honest_fn", "true_confirmations", "false_confirmations"), 1
     )
@@ -70,7 +70,7 @@ def make_steps(records: Sequence[RunRecord]) -> pd.DataFrame:
         pd.DataFrame({"run_id": r.run_id, "label": r.label, "step": np.arange(N_STEPS), "f1": r.metrics["f1"], **columns})
         for r in records
     ]  # fmt: skip
-    return pd.concat(frames, ignore_index=True)
+    return [pd.concat(frames, ignore_index=True)]
 
 
 def make_subject(points: Mapping[str, Mapping[str, Any]], title: str = "mine") -> ReportData:
@@ -78,7 +78,7 @@ def make_subject(points: Mapping[str, Mapping[str, Any]], title: str = "mine") -
     environment = {"python": "3.11.0", "git_commit": "0123", "packages": {}}
     origin = Origin(title, 1, ("f" * 64,), len(records), len(records), environment)
     report = compare(records, list(points), Question())
-    return ReportData(title, [origin], list(points), records, report, lambda _: make_steps(records))
+    return ReportData(title, [origin], list(points), records, report, make_steps)
 
 
 def pictures_of(subject: ReportData) -> Gallery:
@@ -124,9 +124,7 @@ def test_long_curves_are_thinned_out() -> None:
 def test_one_replicate_has_charts_without_intervals() -> None:
     records = [record for record in make_records(GRID) if record.replicate == 0]
     report = compare(records, list(GRID), Question())
-    found = gallery(
-        point_results(list(GRID), records), records, report, lambda _: make_steps(records)
-    )
+    found = gallery(point_results(list(GRID), records), records, report, make_steps)
     assert len(found) == 5
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from quorumlab.flows.api import load
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.analysis.curves import curves_of
+from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.verify import verify_runs
@@ -121,9 +121,10 @@ def test_the_network_has_expressions_and_checks_them_before_it_runs(tmp_path):
 def test_curves_do_not_average_the_survivors_only(tmp_path, monkeypatch):
     install(monkeypatch, lambda _, n: wave(2 + 2 * n, n))
     findings = run_inline(tmp_path, *scripted(steps=10, replicates=2)).findings
-    values, is_carried = curves_of(findings.steps, "ill", findings.records)
-    assert values.groupby("step")["value"].mean().tolist() == [1, 2, 2, 2.5, 2, 1.5, 1]
-    assert is_carried
+    curves = point_curves(lambda _: [findings.steps], findings.records, list, 1e9)
+    (curve,) = curves["ill"].values()
+    assert curve.mean.tolist() == [1, 2, 2, 2.5, 2, 1.5, 1]
+    assert curve.is_carried
     assert (len(findings.steps), findings.steps["ill"].count()) == (20, 3 + 7)
 
 

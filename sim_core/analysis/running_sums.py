@@ -1,0 +1,124 @@
+"""Mean and spread of a series at each step, from a few runs at a time."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from quorumlab.sim_core.analysis.events import Values
+
+Flags = NDArray[np.bool_]
+CARRIED_AT_ONCE = 200_000
+"""Values of runs that stopped early."""
+
+
+class Curve(NamedTuple):
+    """A series over the runs of a point. Undefined values are NaN."""
+
+    steps: NDArray[np.intp]
+    n: Values
+    """Runs with a value at each of the steps."""
+    mean: Values
+    sd: Values
+    is_carried: bool
+    """Whether the final value of a run stands in for later steps."""
+    are_events: bool
+    """Whether all values are 0 or 1."""
+    is_never_negative: bool
+
+
+class RunningSums:
+    """Sums of a series at each step. Values whose size exceeds `largest` are left out.
+
+    It sums distances from one of the step's values, so a small spread is not lost to rounding.
+    """
+
+    def __init__(self, largest: float = math.inf) -> None:
+        """Start without runs."""
+        self._largest = largest
+        self._sums = np.zeros((4, 0))
+        """Number of values, the value they are measured from, their distances, and the squares."""
+        self._flags = np.zeros((2, 0), dtype=bool)
+        """Whether any run has the step, and whether any has a value at it."""
+        self._finals: list[Values] = []
+        """Rows of a final value, the first step that it stands in for, and the end of those."""
+        self._are_events = self._is_never_negative = True
+
+    @property
+    def has_value(self) -> Flags:
+        """Whether any run has a value at each step."""
+        return self._flags[1, :]
+
+    def add(self, values: Values, has_step: Flags, lengths: Values, ends: Values) -> None:
+        """Add runs. A final value stands in from the run's length, and up to its end.
+
+        Args:
+            values: `[n_runs, n_steps]`, NaN where undefined.
+            has_step: `[n_steps]`, whether any of the runs has the step.
+            lengths: `[n_runs]`
+            ends: `[n_runs]`
+        """
+        self._count(values)
+        self._flags[0, : len(has_step)] |= has_step
+        last = values.shape[1] - 1 - np.isnan(values)[:, ::-1].argmin(axis=1)
+        final, first = values[np.arange(len(values)), last], np.maximum(last + 1, lengths)
+        self._finals.append(np.stack([final, first, ends], 1)[~np.isnan(final) & (first < ends)])
+
+    def _grow(self, n_steps: int) -> None:
+        if (more := n_steps - self._sums.shape[1]) > 0:
+            self._sums = np.hstack([self._sums, np.zeros((4, more))])
+            self._flags = np.hstack([self._flags, np.zeros((2, more), dtype=bool)])
+
+    def _count(self, values: Values) -> None:
+        n_steps = values.shape[1]
+        self._grow(n_steps)
+        self._flags[1, :n_steps] |= ~np.isnan(values).all(axis=0)
+        is_counted = np.abs(values) <= self._largest
+        self._is_never_negative = self._is_never_negative and not (values < 0).any()
+        if self._are_events:
+            self._are_events = not (is_counted & (values != 0) & (values != 1)).any()
+        n, origin, distances, squares = self._sums[:, :n_steps]
+        highest = values.max(axis=0, where=is_counted, initial=-math.inf)
+        np.copyto(origin, highest, where=n == 0)
+        with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
+            apart = np.where(is_counted, values - origin, 0.0)
+            n += is_counted.sum(axis=0)
+            distances += apart.sum(axis=0)
+            squares += (apart * apart).sum(axis=0)
+
+    def carry(self, is_recorded: Flags) -> bool:
+        """Count final values at the later steps that are recorded; return whether there are any."""
+        steps, finals = np.arange(len(is_recorded)), np.concatenate(self._finals)
+        finals, at_once = finals[finals[:, 1] < len(steps)], 1 + CARRIED_AT_ONCE // len(steps)
+        is_carried = False
+        for start in range(0, len(finals), at_once):
+            final, first, end = finals[start : start + at_once].T[:, :, np.newaxis]
+            stands_in = is_recorded & (first <= steps) & (steps < end)
+            self._count(np.where(stands_in, final, np.nan))
+            is_carried = is_carried or bool(stands_in.any())
+        return is_carried
+
+    def curve(self, *, is_carried: bool) -> Curve:
+        """Return the curve. If values were carried, it has no gaps."""
+        steps = np.flatnonzero(self._flags[1 if is_carried else 0])
+        n, origin, distances, squares = self._sums[:, steps]
+        with np.errstate(over="ignore", invalid="ignore", divide="ignore"):
+            mean = (n * origin + distances) / n
+            sd = np.sqrt(np.maximum(squares - distances * distances / n, 0) / (n - 1))
+        return Curve(steps, n, mean, sd, is_carried, self._are_events, self._is_never_negative)
+
+
+def finish(points: Sequence[RunningSums]) -> list[Curve]:
+    """Return the curves of points that are shown together. The sums are used up.
+
+    Runs that stopped early keep their final value at the steps at which any point has a value.
+    """
+    is_recorded = np.zeros(max(len(sums.has_value) for sums in points), dtype=bool)
+    for sums in points:
+        is_recorded[: len(sums.has_value)] |= sums.has_value
+    carried = [sums.carry(is_recorded) for sums in points]
+    return [sums.curve(is_carried=any(carried)) for sums in points]

@@ -1,0 +1,78 @@
+"""Write and read `steps.parquet`, with a few runs in memory at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator
+from itertools import chain
+from pathlib import Path
+from typing import BinaryIO
+
+import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE
+from quorumlab.sim_core.metrics.names import COLUMNS
+from quorumlab.sim_core.workspace import writing_whole
+
+
+def write_steps(path: Path, read: Callable[[], Iterable[pd.DataFrame]]) -> None:
+    """Write the frames that `read` yields, at least one, as one table.
+
+    Raises:
+        FileWriteError: the disk is full or broken, or the folder cannot be written.
+    """
+    tables = _tables(read())
+    first = next(tables)
+    with writing_whole(path) as file:
+        if not _write(file, first.schema, chain([first], tables)):
+            file.seek(0)
+            file.truncate()
+            schema = _common_schema(_tables(read()))
+            widened = (_widened(table, schema) for table in _tables(read()))
+            _write(file, schema, widened)
+
+
+def _tables(frames: Iterable[pd.DataFrame]) -> Iterator[pa.Table]:
+    return (pa.Table.from_pandas(frame, preserve_index=False, nthreads=1) for frame in frames)
+
+
+def _write(file: BinaryIO, schema: pa.Schema, tables: Iterable[pa.Table]) -> bool:
+    """Write tables until one has other columns; return whether all are written."""
+    with pq.ParquetWriter(file, schema) as writer:
+        for table in tables:
+            if not table.schema.equals(schema):
+                return False
+            writer.write_table(table)
+    return True
+
+
+def _common_schema(tables: Iterable[pa.Table]) -> pa.Schema:
+    schemas = {table.schema.remove_metadata(): None for table in tables if len(table)}
+    common = pa.unify_schemas(list(schemas), promote_options="permissive")
+    if len({tuple(schema.names) for schema in schemas}) == 1:
+        return common
+    return pa.schema(sorted(common, key=lambda field: "" if field.name in COLUMNS else field.name))
+
+
+def _widened(table: pa.Table, schema: pa.Schema) -> pa.Table:
+    names = set(table.schema.names)
+    columns = [table[f.name] if f.name in names else pa.nulls(len(table)) for f in schema]
+    return pa.table(columns, names=schema.names).cast(schema)
+
+
+def read_steps(path: Path) -> Iterator[pd.DataFrame]:
+    """Yield the table in parts, each with whole runs."""
+    with pq.ParquetFile(path, pre_buffer=False) as file:
+        n_rows = 1 + VALUES_AT_ONCE // len(file.schema_arrow)
+        waiting: list[pd.DataFrame] = []
+        for batch in file.iter_batches(n_rows, use_threads=False):
+            steps = batch.to_pandas(use_threads=False)
+            is_last = steps["run_id"].eq(steps["run_id"].iloc[-1])
+            is_last &= steps["label"].eq(steps["label"].iloc[-1])
+            if not is_last.all():
+                yield pd.concat([*waiting, steps[~is_last]], ignore_index=True)
+                waiting = []
+            waiting.append(steps[is_last])
+        if waiting:
+            yield pd.concat(waiting, ignore_index=True)

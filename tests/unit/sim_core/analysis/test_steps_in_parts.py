@@ -1,0 +1,87 @@
+"""Tables and curves of steps are the same however few runs are in memory at a time."""
+
+from math import inf, nan
+
+import numpy as np
+import pandas as pd
+import pytest
+from pandas.testing import assert_frame_equal
+
+from quorumlab.sim_core.analysis import frames, running_sums, steps_file
+from quorumlab.sim_core.analysis.curves import point_curves
+from quorumlab.sim_core.analysis.steps_file import read_steps, write_steps
+from quorumlab.sim_core.simulation import Progress
+from tests.inline import run_inline
+from tests.run_records import record
+from tests.scripted_model import install, scripted
+
+
+def frame(run, **series):
+    table = pd.DataFrame(series, dtype=float).rename_axis("step").reset_index()
+    return table.assign(run_id=run.run_id, label=run.label)
+
+
+def curves(series, name="y", **changes):
+    """Return the curve of each label, given its runs, which are read one at a time."""
+    changes = {"horizon": 4, "steps": 4} | changes
+    runs = [
+        (record(label, n, {}, **changes), values)
+        for label, own in series.items()
+        for n, values in enumerate(own)
+    ]
+    tables = [frame(run, **{name: values}) for run, values in runs]
+    return point_curves(lambda _: tables, [run for run, _ in runs], list, 1e150)[name]
+
+
+def test_running_sums_agree_with_numpy_even_if_the_spread_is_tiny():
+    values = 1e9 + np.random.default_rng(0).normal(size=(30, 4))
+    values[::3, 1] = nan
+    found = curves({"a": values})["a"]
+    assert found.n.tolist() == [30, 20, 30, 30]
+    assert found.mean == pytest.approx(np.nanmean(values, axis=0), rel=1e-15)
+    assert found.sd == pytest.approx(np.nanstd(values, axis=0, ddof=1), rel=1e-9)
+    assert curves({"a": [[0.1] * 4] * 7})["a"].sd.tolist() == [0] * 4
+
+
+def test_final_value_stands_in_where_any_point_has_a_value(monkeypatch):
+    monkeypatch.setattr(running_sums, "CARRIED_AT_ONCE", 1)
+    found = curves({"a": [[1], [2, 4]], "b": [[0, 1, nan, 1]]})
+    assert (found["a"].steps.tolist(), found["a"].mean.tolist()) == ([0, 1, 3], [1.5, 2.5, 2.5])
+    assert (found["a"].is_carried, found["a"].are_events, found["b"].are_events) == (
+        (True, False, True)
+    )
+
+
+def test_gap_in_a_run_that_goes_on_stays_a_gap():
+    found = curves({"a": [[1, nan, nan, nan], [3, 3, inf, 3]]}, details={"length": 4})["a"]
+    assert (found.n.tolist(), found.is_carried) == ([2, 1, 0, 1], False)
+
+
+def test_counts_add_up():
+    found = curves({"a": [[1, nan, 2, 3], [3, 1, 0, 1]]}, "true_confirmations")["a"]
+    assert found.mean.tolist() == [2, 4, 3.5, 5.5]
+
+
+def test_table_has_the_series_that_only_later_runs_report(tmp_path, monkeypatch):
+    def script(x, n):
+        return Progress({"y": 1.0}, metrics={"z": [x, n], **({"b": [7, 8]} if x else {})})
+
+    install(monkeypatch, script)
+    monkeypatch.setattr(frames, "VALUES_AT_ONCE", 1)
+    outcome = run_inline(tmp_path, *scripted(0, 1, steps=2, replicates=2))
+    table = pd.read_parquet(tmp_path / "experiments" / "e" / "steps.parquet")
+    assert list(table) == ["run_id", "label", "replicate", "step", "b", "z"]
+    assert table["z"].tolist() == [0, 0, 0, 1, 1, 0, 1, 1]
+    assert table["b"].fillna(0).tolist() == [0, 0, 0, 0, 7, 8, 7, 8]
+    assert_frame_equal(table, outcome.findings.steps)
+
+
+def test_reading_the_table_splits_no_run(tmp_path, monkeypatch):
+    runs = [frame(record("a", n, {}), y=range(size)) for n, size in enumerate([1, 7, 2, 3])]
+    whole = pd.concat(runs, ignore_index=True)
+    write_steps(tmp_path / "steps.parquet", lambda: [whole])
+    monkeypatch.setattr(steps_file, "VALUES_AT_ONCE", 8)
+    parts = list(read_steps(tmp_path / "steps.parquet"))
+    assert sum(part["run_id"].nunique() for part in parts) == len(runs)
+    assert len(parts) > 1
+    assert_frame_equal(pd.concat(parts, ignore_index=True), whole)
