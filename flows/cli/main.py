@@ -69,9 +69,8 @@ def expect_system(arguments: list[str]) -> None:
 
     `compare` checks for itself, because that depends on what it compares.
     """
-    command = arguments[0] if arguments else "--help"
-    if command not in ("compare", "--version") and "--help" not in (command, *arguments):
-        expect_unix(f"`quorumlab {command}`")
+    if arguments and arguments[0] not in ("compare", "--version") and "--help" not in arguments:
+        expect_unix(f"`quorumlab {arguments[0]}`")
 
 
 def stop(*_: object) -> None:

@@ -25,11 +25,12 @@ def remove(module, names):
             module.__all__.remove(name)
 
 def hide_kernel_files(event, arguments):
-    if event in ("open", "os.listdir", "os.scandir") and str(arguments[0]).startswith(("/proc", "/sys/")):
+    if event in ("open", "os.listdir") and str(arguments[0]).startswith(("/proc/", "/sys/")):
         frame = sys._getframe(1)
         while frame and frame.f_globals["__name__"].partition(".")[0] in sys.stdlib_module_names:
             frame = frame.f_back
-        if frame and "psutil" not in frame.f_globals["__name__"]:  # which has code for each system
+        knows_each_system = not frame or frame.f_globals["__name__"].startswith(("psutil", "ray"))
+        if not knows_each_system:
             raise FileNotFoundError(2, "No such file or directory", arguments[0])
 
 sys.addaudithook(hide_kernel_files)
