@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Literal
 
 from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
-from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame
+from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
@@ -113,7 +113,7 @@ def contents_of(
     params = _params({index: records[0] for index, records in ended.items()})
     shown = list(ended.items())[:MAX_POINTS]
     version = cache(lambda frozen: version_of(workspace.folder, {"frozen": frozen}))
-    keys, tables = metric_keys(findings), _Tables(findings.records)
+    keys, tables = metric_keys(findings), _Tables(findings)
     rows = MAX_ROWS if len(findings.labels) <= FEW_POINTS else FEWER_ROWS
     of_points = _Curves(steps_of, [records for _, records in shown], rows)
     points = [
@@ -220,11 +220,11 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
 class _Tables:
     """The rows of runs.parquet by point, made when they are first needed."""
 
-    records: Sequence[RunRecord]
+    findings: ExperimentResults
 
     @cached_property
     def _rows(self) -> dict[str, list[dict[str, Any]]]:
-        table, by_label = runs_frame(self.records), defaultdict(list)
+        table, by_label = self.findings.runs, defaultdict(list)
         names = list(map(str, table))
         for cells in zip(*(table[name].tolist() for name in names), strict=True):
             row = dict(zip(names, cells, strict=True))

@@ -10,9 +10,7 @@ from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-import msgspec
-
-from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame, steps_in_parts
+from quorumlab.sim_core.analysis.frames import StepsOf, steps_in_parts
 from quorumlab.sim_core.analysis.optimisation.report import document
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.stopping import stops_of
@@ -23,6 +21,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.workspace import write_whole
 from quorumlab.tasks.execution.utilisation import trace
+from quorumlab.tasks.json_files import write_json
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.page import Origin
@@ -95,7 +94,7 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
         from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
 
         files += [session.folder / "runs.parquet", session.folder / STEPS]
-        write_whole(files[0], runs_frame(findings.records).to_parquet(index=False))
+        write_whole(files[0], findings.runs.to_parquet(index=False))
         write_steps(files[1], partial(steps_in_parts, session.ledger, findings.records))
     page = report_page(session, outcome)
     if page is None and not session.config.output.plots:
@@ -185,23 +184,6 @@ def write_summary(session: Session, outcome: Outcome) -> None:
     if comparison is not None:
         compared = {"experiments": [outcome.name], **comparison.to_json()}
         write_json(session.folder / "comparison.json", compared)
-
-
-def write_json(path: Path, content: object) -> None:
-    """Write a JSON file atomically."""
-    try:
-        text = json.dumps(content, allow_nan=False)
-    except ValueError:  # looking for such numbers beforehand would double the time
-        text = json.dumps(for_json(content), allow_nan=False)
-    write_whole(path, _indented(text) + "\n")
-
-
-def _indented(text: str) -> str:
-    """Return JSON with a value on each line. Python's own indenting takes five times as long."""
-    try:
-        return msgspec.json.format(text, indent=2)
-    except msgspec.DecodeError:  # it refuses text that is not valid Unicode, as file names may be
-        return json.dumps(json.loads(text), indent=2)
 
 
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:

@@ -60,10 +60,15 @@ class ExperimentResults:
         self.points = point_intervals(records, self.labels)
         self.meanings = meanings_of(records)
 
-    @property
+    @cached_property
     def main_metrics(self) -> list[str]:
         """The metrics that tables show by default."""
         return shown_metrics(self.points, self.meanings)
+
+    @cached_property
+    def runs(self) -> pd.DataFrame:
+        """A row for each run; see `runs_frame`."""
+        return runs_frame(self.records)
 
     @cached_property
     def steps(self) -> pd.DataFrame:

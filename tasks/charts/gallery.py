@@ -23,7 +23,7 @@ from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_n
 from quorumlab.sim_core.analysis.running_sums import Curve
 from quorumlab.sim_core.escaping import for_file
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings, values_of
+from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings
 from quorumlab.tasks.charts.theme import (
     BLUE,
     GREEN,
@@ -63,7 +63,7 @@ def gallery(
     """Render the charts of an experiment. Charts of differences need a `report`."""
     finished = [record for record in records if record.state == "finished"]
     meanings = meanings_of(records)
-    drawn = [m for m in metric_names(finished) if values_of(finished, m)["value"].notna().any()]
+    drawn = [m for m in metric_names(finished) if any(_can_draw(r, m) for r in finished)]
     shown = meanings.main(drawn)
     if not shown:
         return {}
@@ -104,6 +104,11 @@ def gallery(
         for title, charts in sections.items()
         if charts
     }
+
+
+def _can_draw(record: RunRecord, metric: str) -> bool:
+    value = record.metrics.get(metric)
+    return value is not None and abs(value) < MAX_DRAWN
 
 
 def _labels_to_plot(points: Sequence[PointResult], report: Report | None) -> list[str]:
@@ -215,7 +220,7 @@ def optimisation(found: Optimisation) -> alt.TopLevelMixin:
     )
     bars = base.mark_rule().encode(alt.Y("low:Q"), alt.Y2("high"), x="trial:Q")
     line = alt.Chart(table.dropna(subset="course")).mark_line(interpolate="step-after")
-    course = line.encode(alt.X("trial:Q"), alt.Y("course:Q"), color=alt.value(BLUE))
+    course = line.encode(alt.X("trial:Q"), alt.Y("course:Q"), alt.ColorValue(BLUE))
     subtitle = f"{label.title}, to {found.aim.verb}: {len(found.trials)} trials"
     heading = alt.Title("Optimisation", subtitle=[subtitle])
     return alt.layer(course, bars, dots).properties(width=400, height=200, title=heading)

@@ -139,10 +139,10 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
         base.mark_bar(height=ROW, color=GREY, opacity=0.1).encode(
             alt.X("minus:Q", title=title), alt.X2("band")
         ),
-        alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(x=alt.datum(0)),
+        alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.XDatum(0)),
         base.mark_rule().encode(alt.X("low:Q"), alt.X2("high"), colour),
         marker,
-        base.mark_text(align="left", dx=8).encode(x=alt.value(270), text="text:N"),
+        base.mark_text(align="left", dx=8).encode(alt.XValue(270), text="text:N"),
     ]
     name = alt.Title(metric.title, subtitle=["shaded: too small to matter"])
     return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
@@ -162,10 +162,10 @@ def standings(ranking: Ranking) -> alt.TopLevelMixin:
     colour = alt.Color("colour:N", scale=None)
     across = alt.X("behind:Q", title=f"difference from {shown[0].label}").scale(padding=10)
     layers = [
-        alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(x=alt.datum(0)),
+        alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.XDatum(0)),
         base.mark_rule().encode(alt.X("low:Q"), alt.X2("high"), colour),
         base.mark_point(size=80, opacity=1).encode(across, colour, alt.Fill("fill:N", scale=None)),
-        base.mark_text(align="left", dx=8).encode(x=alt.value(340), text="text:N"),
+        base.mark_text(align="left", dx=8).encode(alt.XValue(340), text="text:N"),
     ]
     note = "differences with unadjusted intervals; on the right, the means"
     if len(shown) < len(ranking.standings):
@@ -184,14 +184,16 @@ def over_factors(
     factor. A single categorical factor gets no chart.
     """
     factors = sorted(factors_of(points), key=lambda f: (f.is_number, len(f.levels)), reverse=True)
+    has_axis = bool(factors) and factors[0].is_number and len(factors[0].levels) > 2
+    if not has_axis and len(factors) < 2:
+        return {}
     labels = [point.label for point in points]
     metric = metric_label(name, meanings_of(runs).of(name))
     table = mean_table(values_of(runs, name), metric, ["label"]).dropna(subset="mean")
     for number, factor in enumerate(factors):
         values = factor.values if factor.is_number else map(factor.text, factor.values)
         table[f"f{number}"] = table["label"].map(dict(zip(labels, values, strict=True)))
-    has_axis = bool(factors) and factors[0].is_number and len(factors[0].levels) > 2
-    if not len(table) or table["mean"].nunique() < 2 or not (has_axis or len(factors) > 1):
+    if table["mean"].nunique() < 2:
         return {}
     charts: dict[str, alt.TopLevelMixin] = {}
     others = factors[1:]

@@ -17,7 +17,7 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.events import are_events, share_interval
 from quorumlab.sim_core.analysis.intervals import CONFIDENCE
-from quorumlab.sim_core.escaping import printable
+from quorumlab.sim_core.escaping import for_json, printable
 from quorumlab.sim_core.simulation import Metric
 from quorumlab.sim_core.workspace import write_whole
 
@@ -38,6 +38,7 @@ PIXELS = 2
 """Scale of PNG files: 192 dots per inch."""
 CONTROL = "(\\\\\\\\)|\\\\(?:u00..|[bfnrt])|[\ufffe\uffff]"
 """Matches JSON-escaped control characters, which crash vl-convert. Group 1 is a backslash to keep."""
+TRANSFORMER = "quorumlab"
 CONFIG: dict[str, Any] = {
     "font": "Liberation Sans, Arial, Helvetica, sans-serif",
     "aria": False,
@@ -159,7 +160,8 @@ def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     """Return a chart as a picture; its title and subtitle become the description."""
     import vl_convert  # starts a JavaScript engine: 90 MB and most of a second
 
-    with alt.data_transformers.enable("default", max_rows=None):
+    alt.data_transformers.register(TRANSFORMER, _as_rows)
+    with alt.data_transformers.enable(TRANSFORMER):
         spec = chart.to_dict(validate=False)
     title = spec["title"]
     description = f"{title['text']}: {', '.join(title.get('subtitle', []))}"
@@ -169,6 +171,11 @@ def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     kind = "chart wide" if isinstance(chart, alt.FacetChart | alt.ConcatChart) else "chart"
     head = f'class="{kind}" role="img" aria-label="{escape(description)}"'
     return Picture(name, svg.replace('class="marks"', head, 1))
+
+
+def _as_rows(table: pd.DataFrame) -> dict[str, Any]:
+    """Return a chart's data. Altair's own conversion takes a third of the time of a small chart."""
+    return {"values": for_json(table.to_dict("records"))}
 
 
 def dark_style() -> str:
