@@ -119,7 +119,7 @@ def run(
 
     config, points = compose_experiment(overrides, config_name=config_name, multirun=multirun)
     if dry_run:
-        from quorumlab.flows.commands.run import show_dry_run
+        from quorumlab.flows.commands.dry_run import show_dry_run
 
         show_dry_run(config, points, Console(highlight=False))
     else:

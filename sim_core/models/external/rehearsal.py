@@ -4,16 +4,29 @@ from __future__ import annotations
 
 import json
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from quorumlab.sim_core.models.external.parameters import call_of
+from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
-from quorumlab.sim_core.simulation import ExecutionOptions, Progress, Rehearsal, Replicate
+from quorumlab.sim_core.runs.simulate import Segment
+from quorumlab.sim_core.simulation import ExecutionOptions, Metrics, Progress, Rehearsal, Replicate
 
+Note = tuple[str, str]
 TINY_SECONDS = 0.02
 """Below this, a fork is a large part of a run."""
+
+
+class DryRun(ExternalRun):
+    """A run that leaves no files in the project, but takes the checkpoints of a real one."""
+
+    def __init__(
+        self, settings: ExternalSettings, replicate: Replicate, options: ExecutionOptions
+    ) -> None:
+        super().__init__(settings, replicate, options, is_dry=True)
+        self._saves = self._can_save()
 
 
 def rehearse(
@@ -33,22 +46,33 @@ def rehearse(
     other = run(seed + 1, is_checked=False)
     seconds = time.perf_counter() - began
     one = run(seed, is_checked=True)
-    parameters = [
-        f"{name}={_format_value(value)}" for name, value in _shown(settings, description).items()
-    ]
-    metrics = [f"{k} undefined" if v is None else f"{k} {v:.4g}" for k, v in one.results.items()]
-    notes = [
-        ("model", name_of(settings.program)),
-        ("parameters", ", ".join(parameters) or "none"),
-        ("metrics", ", ".join(metrics)),
-        ("seed", _seed_note(one, other, call_of(settings, description).seed_parameter)),
-        ("one run", f"{seconds:.2g} s"),
-        *(("note", f"WARNING: {text}") for text in one.details.get("warnings", ())),
-    ]
+    seed_note = _seed_note(one, other, call_of(settings, description).seed_parameter)
+    notes = [*_model_notes(settings, description), *_run_notes(one.results, one.details, seed_note)]
     would_pay = seconds < TINY_SECONDS or description.get("starts_slowly")
     if would_pay and settings.isolation is None and "isolation" in description:
         notes.append(("speed", "isolation=none is faster, if runs change no global state"))
     return Rehearsal(seconds, other.state, tuple(notes))
+
+
+def notes_without_rehearsal(settings: ExternalSettings, last: Segment | None) -> list[Note]:
+    """Describe a model whose runs are too long to repeat, given the end of one if there was time."""
+    notes = _model_notes(settings, described(host_of(settings)))
+    if last is not None:
+        notes += _run_notes(last.metrics, last.details, "not checked, because a run takes long")
+    return notes
+
+
+def _model_notes(settings: ExternalSettings, description: dict[str, Any]) -> list[Note]:
+    parameters = [
+        f"{name}={_format_value(value)}" for name, value in _shown(settings, description).items()
+    ]
+    return [("model", name_of(settings.program)), ("parameters", ", ".join(parameters) or "none")]
+
+
+def _run_notes(results: Metrics, details: Mapping[str, Any], seed_note: str) -> list[Note]:
+    metrics = [f"{k} undefined" if v is None else f"{k} {v:.4g}" for k, v in results.items()]
+    warnings = [("note", f"WARNING: {text}") for text in details.get("warnings", ())]
+    return [("metrics", ", ".join(metrics)), ("seed", seed_note), *warnings]
 
 
 def _shown(settings: ExternalSettings, description: dict[str, Any]) -> dict[str, Any]:

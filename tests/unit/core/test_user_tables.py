@@ -11,7 +11,7 @@ import pandas as pd
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.commands.run import show_dry_run
+from quorumlab.flows.commands.dry_run import show_dry_run
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.errors import DataError
 from quorumlab.sim_core.network.random_streams import Streams

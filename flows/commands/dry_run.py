@@ -1,0 +1,151 @@
+"""`quorumlab run --dry-run`: try a few runs, and show the plan and what it will cost."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+
+import psutil
+from rich.console import Console
+from sqlalchemy import select
+
+from quorumlab.flows.benchmarks.samples import watching
+from quorumlab.flows.commands.run import check_before_start
+from quorumlab.flows.estimates.notes import notes_on
+from quorumlab.flows.estimates.sampling import try_points
+from quorumlab.flows.estimates.storage import measure_storage
+from quorumlab.flows.estimates.totals import Totals, estimate
+from quorumlab.flows.estimates.trial import Trial
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.experiments import in_parts
+from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
+from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.versions.moment import one_moment
+from quorumlab.sim_core.workspace import Workspace
+
+Line = tuple[str, str]
+"""A title and its text."""
+DESCRIBED_POINTS = 4
+
+
+def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
+    """Try a few runs and print estimates for the whole command. Nothing is written.
+
+    Raises:
+        UserError: a point, a data file, the workspace or the name cannot be used.
+        RunFailed: a run failed.
+    """
+    plan, _ = check_before_start(config, points)
+    missing = _without_result(config, plan)
+    runs: dict[int, list[RunSpec]] = defaultdict(list)
+    for run in missing or plan.runs[:1]:
+        runs[run.point].append(run.spec)
+    with console.status("estimating") as status, one_moment(config.workspace):
+        with watching(psutil.Process()) as usage:
+            trials = try_points(runs, lambda label: status.update(f"trying {label}"))
+        status.update("estimating")
+        totals = estimate(config, plan, missing, trials, measure_storage(trials), usage.peak_rss_mb)
+        lines = [
+            *_plan_lines(config, plan, len(missing)),
+            *_model_lines(plan, trials),
+            *_trial_lines(plan, trials),
+            *_cost_lines(totals, is_complete=all(trial.segments for trial in trials.values())),
+        ]
+    for title, text in lines:
+        console.print(f"{title:<12} {text}", soft_wrap=True, markup=False)
+
+
+def _without_result(config: ExperimentConfig, plan: Plan) -> list[PlannedRun]:
+    """Return the runs that no experiment in the workspace has finished."""
+    if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
+        return list(plan.runs)
+    results = select(RUNS.c.run_key, SUMMARIES.c.horizon).join(
+        SUMMARIES, SUMMARIES.c.run == RUNS.c.id
+    )
+    with opened(config.workspace) as (_, ledger), ledger.reading() as connection:
+        finished = {
+            (key, horizon)
+            for part in in_parts([run.spec.run_key for run in plan.runs])
+            for key, horizon in connection.execute(results.where(RUNS.c.run_key.in_(part)))
+        }
+    return [run for run in plan.runs if (run.spec.run_key, run.spec.steps) not in finished]
+
+
+def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Line]:
+    rule, n_runs = config.experiment.until, len(plan.runs)
+    more = f" at first, at most {rule.maximum} replicates of a point" if rule else ""
+    yield "experiment", plan.name
+    yield "points", f"{len(plan.labels)}: {listed(plan.labels)}"
+    yield "runs", f"{n_runs} of {config.simulation.steps} steps{more}"
+    if n_missing < n_runs:
+        yield "reused", f"{n_runs - n_missing} of these runs have a result already"
+
+
+def _model_lines(plan: Plan, trials: Mapping[int, Trial]) -> list[Line]:
+    """Return what the model says about the first point, and what it adds for a few others."""
+    first, *others = list(trials)[:DESCRIBED_POINTS]
+    model, lines = (
+        load_model(plan.configs[first].model),
+        notes_on(trials[first], plan.configs[first]),
+    )
+    lines += [line for point in others for line in model.describe(plan.configs[point])]
+    return list(dict.fromkeys(lines))
+
+
+def _trial_lines(plan: Plan, trials: Mapping[int, Trial]) -> Iterator[Line]:
+    point = max(trials, key=lambda point: trials[point].seconds)
+    longest, shortest = trials[point], min(trial.seconds for trial in trials.values())
+    text = _duration(longest.seconds)
+    if not longest.segments:
+        text = f"over {text}; the trial was stopped then"
+    elif longest.seconds > 2 * shortest:
+        text = f"{_duration(shortest)} to {text} ({plan.labels[point]})"
+    if any(trial.share < 1 for trial in trials.values()):
+        text += ", judging by the first steps"
+    if len(trials) < len(plan.labels):
+        text += f"; tried {len(trials)} of {len(plan.labels)} points"
+    yield "one run", text
+    if longest.seconds > (limit := longest.spec.max_seconds):
+        yield "note", f"WARNING: that is more than limits.max_seconds={limit:g}. Raise the limit"
+
+
+def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Line]:
+    about, cost = "about" if is_complete else "at least", totals.cost
+    workers = f"{totals.n_workers} worker{'' if totals.n_workers == 1 else 's'}"
+    yield "time", f"{about} {_duration(cost.seconds)} with {workers}, from start-up to results"
+    yield (
+        "memory",
+        f"{about} {_rounded(cost.memory_mb)} MB resident at the peak, in all processes together",
+    )
+    yield (
+        "disk",
+        f"{about} {_rounded(max(1, cost.disk_mb))} MB for the ledger, checkpoints and results",
+    )
+
+
+def _duration(seconds: float) -> str:
+    """Return a time in a fitting unit.
+
+    >>> _duration(0.00123), _duration(1234), _duration(123456)
+    ('0.0012 s', '21 minutes', '34 hours')
+    """
+    if seconds < 120:
+        return f"{_rounded(seconds)} s"
+    return (
+        f"{_rounded(seconds / 60)} minutes"
+        if seconds < 7200
+        else f"{_rounded(seconds / 3600)} hours"
+    )
+
+
+def _rounded(value: float) -> str:
+    """Return a number with two significant digits.
+
+    >>> _rounded(1234.5), _rounded(0.456)
+    ('1,200', '0.46')
+    """
+    return f"{float(f'{value:.2g}'):,.12g}"

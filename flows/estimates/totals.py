@@ -1,0 +1,159 @@
+"""The time, memory and disk space of a whole command, from trials of its runs.
+
+Trials measure the model and the ledger. What quorumlab and its libraries add is in the tables below,
+which `tests/benchmarks/estimates.py` checks against real commands.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+import numpy as np
+from numpy.typing import NDArray
+
+from quorumlab.flows.benchmarks.samples import seconds_of
+from quorumlab.flows.estimates.storage import Stored
+from quorumlab.flows.estimates.trial import Trial
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.batch import prefix_batches, shared_steps
+from quorumlab.sim_core.runs.plan import Plan, PlannedRun
+from quorumlab.sim_core.system import usable_memory_mb
+from quorumlab.tasks.execution.open_executor import worth_starting
+from quorumlab.tasks.machine import n_workers
+from quorumlab.tasks.mlflow_content import MAX_POINTS
+
+
+class Cost(NamedTuple):
+    """Seconds on the reference machine, megabytes of resident memory, and megabytes on disk."""
+
+    seconds: float = 0.0
+    memory_mb: float = 0.0
+    disk_mb: float = 0.0
+
+
+PROGRAM = Cost(3.0, 250, 0.2)
+PREFECT = Cost(5.0, 450, 1.0)
+"""With its server, and with Great Expectations."""
+MLFLOW = Cost(1.5, 80, 2.5)
+PLOTS = Cost(2.0, 150, 1.2)
+RAY = Cost(6.0, 700)
+WORKER = Cost(memory_mb=70)
+"""Without the model."""
+RUN = Cost(0.0008, 0.005, 0.001)
+POINT = Cost(0.008, 0.04, 0.005)
+PUBLISHED_POINT = Cost(0.015, 0, 0.01)
+VALUE = Cost(2e-6, 0, 2e-6)
+"""One value of a series, on its way from the ledger to `steps.parquet`."""
+REFERENCE_SECONDS = 0.2
+"""What the loop in `slowness` takes on the reference machine."""
+
+
+@dataclass(frozen=True)
+class Totals:
+    """What a command will cost."""
+
+    cost: Cost
+    n_workers: int
+
+
+def slowness() -> float:
+    """Return how many times slower than the reference machine this one runs Python just now."""
+    return seconds_of(sum, (n * n for n in range(5_000_000))) / REFERENCE_SECONDS
+
+
+def estimate(
+    config: ExperimentConfig,
+    plan: Plan,
+    missing: Sequence[PlannedRun],
+    trials: Mapping[int, Trial],
+    stored: Mapping[int, Stored],
+    own_mb: float,
+) -> Totals:
+    """Return the cost of simulating the missing runs, and of reporting all.
+
+    `own_mb` is the peak memory of this process during the trials.
+    """
+    work = np.array([load_model(c.model).size(c) * c.simulation.steps for c in plan.configs])
+    steps = np.array([each.simulation.steps for each in plan.configs])
+    points = [run.point for run in missing]
+    seconds = _of_all_points({p: trial.seconds for p, trial in trials.items()}, work)[points]
+    n_bytes = _of_all_points({p: each.ledger_bytes for p, each in stored.items()}, work)
+    n_bytes += _of_all_points({p: each.file_bytes for p, each in stored.items()}, work / steps)
+    values = _of_all_points({p: trial.n_values for p, trial in trials.items()}, steps)
+    workers = min(_workers(config, plan), len(missing))
+    added = _added(config, plan, workers, float(values[[run.point for run in plan.runs]].sum()))
+    simulating = _duration(seconds * _unshared(missing), workers)
+    total = Cost(
+        seconds=added.seconds * slowness() + simulating,
+        memory_mb=added.memory_mb + workers * _model_mb(trials, own_mb),
+        disk_mb=added.disk_mb + float(n_bytes[points].sum()) / 1e6,
+    )
+    return Totals(total, workers)
+
+
+def _of_all_points(tried: Mapping[int, float], sizes: NDArray[np.float64]) -> NDArray[np.float64]:
+    """Return a figure `[n_points]` that grows with size, interpolated between the points that were tried.
+
+    >>> _of_all_points({0: 1.0, 2: 3.0}, np.array([1, 1, 1, 10])).tolist()
+    [1.0, 2.0, 3.0, 30.0]
+    """
+    if not tried:
+        return np.zeros(len(sizes))
+    known = sorted(tried)
+    rates = [tried[point] / sizes[point] for point in known]
+    return np.multiply(np.interp(np.arange(len(sizes)), known, rates), sizes, dtype=np.float64)
+
+
+def _unshared(runs: Sequence[PlannedRun]) -> NDArray[np.float64]:
+    """Return the share `[n_runs]` of each run's steps that it does not take over from another."""
+    shares = {
+        spec.run_key: 1 - shared_steps(spec) / spec.steps
+        for group in prefix_batches([run.spec for run in runs])
+        for spec in group[1:]
+    }
+    return np.array([shares.get(run.spec.run_key, 1.0) for run in runs])
+
+
+def _duration(seconds: NDArray[np.float64], workers: int) -> float:
+    """Return how long workers need for runs of these durations.
+
+    >>> _duration(np.array([1.0, 1.0, 1.0, 1.0]), 2), _duration(np.array([9.0, 1.0]), 2)
+    (2.0, 9.0)
+    """
+    return float(max(seconds.sum() / workers, seconds.max())) if workers else 0.0
+
+
+def _workers(config: ExperimentConfig, plan: Plan) -> int:
+    executor = config.executor
+    needs = load_model(config.model).needs(config, plan.configs)
+    if executor.kind == "ray_cluster":  # the memory of this machine is no limit there
+        needs = replace(needs, memory_mb=None)
+    return max(1, needs.runs_at_once(n_workers(executor), usable_memory_mb()))
+
+
+def _model_mb(trials: Mapping[int, Trial], own_mb: float) -> float:
+    """Return what the model adds to a worker. A model with its own process has a fork of it for each run."""
+    separate_mb = max((trial.model_mb for trial in trials.values()), default=0.0)
+    return 2 * separate_mb or max(0.0, own_mb - WORKER.memory_mb)
+
+
+def _added(config: ExperimentConfig, plan: Plan, workers: int, n_values: float) -> Cost:
+    """Return what quorumlab and its libraries add to the cost of the runs."""
+    is_tracked = config.tracking.kind != "off"
+    executor = worth_starting(config.executor, plan.size).kind
+    amounts = [
+        (PROGRAM, 1),
+        (PREFECT, config.orchestrator.kind == "prefect"),
+        (MLFLOW, is_tracked),
+        (PLOTS, config.output.plots),
+        (RAY, workers > 0 and executor.startswith("ray")),
+        (WORKER, 0 if executor == "inline" else workers),
+        (RUN, len(plan.runs)),
+        (POINT, len(plan.labels)),
+        (PUBLISHED_POINT, min(len(plan.labels), MAX_POINTS) if is_tracked else 0),
+        (VALUE, n_values),
+    ]
+    return Cost(*np.sum([np.multiply(cost, n) for cost, n in amounts], axis=0).tolist())

@@ -1,0 +1,177 @@
+"""Simulate runs of one point as a worker would, within a time limit and without leaving anything."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections import deque
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field, fields, replace
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
+from quorumlab.sim_core.models.external.rehearsal import DryRun
+from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.worker.snapshots import FIRST_SECONDS
+from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate_replicates
+from quorumlab.sim_core.simulation import ExecutionOptions, Model, Progress, Replicate, Simulation
+
+STEPPING_SECONDS = 2.0
+"""How long steps are timed. The time of a longer run is extrapolated."""
+STORED_SHARE = 0.25
+"""Share of the timed steps of such a run that are simulated again, to see what they store."""
+
+
+@dataclass(frozen=True)
+class Trial:
+    """A run that was tried. Figures are for its full horizon."""
+
+    spec: RunSpec
+    """As it was simulated, which may be with a shorter horizon."""
+    segments: Sequence[Segment]
+    """Empty if the time was over first. `seconds` is then a lower bound."""
+    seconds: float
+    share: float = 1.0
+    """Share of the full horizon that the segments cover."""
+    n_values: float = 0.0
+    """Values in the series of a run."""
+    model_mb: float = 0.0
+    """Memory of the model's own process, if it has one."""
+
+
+class _TimeIsOver(Exception):
+    """Ends a trial early, with the time of the whole run. If `n_steps` is 0, that is a lower bound."""
+
+    def __init__(self, seconds: float, n_steps: int) -> None:
+        self.seconds, self.n_steps = seconds, n_steps
+
+
+class _Observer:
+    """Stands in for a model and for its simulation, to time the steps and to see the progress."""
+
+    def __init__(
+        self, spec: RunSpec, deadline: float = math.inf, stepping_seconds: float = math.inf
+    ) -> None:
+        self._model, self._steps = spec.model, spec.steps
+        self._deadline, self._stepping_seconds = deadline, stepping_seconds
+        self.began = time.monotonic()
+        self.n_values, self.model_mb = 0, 0.0
+        self._first: tuple[float, int] | None = None
+        """When steps were first reported, and how many. What came before is not repeated by later steps."""
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._model, name)
+
+    def start(
+        self, settings: Any, replicates: Sequence[Replicate], options: ExecutionOptions
+    ) -> Simulation:
+        self._simulation = (
+            DryRun(settings, replicates[0], options)
+            if isinstance(settings, ExternalSettings)
+            else self._model.start(settings, replicates, options)
+        )
+        return self
+
+    def advance(self, to_step: int, after_step: Callable[[int], None]) -> Sequence[Progress]:
+        def observe(n_done: int) -> None:
+            after_step(n_done)
+            self._check_time(n_done)
+
+        found = self._simulation.advance(to_step, observe)
+        for progress in found:
+            self.n_values += sum(np.size(values) for values in progress.metrics.values())
+            self.model_mb = max(self.model_mb, progress.rss_mb)
+        return found
+
+    def _check_time(self, n_done: int) -> None:
+        if n_done >= self._steps:
+            return
+        now = time.monotonic()
+        if self._first is None and n_done > 0:
+            self._first = now, n_done
+        since, n_before = self._first or (now, n_done)
+        is_late = now > self._deadline
+        if n_done > n_before and (is_late or now - since > self._stepping_seconds):
+            rest = (self._steps - n_done) * (now - since) / (n_done - n_before)
+            raise _TimeIsOver(now - self.began + rest, n_done)
+        if is_late:
+            raise _TimeIsOver(now - self.began, 0)
+
+
+@dataclass(frozen=True)
+class _ObservedSpec(RunSpec):
+    observer: Any = field(kw_only=True)
+
+    @property
+    def model(self) -> Model:
+        observer: Model = self.observer
+        return observer
+
+
+def warm_up(spec: RunSpec) -> None:
+    """Load or compile a model's code, which a worker does only once."""
+    if isinstance(spec.config, ExternalSettings):
+        spec.model.check(spec.config)
+    else:
+        simulation = spec.model.start(spec.config, [Replicate(spec.seed, 0)], ExecutionOptions())
+        simulation.advance(1, lambda _: None)
+
+
+def try_run(spec: RunSpec, deadline: float) -> Trial:
+    """Simulate a run, or its first steps. `deadline` is a time of `time.monotonic`.
+
+    Raises:
+        QuorumlabError: the run fails.
+    """
+    try:
+        return _whole_run(spec, _Observer(spec, deadline, STEPPING_SECONDS))
+    except _TimeIsOver as over:
+        seconds, n_steps = over.seconds, over.n_steps
+    if n_steps == 0:
+        return Trial(spec, (), seconds)
+    short = _shortened(spec, max(1, int(n_steps * STORED_SHARE)), seconds)
+    warm_up(short)  # a model's process ends with a run that is stopped
+    trial, share = _whole_run(short, _Observer(short)), short.steps / spec.steps
+    return replace(trial, seconds=seconds, share=share, n_values=trial.n_values / share)
+
+
+def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
+    """Return the seconds for each of some replicates that advance together.
+
+    Raises:
+        QuorumlabError: a run fails.
+    """
+    observer = _Observer(specs[0], stepping_seconds=stepping_seconds)
+    try:
+        deque(_simulate(specs, observer), maxlen=0)
+    except _TimeIsOver as over:
+        return over.seconds / len(specs)
+    return (time.monotonic() - observer.began) / len(specs)
+
+
+def _whole_run(spec: RunSpec, observer: _Observer) -> Trial:
+    segments = list(_simulate([spec], observer))
+    seconds = time.monotonic() - observer.began
+    n_values = observer.n_values or spec.steps * len(spec.model.series)
+    return Trial(spec, segments, seconds, n_values=n_values, model_mb=observer.model_mb)
+
+
+def _simulate(specs: Sequence[RunSpec], observer: _Observer) -> Iterator[Segment]:
+    observed = [
+        _ObservedSpec(**{f.name: getattr(spec, f.name) for f in fields(spec)}, observer=observer)
+        for spec in (replace(each, partitions=1) for each in specs)
+    ]
+    return simulate_replicates(observed, [None] * len(observed))
+
+
+def _shortened(spec: RunSpec, horizon: int, seconds: float) -> RunSpec:
+    """Return the beginning of a run that takes `seconds`, with as many checkpoints as the whole run keeps."""
+    simulation = spec.config.simulation.model_copy(update={"steps": horizon})
+    return replace(
+        spec,
+        config=spec.config.model_copy(update={"simulation": simulation}),
+        checkpoint_every=min(spec.checkpoint_every, math.ceil(horizon / KEPT_CHECKPOINTS)),
+        times_checkpoints=spec.times_checkpoints and seconds < FIRST_SECONDS,
+    )
