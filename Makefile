@@ -55,7 +55,7 @@ check: setup-dev  ## format, lint, types, layers, security, documentation
 	@$(BIN)/lint-imports
 	@$(BIN)/bandit --quiet --recursive --configfile pyproject.toml flows tasks sim_core deployments
 	@$(MAKE) --no-print-directory docs
-	@$(MAKE) --no-print-directory audit
+	@$(MAKE) --no-print-directory audit AUDIT=$(or $(AUDIT),optional)
 
 docs: setup-dev  ## build the documentation as a site, into site/
 	@output=$$(NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict --config-file deployments/mkdocs.yml --site-dir $(CURDIR)/site 2>&1) || { echo "$$output"; exit 1; } # --quiet keeps warnings from being counted
@@ -65,7 +65,7 @@ audit: setup-dev  ## check the locked packages for known vulnerabilities (needs 
 	case "$$found" in \
 	*"known vulnerabilit"*) echo "$$found" | grep -vE "could not be audited|^Name |^---"; \
 		echo "$$(echo "$$found" | grep -c "could not be audited") packages could not be audited"; case "$$found" in *"No known"*) ;; *) exit 1 ;; esac ;; \
-	*) echo "packages were not audited: $$(echo "$$found" | tail -n 1)" ;; \
+	*) echo "packages were not audited: $$(echo "$$found" | tail -n 1)"; [ "$(AUDIT)" = optional ] ;; \
 	esac
 
 format: setup-dev  ## rewrite the code in the project's format

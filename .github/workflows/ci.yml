@@ -24,10 +24,42 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: ./.github/actions/prepare
+        with:
+          python: ${{ matrix.python }}
+      - run: .ci/run
+        env:
+          AUDIT: required
+          REQUIRE_DATA: "false" # some samples have no public source
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
       - uses: actions/setup-python@v6
         with:
-          python-version: ${{ matrix.python }}
-      # The repository contains no real data sets. Their tests fail if CI is set, and skip otherwise.
-      - run: env -u CI .ci/run
-        env:
-          PYTHON: ${{ matrix.python }}
+          python-version: "3.13"
+      - run: make setup-dev
+      - run: .venv/bin/quorumlab run simulation.nodes=10 simulation.steps=20 experiment.replicates=2
+      - run: .venv/bin/python -m pytest tests/integration/test_other_systems.py
+
+  windows:
+    runs-on: windows-2025
+    timeout-minutes: 15
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - run: git config --global core.symlinks true # the package consists of links
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: python -m pip install .
+      - run: quorumlab --help
+      - run: quorumlab compare tests/unit/sim_core/analysis/tables/files/clean.csv

@@ -1,0 +1,27 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        target: [test-nightly, planted-faults]
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # tests run the manuals of earlier releases
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+        with:
+          python: "3.13"
+      - run: make ${{ matrix.target }}
