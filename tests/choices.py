@@ -23,6 +23,7 @@ from quorumlab.flows.config.search_path import CONF
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.cases import merged
+from tests.real_data import FOLDER
 
 Groups = dict[str, Any]
 BASELINE = Path(__file__).with_name("baseline.yaml")
@@ -114,8 +115,7 @@ def result_of(segments: list[Segment]) -> dict[str, Any]:
 
 def write_baseline() -> None:
     """Run every choice and write `baseline.yaml`."""
-    default = Path(__file__).resolve().parents[2] / "shared" / "data"
-    os.environ.setdefault("QUORUMLAB_DATA", str(default))
+    os.environ["QUORUMLAB_DATA"] = str(FOLDER)
     with tempfile.TemporaryDirectory() as folder:
         results = {c: result_of(list(simulate(spec_of(c, Path(folder))))) for c in all_choices()}
     BASELINE.write_text(

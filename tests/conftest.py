@@ -17,12 +17,14 @@ from quorumlab.sim_core.ledger.store import Claim, Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.network.mesa_view import NetworkModel
 from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.network.traffic.datasets import DATASETS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.cases import small_config
 from tests.postgres import HOW_TO_INSTALL, Postgres, find_programs, postgres_server
 from tests.program import Program, prefect_server
+from tests.real_data import FOLDER, data_set
 
 # Background jobs ignore SIGINT, and nohup ignores SIGHUP. The programs under test must not inherit that.
 for number in (signal.SIGINT, signal.SIGHUP):
@@ -147,15 +149,10 @@ def execute() -> Callable[..., list[Segment]]:
 
 @pytest.fixture(scope="session")
 def data_folder() -> Path:
-    """Return the folder of the real data; without it tests skip, and fail where CI=true."""
-    default = Path(__file__).resolve().parents[2] / "shared" / "data"
-    folder = Path(os.environ.get("QUORUMLAB_DATA") or default)
-    if not (folder / "nsl-kdd").is_dir():
-        reason = f"no nsl-kdd in {folder}: set QUORUMLAB_DATA to the folder of the real data"
-        if os.environ.get("CI") == "true":
-            pytest.fail(reason)
-        pytest.skip(reason)
-    return folder
+    """Return the folder of the real data, for tests that need every public data set."""
+    for name in DATASETS:
+        data_set(name)
+    return FOLDER
 
 
 @pytest.fixture(scope="session")
@@ -175,7 +172,18 @@ def program(tmp_path: Path, prefect_api: str) -> Iterator[Program]:
 
 @pytest.fixture(scope="session")
 def postgres() -> Iterator[Postgres]:
-    """Return a PostgreSQL server; where it is not installed tests skip, and fail where CI=true."""
+    """Return the PostgreSQL server that the tests of a session share."""
+    yield from _postgres()
+
+
+@pytest.fixture(scope="module")
+def own_postgres() -> Iterator[Postgres]:
+    """Return a PostgreSQL server whose roles and rules a module may change."""
+    yield from _postgres()
+
+
+def _postgres() -> Iterator[Postgres]:
+    """Yield a server; where it is not installed tests skip, and fail where CI=true."""
     programs = find_programs()
     if programs is None:
         if os.environ.get("CI") == "true":

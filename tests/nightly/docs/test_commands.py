@@ -32,6 +32,7 @@ from tests.pages import (
 )
 from tests.ports import free_port
 from tests.program import Program
+from tests.real_data import data_file
 from tests.shell import Shell
 
 pytestmark = pytest.mark.timeout(3_600)
@@ -80,7 +81,7 @@ def test_all_commands_of_a_page_work(
     if "nsl_kdd" in words:
         data = request.getfixturevalue("data_folder")
         program.environment["QUORUMLAB_DATA"] = str(data)
-        shutil.copy(data / "samples" / "zeek_conn.log.labeled", program.folder / "conn.log")
+        shutil.copy(data_file("samples/zeek_conn.log.labeled"), program.folder / "conn.log")
     if "ledger=postgresql" in words:
         program.environment["QUORUMLAB_LEDGER_URL"] = request.getfixturevalue("postgres").create()
     if page.name in WITH_PLUGINS:

@@ -9,7 +9,10 @@ from quorumlab.sim_core.models.network.identity import FOLDER
 from quorumlab.sim_core.models.network.pin import file_hashes
 
 SHARED = {"compat.plugins", "errors", "messages", "plugins", "schema", "simulation"}
-"""Modules that the network may import besides its own: none of them computes anything."""
+"""Modules that the network may import besides its own: none of them computes a result."""
+OF_SIMULATION = {"Arrays", "Entries", "EntryKind", "ExecutionOptions", "Metrics", "ModelSettings"}
+OF_SIMULATION |= {"RemoteObject", "StepsSection", "digest_records"}
+"""Types, and one function. The heads in `tests/baseline.yaml` hold that function in place."""
 
 
 def imports_of(path: Path) -> set[str]:
@@ -30,3 +33,14 @@ def test_network_imports_nothing_that_its_version_leaves_out() -> None:
     for path in FOLDER.rglob("*.py"):
         others = {n for n in imports_of(path) if not n.startswith("quorumlab.sim_core.network")}
         assert others <= allowed, path
+
+
+def test_network_takes_no_other_computation_from_the_interface_of_models() -> None:
+    taken = {
+        alias.name
+        for path in FOLDER.rglob("*.py")
+        for node in ast.walk(ast.parse(path.read_text("utf-8")))
+        if isinstance(node, ast.ImportFrom) and node.module == "quorumlab.sim_core.simulation"
+        for alias in node.names
+    }
+    assert taken == OF_SIMULATION

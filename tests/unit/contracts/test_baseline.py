@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import get_args
 
 import pytest
@@ -22,6 +21,7 @@ from quorumlab.sim_core.network.topology import TOPOLOGIES
 from quorumlab.sim_core.network.traffic import TRAFFIC
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.choices import BASELINE, NEEDS_DATA, all_choices, result_of, spec_of
+from tests.real_data import data_set
 
 REGISTRIES: dict[str, Collection[str]] = {
     "traffic": TRAFFIC,
@@ -49,7 +49,7 @@ def run(
     choice: str = request.param
     with pytest.MonkeyPatch.context() as patch:
         if choice in NEEDS_DATA:
-            folder: Path = request.getfixturevalue("data_folder")
+            folder = data_set(choice.removeprefix("traffic=")).parent
             patch.setenv("QUORUMLAB_DATA", str(folder))
         spec = spec_of(choice, tmp_path_factory.mktemp("choice"))
         yield FinishedRun(choice, spec, list(simulate(spec)))

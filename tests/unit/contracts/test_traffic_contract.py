@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -21,6 +20,7 @@ from quorumlab.sim_core.network.traffic.base import (
 from quorumlab.sim_core.network.traffic.datasets import DATASETS
 from quorumlab.sim_core.plugins import built_in
 from tests.cases import SMALL, small_config
+from tests.real_data import data_set
 
 N_NODES, N_FLOWS = 8, 10
 WITH_ATTACKS: dict[str, dict[str, Any]] = {
@@ -45,8 +45,7 @@ def config(
         columns = {"label": "label", "bytes_transferred": "bytes", "protocol": "protocol"}
         settings |= {"path": str(path), "columns": columns}
     if kind in DATASETS:
-        folder: Path = request.getfixturevalue("data_folder")
-        settings["path"] = str(folder / DATASETS[kind].folder)
+        settings["path"] = str(data_set(kind))
     return small_config(traffic=settings | WITH_ATTACKS.get(kind, {}))
 
 

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import hashlib
-from pathlib import Path
 
 import pytest
 
 from quorumlab.sim_core.network.traffic.datasets import DATASETS, Dataset, find_files
+from tests.real_data import data_set
 
 
 @pytest.mark.parametrize("dataset", DATASETS.values(), ids=DATASETS)
-def test_registry_has_the_digest_of_the_real_files(dataset: Dataset, data_folder: Path):
+def test_registry_has_the_digest_of_the_real_files(dataset: Dataset):
     for path, sha256 in dataset.files.items():
-        content = (data_folder / dataset.folder / path).read_bytes()
+        content = (data_set(dataset.name) / path).read_bytes()
         assert hashlib.sha256(content).hexdigest() == sha256, path
 
 

@@ -27,6 +27,7 @@ from quorumlab.sim_core.network.settings.detectors import (
     MahalanobisDetector,
     ZScoreDetector,
 )
+from tests.real_data import data_file
 
 SYMBOLIC = [1, 2, 3]
 LABEL, DIFFICULTY = 41, 42
@@ -47,18 +48,18 @@ def read_rows(path: Path) -> tuple[Any, Any]:
     return table.drop(columns=[*SYMBOLIC, LABEL, DIFFICULTY]).to_numpy(dtype=float), is_attack
 
 
-def rows_of(folder: Path, name: str, setting: str, root: int) -> tuple[Any, Any, Any]:
+def rows_of(name: str, setting: str, root: int) -> tuple[Any, Any, Any]:
     """Return warm-up, scored rows, and which of these are attacks."""
     paths = {
-        "test": folder / "nsl-kdd" / "KDDTest+.txt",
-        "train": folder / "nsl-kdd" / "KDDTrain+_20Percent.txt",
-        "smtp": folder / "adbench" / "34_smtp.npz",
+        "test": "nsl-kdd/KDDTest+.txt",
+        "train": "nsl-kdd/KDDTrain+_20Percent.txt",
+        "smtp": "adbench/34_smtp.npz",
     }
-    x, is_attack = read_rows(paths[name])
+    x, is_attack = read_rows(data_file(paths[name]))
     if setting == "fit-all":
         return x, x, is_attack
     if name == "test":
-        train, is_train_attack = read_rows(paths["train"])
+        train, is_train_attack = read_rows(data_file(paths["train"]))
         return train[~is_train_attack], x, is_attack
     benign = np.random.default_rng(root).permutation(np.flatnonzero(~is_attack))
     fit = benign[: len(benign) // 2]
@@ -106,11 +107,11 @@ def auroc_of(config: Any, rows: tuple[Any, Any, Any], root: int) -> float:
     ids=lambda value: getattr(value, "kind", None),
 )
 def test_auroc_is_that_of_other_implementations(
-    data_folder: Path, config: Any, name: str, setting: str, reference: float, within: float
+    config: Any, name: str, setting: str, reference: float, within: float
 ):
     is_random = config.kind in ("isolation_forest", "half_space_trees")
     found = [
-        auroc_of(config, rows_of(data_folder, name, setting, root), root)
+        auroc_of(config, rows_of(name, setting, root), root)
         for root in range(N_ROOTS if is_random else 1)
     ]
     assert np.mean(found) == pytest.approx(reference, abs=within)

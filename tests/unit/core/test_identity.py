@@ -159,10 +159,10 @@ def test_only_code_changes_the_meaning_of_a_source(old: str, new: str, is_same: 
 def test_model_version_changes_with_the_code_of_the_network_only(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, make_config: MakeConfig
 ):
-    module = tmp_path / "detectors" / "moments.py"
-    module.parent.mkdir()
+    module = tmp_path / "network" / "detectors" / "moments.py"
+    module.parent.mkdir(parents=True)
     module.write_text((identity.FOLDER / "detectors" / "moments.py").read_text())
-    monkeypatch.setattr(identity, "FOLDER", tmp_path)
+    monkeypatch.setattr(identity, "FOLDER", tmp_path / "network")
 
     def key_after(old: str, new: str) -> str:
         text = module.read_text()
@@ -173,7 +173,11 @@ def test_model_version_changes_with_the_code_of_the_network_only(
 
     try:
         key = key_after("", "")
+        (tmp_path / "workspace.py").write_text("LIMIT = 1")
         assert key_after('"""', '"""Another text. ') == key
         assert key_after("import numpy", "LIMIT = 1\nimport numpy") != key
+        key = key_after("", "")
+        (tmp_path / "delimited.py").write_text("LIMIT = 1")  # it decides how traffic is read
+        assert key_after("", "") != key
     finally:
         identity.model_version.cache_clear()

@@ -18,6 +18,7 @@ from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic import data_files, make_traffic
 from quorumlab.sim_core.network.traffic.datasets import STREAMS
+from tests.real_data import data_set
 
 Make = Callable[..., Any]
 PUBLISHED = {
@@ -33,8 +34,8 @@ ALL = tuple(PUBLISHED)
 
 
 @pytest.fixture(scope="module")
-def folder(data_folder: Path) -> Path:
-    return data_folder / "nab"
+def folder() -> Path:
+    return data_set("nab")
 
 
 @pytest.fixture

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from typing import Any
 
 import numpy as np
 import pandas as pd
 import pytest
 
+from tests.real_data import data_file
 from tests.unit.docs.test_reference import load
 
 scoring = load("nab_scoring")
@@ -20,15 +20,14 @@ Files = dict[str, tuple[Any, list[tuple[int, int]]]]
 
 
 @pytest.fixture(scope="module")
-def published(data_folder: Path) -> Files:
+def published() -> Files:
     """Return the published anomaly scores of windowedGaussian, and the windows, per file."""
-    folder = data_folder / "nab"
-    labelled = json.loads((folder / "labels" / "combined_windows.json").read_text("utf-8"))
+    labelled = json.loads(data_file("nab/labels/combined_windows.json").read_text("utf-8"))
     found: Files = {}
     for key, windows in labelled.items():
         category, name = key.split("/")
         raw = pd.read_csv(
-            folder / "published_raw" / "windowedGaussian" / category / f"windowedGaussian_{name}"
+            data_file(f"nab/published_raw/windowedGaussian/{category}/windowedGaussian_{name}")
         )
         times = pd.to_datetime(raw["timestamp"])
         rows = [np.flatnonzero(times.between(a, b)) for a, b in windows]
@@ -36,10 +35,8 @@ def published(data_folder: Path) -> Files:
     return found
 
 
-def test_published_scores_of_windowed_gaussian_are_reproduced(
-    published: Files, data_folder: Path
-) -> None:
-    path = data_folder / "nab" / "published_scores" / "windowedGaussian_standard_scores.csv"
+def test_published_scores_of_windowed_gaussian_are_reproduced(published: Files) -> None:
+    path = data_file("nab/published_scores/windowedGaussian_standard_scores.csv")
     table = pd.read_csv(path).set_index("File")
     assert len(published) == 5
     for key, (scores, windows) in published.items():

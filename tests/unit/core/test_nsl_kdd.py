@@ -16,14 +16,15 @@ from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.settings.traffic import NslKddTraffic
 from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.traffic.nsl_kdd import COLUMNS, NUMERIC, nsl_kdd_files, read_nsl_kdd
+from tests.real_data import data_set
 
 TEST, TRAIN = "KDDTest+.txt", "KDDTrain+_20Percent.txt"
 LINE = ",".join(["0", "tcp", "http", "SF", *["1"] * 37, "normal", "21"])
 
 
 @pytest.fixture(scope="module")
-def folder(data_folder: Path) -> Path:
-    return data_folder / "nsl-kdd"
+def folder() -> Path:
+    return data_set("nsl_kdd")
 
 
 @pytest.fixture

@@ -7,7 +7,6 @@ The run metric `auroc` comes through replay, the detectors of the nodes and the 
 from __future__ import annotations
 
 import math
-from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -17,18 +16,18 @@ from sklearn.metrics import roc_auc_score
 from quorumlab.sim_core.models.network.mesa_view import NetworkModel
 from quorumlab.sim_core.network.metrics import summarise
 from quorumlab.sim_core.network.settings import NetworkConfig
+from tests.real_data import data_set
 
 N_NODES = 4
 N_REPLICATES = 3
 STEPS = {"nsl_kdd": 5, "smtp": 75}
-FOLDERS = {"nsl_kdd": "nsl-kdd", "smtp": "adbench"}
 
 
 def auroc_of_run(
-    data_folder: Path, data: str, transform: str, detector: str, replicate: int
+    data: str, transform: str, detector: str, replicate: int
 ) -> tuple[float, float, float]:
     """Return the metric of a run, the AUROC from ranks of all rows at all nodes, and its error."""
-    traffic = {"kind": data, "path": str(data_folder / FOLDERS[data]), "transform": transform}
+    traffic = {"kind": data, "path": str(data_set(data)), "transform": transform}
     config = NetworkConfig.model_validate(
         {
             "simulation": {"nodes": N_NODES, "flows_per_node": 500, "steps": STEPS[data]},
@@ -73,12 +72,11 @@ def hanley_mcneil(area: float, n_attacks: int, n_benign: int) -> float:
     ],
 )
 def test_auroc_of_runs_agrees_with_other_programs(
-    data_folder: Path, data: str, transform: str, detector: str, reference: float, sd: float
+    data: str, transform: str, detector: str, reference: float, sd: float
 ) -> None:
     """`sd` is the deviation between forests, or between choices of the warm-up rows."""
     found = [
-        auroc_of_run(data_folder, data, transform, detector, replicate)
-        for replicate in range(N_REPLICATES)
+        auroc_of_run(data, transform, detector, replicate) for replicate in range(N_REPLICATES)
     ]
     metric, exact, errors = np.array(found).T
     assert (np.abs(metric - exact) < 4 * errors).all()

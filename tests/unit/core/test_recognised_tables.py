@@ -23,6 +23,7 @@ from quorumlab.sim_core.network.traffic import make_traffic, reading
 from quorumlab.sim_core.network.traffic.reading import read_again, read_rows
 from quorumlab.sim_core.network.traffic.rows import Rows
 from quorumlab.sim_core.network.traffic.tables import open_table
+from tests.real_data import data_file
 
 MakeConfig = Callable[..., NetworkConfig]
 SAMPLES = {
@@ -38,11 +39,9 @@ SAMPLES = {
 
 
 @pytest.mark.parametrize("name", SAMPLES)
-def test_samples_of_public_data_sets_are_recognised(
-    data_folder: Path, make_config: MakeConfig, name: str
-) -> None:
+def test_samples_of_public_data_sets_are_recognised(make_config: MakeConfig, name: str) -> None:
     title, n_benign, left_out = SAMPLES[name]
-    path = data_folder / "samples" / name
+    path = data_file(f"samples/{name}")
     rows = read_rows(path, TableColumns())
     assert any(note.startswith(f"recognised as {title}") for note in rows.notes), rows.notes
     assert (rows.label == 0).sum() == n_benign
@@ -284,8 +283,8 @@ def test_forms_that_spreadsheets_save(
     assert found.values[found.numeric.index("size")].tolist() == [value] * 60
 
 
-def test_nsl_kdd_is_a_table_too_without_its_difficulty(data_folder: Path) -> None:
-    rows = read_rows(data_folder / "nsl-kdd" / "KDDTest+.txt", TableColumns())
+def test_nsl_kdd_is_a_table_too_without_its_difficulty() -> None:
+    rows = read_rows(data_file("nsl-kdd/KDDTest+.txt"), TableColumns())
     assert (rows.label == 0).sum() == 9_711
     assert rows.left_out["difficulty"] == "another label"
     assert "src_bytes" in rows.numeric

@@ -19,6 +19,7 @@ from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.traffic.base import Flows
+from tests.real_data import data_file
 
 MakeConfig = Callable[..., NetworkConfig]
 Make = Callable[..., Any]
@@ -276,8 +277,8 @@ def test_logarithms_keep_the_sign(source: Make, table: Path):
     assert values.argmin() == others.argmin()
 
 
-def test_smtp_has_the_published_rows(data_folder: Path, make_config: MakeConfig):
-    path = data_folder / "adbench" / "34_smtp.npz"
+def test_smtp_has_the_published_rows(make_config: MakeConfig):
+    path = data_file("adbench/34_smtp.npz")
     traffic: Any = make_traffic(
         make_config(traffic={"kind": "smtp", "path": str(path.parent)}), Streams(1, 0)
     )

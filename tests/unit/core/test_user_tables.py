@@ -19,6 +19,7 @@ from quorumlab.sim_core.network.settings.traffic import TableColumns
 from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.traffic.reading import read_rows
 from quorumlab.sim_core.runs.simulate import simulate
+from tests.real_data import data_file
 
 N_ROWS = 400
 ROW = np.arange(N_ROWS)
@@ -137,8 +138,8 @@ def test_dry_run_lists_columns_that_are_left_out(tmp_path: Path):
     assert "             constant in the warm-up rows: flag\n" in shown
 
 
-def test_time_of_day_is_no_feature_of_a_public_data_set(data_folder: Path):
-    path = data_folder / "samples" / "ton_iot_garage_door.csv"
+def test_time_of_day_is_no_feature_of_a_public_data_set():
+    path = data_file("samples/ton_iot_garage_door.csv")
     columns = TableColumns(label="label", symbolic=("door_state", "sphone_signal"))
     rows = read_rows(path, columns)
     assert rows.numeric == ()

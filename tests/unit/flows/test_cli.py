@@ -9,6 +9,7 @@ import pytest
 
 from quorumlab.sim_core.errors import UserError
 from tests.inline import QUICK, call, run_inline
+from tests.real_data import data_set
 
 MISTAKES = {
     "unknown key": (["simulation.node=3"], "did you mean 'simulation.nodes'"),
@@ -64,8 +65,8 @@ def test_without_a_token_nothing_is_asked(tmp_path: Path, monkeypatch: pytest.Mo
         run_inline(tmp_path, *cluster)
 
 
-def test_damaged_data_file_is_named_with_row_and_column(data_folder: Path, tmp_path: Path) -> None:
-    shutil.copytree(data_folder / "nsl-kdd", tmp_path / "nsl-kdd")
+def test_damaged_data_file_is_named_with_row_and_column(tmp_path: Path) -> None:
+    shutil.copytree(data_set("nsl_kdd"), tmp_path / "nsl-kdd")
     path = tmp_path / "nsl-kdd" / "KDDTest+.txt"
     lines = path.read_text().splitlines()
     cells = lines[6].split(",")

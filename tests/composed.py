@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import secrets
 import subprocess
 import sys
 import time
@@ -12,6 +13,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+import psycopg
 import yaml
 
 from tests.ports import free_port
@@ -23,6 +25,13 @@ PATIENCE_SECONDS = 240.0
 VARIABLE = re.compile(r"\$\{(\w+)(?::[?-]([^}]*))?\}")
 FOLDERS = ("workspace", "artifacts", "prefect", "tmp", "keys", "project")
 PORTS = ("4200", "5000", "8080", "8501")
+PASSWORDS = {
+    "quorumlab": "LEDGER_PASSWORD",
+    "prefect": "PREFECT_DATABASE_PASSWORD",
+    "mlflow": "MLFLOW_DATABASE_PASSWORD",
+    "dashboard": "DASHBOARD_DATABASE_PASSWORD",
+}
+"""Variables with the passwords of the database's roles."""
 
 
 @dataclass
@@ -137,3 +146,43 @@ class Composed:
         """Kill all services."""
         for process in self.processes.values():
             kill_everything(process)
+
+
+def with_databases(folder: Path, postgres_port: int, more: dict[str, str]) -> Composed:
+    """Return services with new passwords and their databases. None of them is started yet."""
+    names = read_settings(DEPLOYMENTS / "compose.env.example")
+    variables = {name: f"x{secrets.token_hex(16)}" for name in names}
+    variables["PREFECT_AUTH_STRING"] = f"admin:{secrets.token_hex(16)}"
+    made = Composed(folder, variables, postgres_port, more)
+    make_databases(made)
+    return made
+
+
+def make_databases(made: Composed) -> None:
+    """Run the script of the image's first start; from then on all but the superuser need passwords."""
+    superuser = {"PGHOST": "127.0.0.1", "PGPORT": str(made.postgres_port)}
+    settings = made.services["postgres"]["environment"] | superuser
+    script = DEPLOYMENTS / "kubernetes" / "base" / "databases.sh"
+    subprocess.run([script], env={**settings, "PATH": os.environ["PATH"]}, check=True)
+    rules = ("host all postgres 127.0.0.1/32 trust", "host all all 127.0.0.1/32 scram-sha-256")
+    with connect(made, "postgres", "postgres") as connection:
+        (path,) = connection.execute("SHOW hba_file").fetchone() or ("",)
+        Path(path).write_text("\n".join(rules) + "\n")
+        connection.execute("SELECT pg_reload_conf()")
+
+
+def connect(made: Composed, role: str, database: str) -> psycopg.Connection[Any]:
+    """Return a connection to a database as one of its roles."""
+    password = made.variables.get(PASSWORDS.get(role, ""))
+    address = {"host": "127.0.0.1", "port": made.postgres_port, "dbname": database}
+    return psycopg.connect(**address, user=role, password=password, autocommit=True)
+
+
+def query(made: Composed, role: str, statement: str, database: str = "") -> list[Any]:
+    with connect(made, role, database or role) as connection:
+        return connection.execute(statement.encode()).fetchall()
+
+
+def address(made: Composed, service: str, path: str) -> str:
+    port = made.services[service]["ports"][0].rpartition(":")[2]
+    return f"http://127.0.0.1:{made.places[port]}{path}"
