@@ -70,9 +70,9 @@ def read_steps(path: Path) -> Iterator[pd.DataFrame]:
             steps = batch.to_pandas(use_threads=False)
             is_last = steps["run_id"].eq(steps["run_id"].iloc[-1])
             is_last &= steps["label"].eq(steps["label"].iloc[-1])
-            if not is_last.all():
-                yield pd.concat([*waiting, steps[~is_last]], ignore_index=True)
+            if start := int(is_last.argmax()):
+                yield pd.concat([*waiting, steps.iloc[:start]], ignore_index=True)
                 waiting = []
-            waiting.append(steps[is_last])
+            waiting.append(steps.iloc[start:])
         if waiting:
             yield pd.concat(waiting, ignore_index=True)

@@ -142,7 +142,7 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
         alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.XDatum(0)),
         base.mark_rule().encode(alt.X("low:Q"), alt.X2("high"), colour),
         marker,
-        base.mark_text(align="left", dx=8).encode(alt.XValue(270), text="text:N"),
+        base.mark_text(align="left", dx=8).encode(alt.XValue(270), text="text:N"),  # type: ignore[no-untyped-call]
     ]
     name = alt.Title(metric.title, subtitle=["shaded: too small to matter"])
     return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
@@ -165,7 +165,7 @@ def standings(ranking: Ranking) -> alt.TopLevelMixin:
         alt.Chart().mark_rule(color=INK, strokeWidth=1).encode(alt.XDatum(0)),
         base.mark_rule().encode(alt.X("low:Q"), alt.X2("high"), colour),
         base.mark_point(size=80, opacity=1).encode(across, colour, alt.Fill("fill:N", scale=None)),
-        base.mark_text(align="left", dx=8).encode(alt.XValue(340), text="text:N"),
+        base.mark_text(align="left", dx=8).encode(alt.XValue(340), text="text:N"),  # type: ignore[no-untyped-call]
     ]
     note = "differences with unadjusted intervals; on the right, the means"
     if len(shown) < len(ranking.standings):

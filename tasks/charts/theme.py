@@ -173,7 +173,7 @@ def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     return Picture(name, svg.replace('class="marks"', head, 1))
 
 
-def _as_rows(table: pd.DataFrame) -> dict[str, Any]:
+def _as_rows(table: Any) -> dict[str, Any]:
     """Return a chart's data. Altair's own conversion takes a third of the time of a small chart."""
     return {"values": for_json(table.to_dict("records"))}
 
