@@ -96,6 +96,8 @@ def prepare_process() -> None:
     os.environ.pop("PYTHONIOENCODING", None)  # child processes write to logs, not to the terminal
     correct_inherited_settings()
     gc.set_threshold(100_000, 20, 20)  # collecting garbage takes an eighth of the time of imports
+    # SQLite gives up the interpreter for each row, and a busy thread keeps it for this long.
+    sys.setswitchinterval(0.0005)
 
 
 def correct_inherited_settings() -> None:

@@ -79,6 +79,11 @@ def digest_records(kind: str, n: int, records: bytes) -> bytes:
 
 
 @cache
+def _names(kinds: tuple[EntryKind, ...]) -> frozenset[str]:
+    return frozenset(kind.name for kind in kinds)
+
+
+@cache
 def _empty_digest(kind: str) -> bytes:
     return hashlib.sha256(kind.encode("ascii") + bytes(4)).digest()
 
@@ -214,6 +219,11 @@ class Model(ABC):
             UserError: the settings cannot be simulated: a data file is missing, for example.
         """
 
+    @property
+    def has_series(self) -> bool:
+        """Whether the model has no entries of its own, so that `Progress.metrics` is stored."""
+        return self.entries == (STEP_METRIC,)
+
     # The remaining methods are optional.
 
     def complete(self, values: dict[str, Any]) -> dict[str, Any]:
@@ -319,7 +329,7 @@ class Model(ABC):
 
     def kept(self, detail: str) -> frozenset[str]:
         """Return the entry kinds to store as rows. Hashes always cover all kinds."""
-        return frozenset(kind.name for kind in self.entries)
+        return _names(self.entries)
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
         """Return the digest of one kind's entries of one step."""

@@ -109,8 +109,13 @@ def check_results(
         if not outcome.result:
             known = ", ".join(table.columns[1:])
             raise ValidationFailed(f"{name}: no such metric. Available: {known}")
-        broken = () if outcome.success else outcome.result.get("unexpected_index_list")
-        for row in broken or ():
+        if outcome.success:
+            continue
+        broken = outcome.result.get("unexpected_index_list")
+        if not broken:  # the type of a column of numbers is checked for all rows at once
+            found = outcome.result.get("observed_value")
+            broken = [{"run": run.run_key, "the column": found} for run in runs]
+        for row in broken:
             values = ", ".join(f"{key} is {value}" for key, value in row.items() if key != "run")
             failed.append(Failure(name, row["run"], values))
     return tuple(failed)

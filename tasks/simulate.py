@@ -5,9 +5,7 @@ from __future__ import annotations
 import contextlib
 import queue
 import time
-from collections import deque
 from collections.abc import Sequence
-from dataclasses import replace
 from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
@@ -20,10 +18,12 @@ from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.tasks.execution.batches import Adaptation, make_batches, next_batch
+from quorumlab.tasks.early_validation import EarlyValidation
+from quorumlab.tasks.execution.batches import Adaptation
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor, worth_starting
+from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.utilisation import Occupancy
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.orchestrator import Orchestrator
@@ -31,7 +31,6 @@ from quorumlab.tasks.outcome import Effort
 from quorumlab.tasks.rounds import PointSearch, next_round
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.simulate_batch import BatchContext
-from quorumlab.tasks.validate import EarlyValidation
 
 POLL_SECONDS = 1.0
 STOP_SECONDS = 10.0
@@ -65,18 +64,26 @@ def simulate(
             if missing := missing_runs(current, rows):
                 if dispatcher is None:
                     missing[0] = with_profiler(missing[0], session.config.profiling.kind)
-                    if not any("reproducible" in row.details for row in rows):
-                        missing = _with_check(missing)
+                    is_checked = any("reproducible" in row.details for row in rows)
                     executor = _start_executor(session, current, stack)
-                    dispatcher = _Dispatcher(session, executor, orchestrator or Orchestrator())
+                    dispatcher = _Dispatcher(
+                        session, executor, orchestrator or Orchestrator(), missing
+                    )
                     stack.callback(dispatcher.close)
                 # A search expects some points to fail, and a second command is meant to try all.
                 may_give_up = search is None and all(row.state == State.PLANNED for row in rows)
                 what = f"simulating {len(missing)} more runs" if n_executed else "simulating"
                 with session.stage("simulate", what):
-                    dispatcher.execute(missing, EarlyFailure(missing) if may_give_up else None)
+                    dispatcher.execute(
+                        missing,
+                        EarlyFailure(missing) if may_give_up else None,
+                        checks_seed=missing[0].model.checks_seed and not is_checked,
+                    )
+                is_checked = True
                 n_executed += len(missing)
             current = next_round(session, current, search, n_executed)
+        if dispatcher is not None:
+            dispatcher.finish()
     remove_garbage(session.ledger, session.checkpoints, session.name)
     if dispatcher is not None:
         _warn_of_overwritten_files(session)
@@ -93,14 +100,6 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
         if not row.has_result or not has_detail:
             missing.append(run.spec)
     return missing
-
-
-def _with_check(specs: list[RunSpec]) -> list[RunSpec]:
-    """Have one run checked. It is of the last point, because the first often has less randomness."""
-    if not specs[0].model.checks_seed:
-        return specs
-    chosen = next(spec for spec in specs if spec.point == specs[-1].point)
-    return [replace(spec, is_checked=True) if spec is chosen else spec for spec in specs]
 
 
 def _warn_of_overwritten_files(session: Session) -> None:
@@ -130,49 +129,61 @@ def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -
 class _Dispatcher:
     """Hands batches to an executor, and keeps the account of all rounds."""
 
-    def __init__(self, session: Session, executor: Executor, orchestrator: Orchestrator) -> None:
+    def __init__(
+        self,
+        session: Session,
+        executor: Executor,
+        orchestrator: Orchestrator,
+        first_round: Sequence[RunSpec],
+    ) -> None:
         self._session, self._executor, self._orchestrator = session, executor, orchestrator
         self._occupancy = Occupancy(operations=session.ledger.operations)
         self._executions: dict[str, Execution] = {}
         self._adjustments: list[dict[str, Any]] = []
         self._queue = QueueCounts()
         is_validated = session.config.validation.mode != "off" and not executor.dies_with_driver
-        self._validation = EarlyValidation(session) if is_validated else None
+        self._validation = EarlyValidation(session, first_round) if is_validated else None
 
-    def execute(self, specs: Sequence[RunSpec], early_failure: EarlyFailure | None) -> None:
+    def execute(
+        self, specs: Sequence[RunSpec], early_failure: EarlyFailure | None, *, checks_seed: bool
+    ) -> None:
         """Execute the runs of one round."""
         session, executor, validation = self._session, self._executor, self._validation
         if validation is not None:
             validation.expect(len(specs))
+        waiting = Schedule(specs, _n_workers(executor.max_in_flight), checks_seed=checks_seed)
         segments = session.config.ledger.segments_at_once
         with (
             LedgerWriter(session.ledger, segments=segments, flush_seconds=FLUSH_SECONDS) as writer,
             session.telemetry.watching(executor.figures, lambda: writer.counts),
         ):
             on_finished = validation.ended if validation else None
-            context = BatchContext(session, writer, executor, self._occupancy, on_finished)
-            self._dispatch(specs, context, early_failure)
+            context = BatchContext(
+                session, writer, executor, self._occupancy, on_finished, waiting.pace
+            )
+            self._dispatch(waiting, sum(spec.steps for spec in specs), context, early_failure)
         self._queue = writer.counts
 
     def _dispatch(
-        self, specs: Sequence[RunSpec], context: BatchContext, early_failure: EarlyFailure | None
+        self,
+        waiting: Schedule,
+        total: int,
+        context: BatchContext,
+        early_failure: EarlyFailure | None,
     ) -> None:
         executor, orchestrator = self._executor, self._orchestrator
-        total = sum(spec.steps for spec in specs)
         running: list[Any] = []
         ended: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        n_workers = max(1, executor.max_in_flight - 1)  # one batch more than workers is in flight
-        waiting = deque(make_batches(specs, n_workers))
         adaptation = Adaptation(
             self._session.config.adaptation,
             in_flight=executor.max_in_flight,
-            batch_runs=max(len(batch.specs) for batch in waiting),
+            batch_runs=waiting.most_runs,
         )
         try:
             while waiting or running:
                 adaptation.allow(executor.max_in_flight)
                 while waiting and len(running) < adaptation.in_flight:
-                    batch = next_batch(waiting, adaptation.batch_runs)
+                    batch = waiting.take(_n_workers(adaptation.in_flight), adaptation.batch_runs)
                     future = orchestrator.submit(batch, context)
                     running.append(future)
                     future.add_done_callback(ended.put)
@@ -183,7 +194,7 @@ class _Dispatcher:
                     self._executions |= done
                     if early_failure is not None:
                         errors = {key: context.errors.get(key) for key in done}
-                        waiting = early_failure.remaining(waiting, errors)
+                        early_failure.review(waiting, errors)
                 orchestrator.show_progress(context.steps, total)
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)
@@ -194,6 +205,11 @@ class _Dispatcher:
                 executor.close()
                 _await_stopped(running)
             orchestrator.close()
+
+    def finish(self) -> None:
+        """Wait for the validation that other processes have begun."""
+        if self._validation is not None:
+            self._validation.finish()
 
     def close(self) -> None:
         """Stop validating."""
@@ -210,6 +226,11 @@ class _Dispatcher:
             queue=self._queue,
             validated=self._validation.validated if self._validation else {},
         )
+
+
+def _n_workers(in_flight: int) -> int:
+    """Return the number of workers: one batch more than that is in flight."""
+    return max(1, in_flight - 1)
 
 
 def _await_stopped(running: Sequence[Any]) -> None:

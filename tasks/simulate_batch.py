@@ -32,6 +32,7 @@ from quorumlab.sim_core.simulation import Model
 from quorumlab.sim_core.workspace import write_whole
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.utilisation import Occupancy
 from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.session import Session
@@ -50,6 +51,7 @@ class BatchContext:
         executor: Executor,
         occupancy: Occupancy,
         on_finished: Callable[[str], None] | None = None,
+        pace: Pace | None = None,
     ) -> None:
         """`on_finished` is called with the key of each run that has its result."""
         self.session = session
@@ -57,6 +59,7 @@ class BatchContext:
         self.executor = executor
         self.occupancy = occupancy
         self.on_finished = on_finished
+        self.pace = pace or Pace()
         self.steps = 0
         """Steps that were committed."""
         self.errors: dict[str, str] = {}
@@ -75,9 +78,13 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
     log.info("batch %d begins: %d runs", batch.index, len(batch.specs))
     work = _Work(batch.index, context, log)
     n_deaths = 0
-    while specs := [spec for spec in batch.specs if not work.is_over(spec.run_key)]:
+    waiting = deque(batch.specs)
+    while waiting:
+        if work.is_over(waiting[0].run_key):
+            waiting.popleft()
+            continue
         try:
-            work.attempt(specs[:1] if work.one_by_one else specs)
+            work.attempt([waiting[0]] if work.one_by_one else waiting)
         except WorkerDied as error:
             work.one_by_one, n_deaths = True, n_deaths + 1
             text = f"{error}; its runs resume from their checkpoints"
@@ -109,6 +116,7 @@ class _Work:
 
     def attempt(self, specs: Sequence[RunSpec]) -> None:
         """Execute runs until they are over, their worker dies, or they must run one by one."""
+        specs = [spec for spec in specs if not self.is_over(spec.run_key)]
         self._specs = {spec.run_key: spec for spec in specs}
         self._claims = {claim.run_key: claim for claim in self._ledger.claim(specs)}
         for spec in specs:
@@ -155,8 +163,11 @@ class _Work:
                 files = RunFiles(self._session.workspace.folder)
                 files.keep(item.run_key, item.next_step, item.files)
                 item = replace(item, files={})
-            self._session.telemetry.segment(trace, item, self._specs[item.run_key])
-            item = signed(item, self._specs[item.run_key].model)
+            spec, used = self._specs[item.run_key], item.resources
+            self._session.telemetry.segment(trace, item, spec)
+            if not item.shared and (n_steps := item.next_step - item.first_step):
+                self._context.pace.add(spec.point, used.wall_seconds - used.start_seconds, n_steps)
+            item = signed(item, spec.model)
             written = self._context.writer.submit(self._claims[item.run_key], item)
             self._pending.append((written, item))
             while self._pending and self._pending[0][0].done():
@@ -179,16 +190,20 @@ class _Work:
     def _job(self, spec: RunSpec) -> Job:
         """Return a run with its newest checkpoint; without a profiler where its worker has died."""
         claim = self._claims[spec.run_key]
-        with about_run(spec), self._session.telemetry.operations.timed("checkpoint.read"):
-            start, checkpoint = load_checkpoint(
-                spec.model, claim, self._session.checkpoints, self._log, self._session.listener.warn
-            )
+        start, checkpoint, session = 0, None, self._session
+        if claim.checkpoints:
+            with about_run(spec), session.telemetry.operations.timed("checkpoint.read"):
+                start, checkpoint = load_checkpoint(
+                    spec.model, claim, session.checkpoints, self._log, session.listener.warn
+                )
         if checkpoint is None and 0 < claim.steps < spec.steps and spec.model.checks_seed:
             # Such a model may ignore its seed, and new steps would not follow the stored ones.
             self._claims[spec.run_key] = self._ledger.drop_steps(claim)
         self.done[spec.run_key] = Execution(resumed_from_step=start)
         profile = spec.profile if self._death is None else "off"
-        return replace(spec, detail=claim.detail, profile=profile), checkpoint
+        if (spec.detail, spec.profile) != (claim.detail, profile):
+            spec = replace(spec, detail=claim.detail, profile=profile)
+        return spec, checkpoint
 
     def _await_written(self) -> None:
         self._context.writer.flush()

@@ -31,7 +31,7 @@ def version_notes(ledger: Ledger, name: str) -> Iterator[str]:
             f"{version.root} has more than {MAX_FILES:,} files or 1 GiB, so only the files that the "
             "model imports, names or opens are checked before reuse. Add others with inputs=[GLOB]"
         )
-    if any(run.steps for run in ledger.runs_of(name)):
+    if ledger.has_steps(name):
         yield (
             "stored runs have the same code, data and libraries. If an environment variable, a "
             "database or a URL has changed, use fresh=true"

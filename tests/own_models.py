@@ -8,6 +8,7 @@ from pathlib import Path
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model
 from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import simulate
 
 SEEDS = (996108454, 1553053142)
@@ -24,11 +25,15 @@ class Project:
             (folder / name).write_text(text)
 
     def runs(self, model, *overrides, n=2, is_checked=False):
-        """Return the last segment of each replicate."""
+        """Return the last segment of each replicate, with its series as lists."""
         with chdir(self.folder):
             chosen = [*choose_model(model, self.python), f"workspace={self.folder}/workspace"]
             runs = plan_runs(*compose_experiment([*chosen, *overrides])).runs[:n]
-            return [list(simulate(replace(run.spec, is_checked=is_checked)))[-1] for run in runs]
+            last = [list(simulate(replace(run.spec, is_checked=is_checked)))[-1] for run in runs]
+        return [
+            replace(each, series={name: decode_values(text) for name, text in each.series.items()})
+            for each in last
+        ]
 
     def run(self, model, *overrides, **options):
         return self.runs(model, *overrides, n=1, **options)[0]

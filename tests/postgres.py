@@ -15,12 +15,11 @@ from pathlib import Path
 
 import psycopg
 from sqlalchemy import Engine, create_engine, select
-from sqlmodel import SQLModel
 
 from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.rows import insert_rows
-from quorumlab.sim_core.ledger.tables import BLOCKS
+from quorumlab.sim_core.ledger.tables import BLOCKS, all_tables
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from tests.ports import free_port
 
@@ -157,7 +156,7 @@ def copy_ledger(source: Path, url: str) -> None:
     old, new = create_engine(f"sqlite:///{source}"), open_postgres(url)
     try:
         with old.connect() as reading, new.begin() as writing:
-            for table in SQLModel.metadata.sorted_tables:
+            for table in all_tables():
                 rows = reading.execute(select(table)).all()
                 if table in (BLOCKS, *ENTRY_TABLES.values()):
                     insert_rows(writing, table, rows)

@@ -1,7 +1,7 @@
 # WORKSPACE/ledger.db in write-ahead mode.
 kind: sqlite
 detail: decisions # rows to store: decisions, votes, alerts or all; hashes always cover everything
-segments_at_once: 64 # maximum segments in the write queue and in one transaction
+segments_at_once: 500 # maximum segments in the write queue and in one transaction
 lock_timeout_seconds: 30 # when waiting for another writer
 statement_timeout_seconds: 600 # for read queries; null: no limit
 synchronous: NORMAL # survives a killed process; FULL also survives power loss

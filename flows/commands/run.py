@@ -33,8 +33,8 @@ from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, encode
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
-from quorumlab.sim_core.runs.simulate import peak_rss_mb
 from quorumlab.sim_core.simulation import Rehearsal
+from quorumlab.sim_core.system import peak_rss_mb
 from quorumlab.sim_core.versions.moment import one_moment
 from quorumlab.sim_core.workspace import (
     Workspace,
@@ -42,6 +42,7 @@ from quorumlab.sim_core.workspace import (
     read_ledger_settings,
     write_whole,
 )
+from quorumlab.tasks.early_validation import needs_processes, uses_great_expectations
 from quorumlab.tasks.machine import refuse_what_does_not_fit, usable_processors
 from quorumlab.tasks.mlflow_client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
@@ -296,8 +297,8 @@ def _warm_up(config: ExperimentConfig, plan: Plan) -> None:
     """Import the libraries of later stages while Prefect starts."""
     has_tables, is_compared = config.output.tables, len(plan.labels) > 1
     needed = {  # in the order of their use
-        "great_expectations": config.validation.mode != "off"
-        and config.orchestrator.kind != "none",
+        "great_expectations": uses_great_expectations(config)
+        and not needs_processes([run.spec for run in plan.runs]),
         "pandas": has_tables,
         "pyarrow.parquet": has_tables,
         "scipy.special": has_tables,

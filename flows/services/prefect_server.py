@@ -35,6 +35,11 @@ TEMPLATE = Path(sys.prefix) / "prefect.db"
 START_SECONDS = 180.0
 STOP_SECONDS = 10.0
 ANSWER_SECONDS = 10.0
+WITHOUT_BLOCKS = {
+    "PREFECT_SERVER_REGISTER_BLOCKS_ON_START": "false",
+    "PREFECT_SERVER_MEMOIZE_BLOCK_AUTO_REGISTRATION": "false",  # or `up` would skip it too
+}
+"""Only Prefect's UI needs the types of blocks, and registering them takes a second."""
 
 
 class TemporaryServer:
@@ -48,7 +53,10 @@ class TemporaryServer:
         self._output: IO[bytes] = tempfile.TemporaryFile()  # noqa: SIM115 - lives as long as it
         self._process = subprocess.Popen(  # noqa: S603 - our own program
             [sys.executable, "-P", "-m", "quorumlab.flows.services.prefect_server", str(port)],
-            env=SETTINGS | os.environ | ({DATABASE: f"{SQLITE}{database}"} if database else {}),
+            env=SETTINGS
+            | WITHOUT_BLOCKS
+            | os.environ
+            | ({DATABASE: f"{SQLITE}{database}"} if database else {}),
             stdin=subprocess.PIPE,  # closed by the system when this process ends
             stdout=self._output,
             stderr=self._output,

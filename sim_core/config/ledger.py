@@ -17,7 +17,7 @@ class LedgerBase(Frozen):
 
     detail: Detail = "decisions"
     """Kinds of entries to store as rows. Hashes always cover all kinds."""
-    segments_at_once: int = Field(64, ge=1, le=1_000)
+    segments_at_once: int = Field(500, ge=1, le=1_000)
     """Maximum number of segments in the write queue and in one transaction."""
     statement_timeout_seconds: Positive | None = 600.0
     """Timeout for read queries. Null disables it."""

@@ -18,20 +18,31 @@ from quorumlab.sim_core.rules import Compared as Compared
 from quorumlab.sim_core.rules import Query as Query
 from quorumlab.sim_core.rules import Rules as Rules
 from quorumlab.sim_core.run_row import RunRow
+from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY
 from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind, Model
 
 Run = RunRow
 """A row of `Ledger.runs_of`."""
 Kept = Callable[[str], frozenset[str]]
 """Maps `ledger.detail` to the entry kinds that are stored."""
+MISSING_BLOCKS = f"""
+    SELECT run, 0 AS step, 'expected ' || due || ' blocks, found ' || found AS detail FROM (
+        SELECT run, (horizon - 1) / {BLOCK_EVERY} + 1 AS due, (
+            SELECT count(*) FROM block AS e WHERE e.run = r.run AND e.step BETWEEN 0 AND r.horizon - 1
+            AND e.step / {BLOCK_EVERY} * {BLOCK_EVERY} = e.step
+        ) AS found FROM {{batch}} AS r
+    ) AS counted WHERE found <> due"""
 
 
 @cache
 def rules_of(model: Model) -> Rules:
     """Return the common rules plus the model's own."""
     kinds, own = model.entries, model.expectations() or Rules()
+    blocks = Query("every step has a block", gaps("block"))
+    if model.has_series:
+        blocks = Query(f"every {BLOCK_EVERY}th step has a block", MISSING_BLOCKS)
     common = (
-        Query("every step has a block", gaps("block")),
+        blocks,
         Query("entries of committed steps only", " UNION ALL ".join(map(uncommitted, kinds))),
         Query(
             "entries of kept kinds only", " UNION ALL ".join(unkept(model.kept, k) for k in kinds)
@@ -78,11 +89,12 @@ def gaps(table: str) -> str:
 
 def uncommitted(kind: EntryKind) -> str:
     """Return the query for entries outside the run's committed steps."""
-    source = f"{{batch}} AS r JOIN {kind.name} AS e ON e.run = r.run"
-    # The series of a run of one step have any length. Its block covers them.
-    steps = "NULLIF(steps, 1)" if kind is STEP_METRIC else "steps"
+    table, last, steps = kind.name, "e.step", "steps"
+    if kind is STEP_METRIC:  # those of a run of one step have any length: its block covers them
+        table, last, steps = "series", "e.step + e.n_values - 1", "NULLIF(steps, 1)"
+    source = f"{{batch}} AS r JOIN {table} AS e ON e.run = r.run"
     return where(
-        source, kind, f"e.step < 0 OR e.step >= (SELECT {steps} FROM run WHERE id = r.run)"
+        source, kind, f"e.step < 0 OR {last} >= (SELECT {steps} FROM run WHERE id = r.run)"
     )
 
 

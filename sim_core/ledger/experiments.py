@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Table, func, select, text, update
+from sqlalchemy import ColumnElement, Connection, Table, func, literal_column, select, text, update
 from sqlalchemy.dialects import postgresql, sqlite
 
 from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs
@@ -15,6 +15,7 @@ from quorumlab.sim_core.ledger.tables import (
     EXPERIMENT_RUNS,
     EXPERIMENTS,
     RUNS,
+    SERIES,
     SUMMARIES,
     Experiment,
     row_tables,
@@ -53,6 +54,19 @@ def planned_run(spec: RunSpec, settings: dict[str, Any]) -> dict[str, Any]:
 def in_parts(values: Sequence[Any]) -> list[Sequence[Any]]:
     """Return values in parts that fit into one IN (...)."""
     return [values[at : at + KEYS_AT_ONCE] for at in range(0, len(values), KEYS_AT_ONCE)]
+
+
+def among(column: ColumnElement[int], runs: Sequence[int]) -> ColumnElement[bool]:
+    """Return the condition that a column has one of some thousand run numbers.
+
+    They are written into the statement, since SQLAlchemy takes long to bind so many values.
+
+    >>> print(among(RUNS.c.id, [3, 1]))
+    run.id IN (3,1)
+    """
+    return column.op("IN", is_comparison=True)(
+        literal_column(f"({','.join(f'{n:d}' for n in runs)})")
+    )
 
 
 class ExperimentTables(Database):
@@ -100,7 +114,7 @@ class ExperimentTables(Database):
         found = connection.execute(
             select(RUNS.c.run_key, RUNS.c.id).where(RUNS.c.run_key.in_(keys))
         )
-        ids = {row.run_key: row.id for row in found}
+        ids = dict(found.tuples().all())
         statement = self._insert(EXPERIMENT_RUNS)
         new = statement.excluded
         statement = statement.on_conflict_do_update(
@@ -162,7 +176,7 @@ class ExperimentTables(Database):
     def runs_of(self, name: str, keys: Sequence[str] | None = None) -> list[RunRow]:
         """Return the runs of an experiment with their summaries, by point and replicate.
 
-        With `keys`, some hundreds at most, it returns these runs only.
+        With `keys`, some thousands at most, it returns these runs only.
 
         Raises:
             LedgerFailed: a row is damaged.
@@ -190,17 +204,28 @@ class ExperimentTables(Database):
         if keys is not None:
             statement = statement.where(RUNS.c.run_key.in_(keys))
         with self.reading() as connection:
-            return checked_runs(name, [dict(r) for r in connection.execute(statement).mappings()])
+            found = connection.execute(statement)
+            names, rows = list(found.keys()), found.all()
+        return checked_runs(name, [dict(zip(names, row, strict=True)) for row in rows])
+
+    def has_steps(self, name: str) -> bool:
+        """Return whether any run of an experiment has committed a step."""
+        begun = select(RUNS.c.id).join(EXPERIMENT_RUNS, EXPERIMENT_RUNS.c.run == RUNS.c.id)
+        begun = begun.where(EXPERIMENT_RUNS.c.experiment == name, RUNS.c.steps > 0)
+        with self.reading() as connection:
+            return connection.execute(begun.limit(1)).first() is not None
 
     def row_counts(self, runs: Sequence[int]) -> dict[int, int]:
-        """Return how many entries and blocks the ledger has of each run."""
+        """Return how many entries and blocks the ledger has of each run. Each value is an entry."""
         counts: dict[int, int] = dict.fromkeys(runs, 0)
         with self.reading() as connection:
             for table in row_tables():
+                n_rows = func.sum(SERIES.c.n_values) if table is SERIES else func.count()
+                grouped = select(table.c.run, n_rows).group_by(table.c.run)
                 for part in in_parts(runs):
-                    grouped = select(table.c.run, func.count()).group_by(table.c.run)
-                    for run, count in connection.execute(grouped.where(table.c.run.in_(part))):
-                        counts[run] += count
+                    wanted = grouped.where(among(table.c.run, part))
+                    for run, count in connection.execute(wanted).all():
+                        counts[run] += int(count)
         return counts
 
     def count_checkpoints(self, name: str) -> int:
@@ -226,13 +251,14 @@ class ExperimentTables(Database):
     def quarantine(self, name: str, reasons: Mapping[str, str]) -> None:
         """Quarantine runs of an experiment, given by run key with the reason; release its other runs."""
         mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == name)
-        passed = (
-            RUNS.c.id.in_(mine)
-            & (RUNS.c.state == State.QUARANTINED)
-            & RUNS.c.run_key.not_in(list(reasons))
-        )
-        self.execute(update(RUNS).where(passed).values(state=State.FINISHED, error=None))
+        held = RUNS.c.id.in_(mine) & (RUNS.c.state == State.QUARANTINED)
         values = [{"key": key, "reason": reason} for key, reason in sorted(reasons.items())]
         statement = "UPDATE run SET state = 'quarantined', error = :reason WHERE run_key = :key"
-        if values:
-            self.execute(text(statement), values)
+
+        def replace_all(connection: Connection) -> None:
+            """Release all first: a list of the exceptions could exceed the database's limit."""
+            connection.execute(update(RUNS).where(held).values(state=State.FINISHED, error=None))
+            if values:
+                connection.execute(text(statement), values)
+
+        self.write(replace_all)

@@ -23,7 +23,7 @@ DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:
     """Return False if the experiment failed before its first step, so its name can be reused."""
-    return existing.state != State.FAILED or any(run.steps for run in ledger.runs_of(existing.name))
+    return existing.state != State.FAILED or ledger.has_steps(existing.name)
 
 
 def why_start_over(

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from typing import Annotated, Any
 
+import msgspec
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
 from quorumlab.sim_core.compat.keys import upgrade_settings
@@ -193,6 +194,10 @@ def label_of(experiment: Experiment, row: RunRow) -> str:
 
 def read_json(text: Any) -> Any:
     """Parse a JSON column. Invalid JSON is returned unchanged, so that row validation reports it."""
+    try:
+        return msgspec.json.decode(text)
+    except (ValueError, TypeError, RecursionError):
+        pass  # Python's slower parser also takes NaN, and halves of characters
     try:
         return json.loads(text)
     except (ValueError, TypeError, RecursionError):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
-from itertools import chain
+from itertools import chain, islice
 from struct import Struct
 from struct import error as StructError  # noqa: N812 - an exception
 from typing import TYPE_CHECKING, Any
@@ -13,9 +13,9 @@ import numpy as np
 from sqlalchemy import Connection, Table, literal, select, tuple_
 
 from quorumlab.sim_core.ledger.experiments import in_parts
+from quorumlab.sim_core.ledger.series import value_rows
 from quorumlab.sim_core.ledger.tables import row_tables
-from quorumlab.sim_core.runs.series import hashed_name
-from quorumlab.sim_core.simulation import Entries, EntryKind
+from quorumlab.sim_core.simulation import STEP_METRIC, Entries, EntryKind
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -38,8 +38,6 @@ def entry_rows(run: int, entries: Entries) -> Iterator[tuple[Any, ...]]:
             columns.append(np.ascontiguousarray(values).view(f"V{n_bytes}").reshape(-1).tolist())
         elif values.dtype.kind == "f":
             columns.append([None if v != v else v for v in values.tolist()])
-        elif values.dtype.kind == "S":
-            columns.append([v.decode() for v in values.tolist()])
         else:
             columns.append(values.tolist())
     return zip(*columns, strict=True)
@@ -103,22 +101,14 @@ def _packer(kind: EntryKind, sizes: tuple[int, ...]) -> Callable[[Row], bytes]:
     lengths = {(types[k], size // fields[k].base.itemsize) for k, size in arrays.items()}
     if len(lengths) > len({name for name, _ in lengths}):
         raise ValueError("arrays of the same type have different lengths")
-    codes = [
-        f"{arrays[k]}s" if k in arrays else CODES.get(f.str[1:], f"{f.itemsize}s")
-        for k, f in enumerate(fields)
-    ]
-    texts = [k for k, f in enumerate(fields) if f.kind == "S"]
+    codes = [f"{arrays[k]}s" if k in arrays else CODES[f.str[1:]] for k, f in enumerate(fields)]
     pack_values = Struct("<" + "".join(codes)).pack
 
     def pack(row: Row) -> bytes:
         for k, size in arrays.items():  # `struct` would silently pad a short array
             if not isinstance(row[k], bytes) or len(row[k]) != size:
                 raise ValueError(f"{names[k]} does not have a length of {size} bytes")
-        values = row
-        if texts or None in row:
-            values = [NAN if value is None else value for value in row]
-            for k in texts:
-                values[k] = hashed_name(str(values[k]))
+        values = [NAN if value is None else value for value in row] if None in row else row
         try:
             return pack_values(*values)
         except (StructError, OverflowError) as error:
@@ -135,6 +125,10 @@ def stream_entries(ledger: LedgerReader, run: int, kind: str) -> Iterator[list[t
 
     Uses keyset pagination, so no transaction stays open and newly committed rows are included.
     """
+    if kind == STEP_METRIC.name:
+        values = value_rows(ledger, run)
+        yield from iter(lambda: list(islice(values, ROWS_AT_ONCE)), [])
+        return
     table = next(table for table in row_tables() if table.name == kind)
     keys = [column for column in table.primary_key if column.name != "run"]
     statement = select(table).where(table.c.run == run).order_by(*keys).limit(ROWS_AT_ONCE)

@@ -10,61 +10,110 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from sqlalchemy import Connection, select
+from sqlalchemy import select
 
 from quorumlab.sim_core.ledger.experiments import in_parts
-from quorumlab.sim_core.ledger.rows import insert_rows
-from quorumlab.sim_core.ledger.tables import RUNS, entry_table
-from quorumlab.sim_core.ledger.transactions import Database
-from quorumlab.sim_core.runs.series import Series
+from quorumlab.sim_core.ledger.row_checks import damaged
+from quorumlab.sim_core.ledger.tables import RUNS, SERIES
+from quorumlab.sim_core.run_row import MAX_STEPS
+from quorumlab.sim_core.runs.series import Series, count_values, decode_values, encode_values
+from quorumlab.sim_core.runs.series_chain import Span
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.simulation import STEP_METRIC
+from quorumlab.sim_core.simulation import LedgerReader
 
-TABLE = entry_table(STEP_METRIC)
 RUNS_AT_ONCE = 50
 
 
-def insert_series(connection: Connection, segments: Iterable[tuple[int, Segment, int]]) -> None:
-    """Write the series of segments, each given with its run and the first step that is new."""
-    rows = [
-        (run, step, name, None if math.isnan(value) else value)
-        for run, segment, first_new in segments
-        if first_new < segment.next_step
-        for name, values in segment.series.items()
-        for step, value in enumerate(values[first_new - segment.first_step :].tolist(), first_new)
-    ]
-    rows.sort(key=itemgetter(0, 1))  # in the order of the primary key, pages fill up
-    insert_rows(connection, TABLE, rows)
+def series_rows(run: int, segment: Segment, first_new: int) -> Iterator[tuple[Any, ...]]:
+    """Yield the rows of a segment's series, from the first step that the ledger lacks."""
+    if first_new < segment.next_step:
+        n_known = first_new - segment.first_step
+        for name, text in segment.series.items():
+            new = encode_values(decode_values(text)[n_known:]) if n_known else text
+            yield run, first_new, name, count_values(new), new
+
+
+def spans_of(rows: Iterable[Sequence[Any]]) -> list[Span]:
+    """Return the spans in the rows of one run, which are in the order of their steps.
+
+    Raises:
+        ValueError: a row is not as `series_rows` writes it.
+    """
+    spans, ends = [], dict[str, int]()
+    for _, step, name, n_values, text in rows:
+        if not isinstance(name, str) or not isinstance(step, int):
+            raise ValueError(f"a row has the step {step!r:.40} and the name {name!r:.40}")
+        span = Span(step, name, decode_values(text))
+        if len(span.values) != n_values or not n_values:
+            raise ValueError(f"{name!r:.40} does not have {n_values!r:.40} values from step {step}")
+        if not ends.get(name, 0) <= step < MAX_STEPS:
+            raise ValueError(f"unexpected values of {name!r:.40} in step {step}")
+        ends[name] = step + n_values
+        spans.append(span)
+    return spans
+
+
+def _spans(run: int, rows: Iterable[Sequence[Any]]) -> list[Span]:
+    try:
+        return spans_of(rows)
+    except ValueError as error:
+        raise damaged(f"a series of run number {run}", "array_json", error) from error
 
 
 def read_series(
-    ledger: Database, horizons: Mapping[int, int], names: Collection[str] | None = None
+    ledger: LedgerReader, horizons: Mapping[int, int], names: Collection[str] | None = None
 ) -> Iterator[tuple[int, Series]]:
     """Yield the number and the series of each run that has any, a few runs in memory at a time.
 
     `horizons` has the steps to read of each run, and `names` limits the series. Those of a run
     of one step, such as the lists that a function returns, may be longer than the run.
+
+    Raises:
+        LedgerFailed: a row is damaged.
     """
     runs = list(horizons)
     for first in range(0, len(runs), RUNS_AT_ONCE):
         part = runs[first : first + RUNS_AT_ONCE]
-        wanted = select(TABLE).where(TABLE.c.run.in_(part)).order_by(TABLE.c.run)
+        wanted = select(SERIES, RUNS.c.steps).join(RUNS, RUNS.c.id == SERIES.c.run)
+        wanted = wanted.where(SERIES.c.run.in_(part)).order_by(SERIES.c.run, SERIES.c.step)
         if names is not None:
-            wanted = wanted.where(TABLE.c.name.in_(list(names)))
+            wanted = wanted.where(SERIES.c.name.in_(list(names)))
         with ledger.reading() as connection:
             rows = connection.execute(wanted).all()
-            single = select(RUNS.c.id).where(RUNS.c.id.in_(part), RUNS.c.steps == 1)
-            whole = set(connection.execute(single).scalars())
-        for run, own in groupby(rows, key=itemgetter(0)):
-            yield run, _arrays(own, None if run in whole else horizons[run])
+        for (run, steps), own in groupby(rows, key=itemgetter(0, 5)):
+            spans = _spans(run, (row[:5] for row in own))
+            yield run, _arrays(spans, None if steps == 1 else horizons[run])
 
 
-def _arrays(rows: Iterator[Sequence[Any]], horizon: int | None) -> Series:
-    found: dict[str, dict[int, float | None]] = {}
-    for _, step, name, value in rows:
-        if step >= 0 and (horizon is None or step < horizon):
-            found.setdefault(name, {})[step] = value
-    return {name: by_step([*found[name]], [*found[name].values()]) for name in sorted(found)}
+def _arrays(spans: Sequence[Span], horizon: int | None) -> Series:
+    found: dict[str, list[float]] = {}
+    for first, name, values in spans:
+        if horizon is None or first < horizon:
+            earlier = found.setdefault(name, [])
+            earlier += [math.nan] * (first - len(earlier))
+            earlier += values
+    return {name: np.array(found[name][:horizon]) for name in sorted(found)}
+
+
+def value_rows(ledger: LedgerReader, run: int) -> Iterator[tuple[int, int, str, float | None]]:
+    """Yield a run's rows of the view `step_metric` by step and name, exact in every digit.
+
+    Raises:
+        LedgerFailed: a row is damaged.
+    """
+    wanted = select(SERIES).where(SERIES.c.run == run).order_by(SERIES.c.step)
+    with ledger.reading() as connection:
+        spans = _spans(run, connection.execute(wanted).all())
+    present: list[Span] = []
+    beginning = {first: list(own) for first, own in groupby(spans, key=itemgetter(0))}
+    for step in range(max((span.end for span in spans), default=0)):
+        if step in beginning:
+            present = [span for span in present if span.end > step] + beginning[step]
+            present.sort(key=lambda span: span.name)
+        for first, name, values in present:
+            if step - first < len(values):
+                value = values[step - first]
+                yield run, step, name, None if math.isnan(value) else value
 
 
 def by_step(steps: Any, values: Any) -> NDArray[np.float64]:
@@ -78,11 +127,11 @@ def by_step(steps: Any, values: Any) -> NDArray[np.float64]:
     return array
 
 
-def series_names(ledger: Database, runs: Sequence[int]) -> list[str]:
+def series_names(ledger: LedgerReader, runs: Sequence[int]) -> list[str]:
     """Return the names of the series that any of the runs has."""
     names: set[str] = set()
     with ledger.reading() as connection:
         for part in in_parts(runs):
-            wanted = select(TABLE.c.name).where(TABLE.c.run.in_(part)).distinct()
+            wanted = select(SERIES.c.name).where(SERIES.c.run.in_(part)).distinct()
             names.update(connection.execute(wanted).scalars())
     return sorted(names)

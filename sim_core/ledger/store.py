@@ -14,15 +14,16 @@ from sqlalchemy import Connection, Engine, bindparam, delete, select, text, tupl
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost, QuorumlabError
 from quorumlab.sim_core.fault_points import fault_point
-from quorumlab.sim_core.ledger.experiments import ERASED, ExperimentTables, in_parts
+from quorumlab.sim_core.ledger.experiments import ERASED, ExperimentTables, among, in_parts
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.rows import insert_entries, insert_rows
-from quorumlab.sim_core.ledger.series import insert_series
+from quorumlab.sim_core.ledger.series import series_rows
 from quorumlab.sim_core.ledger.tables import (
     BLOCKS,
     CHECKPOINTS,
     EXPERIMENT_RUNS,
     RUNS,
+    SERIES,
     SUMMARIES,
     row_tables,
 )
@@ -59,6 +60,9 @@ class Claim:
     """Attempts alone since the last committed step, including this one."""
     was_abandoned: bool = False
     """Whether its last owner died while running it."""
+
+    def __hash__(self) -> int:
+        return self.run
 
 
 class Ledger(ExperimentTables):
@@ -144,9 +148,9 @@ class Ledger(ExperimentTables):
             connection.execute(own.values(state=State.RUNNING, error=None), changed)
             used, runs = set[int](), [claim.run for claim in claims]
             for part in in_parts(runs):
-                uses = update(EXPERIMENT_RUNS).where(EXPERIMENT_RUNS.c.run.in_(part))
+                uses = update(EXPERIMENT_RUNS).where(among(EXPERIMENT_RUNS.c.run, part))
                 withdrawn = uses.values(published=False).returning(EXPERIMENT_RUNS.c.run)
-                used |= set(connection.execute(withdrawn).scalars())
+                used |= set(connection.execute(withdrawn).scalars().all())
             if not used.issuperset(runs):
                 raise OwnershipLost("the experiment was deleted, so this command stops")
             return claims, old
@@ -283,7 +287,7 @@ class Ledger(ExperimentTables):
             for claim, segment, _ in written
         ]
         progress = [
-            {**row, "state": State.FINISHED if s.is_last else State.RUNNING, **asdict(s.resources)}
+            {**row, "state": State.FINISHED if s.is_last else State.RUNNING, **vars(s.resources)}
             for row, (_, s, _) in zip(summaries, written, strict=True)
         ]
         connection.execute(ADVANCE_RUN, progress)
@@ -337,9 +341,9 @@ def _locked(connection: Connection, keys: Sequence[str]) -> dict[str, dict[str, 
     columns = ("id", "run_key", "epoch", "tries", "state", "steps", "detail", "claimed_at")
     statement = select(*(RUNS.c[name] for name in columns)).order_by(RUNS.c.id).with_for_update()
     return {
-        row["run_key"]: dict(row)
+        row[1]: dict(zip(columns, row, strict=True))
         for part in in_parts(keys)
-        for row in connection.execute(statement.where(RUNS.c.run_key.in_(part))).mappings()
+        for row in connection.execute(statement.where(RUNS.c.run_key.in_(part))).all()
     }
 
 
@@ -348,7 +352,7 @@ def _stored(connection: Connection, runs: Sequence[int]) -> dict[int, list[tuple
     table, found = CHECKPOINTS.c, defaultdict[int, list[tuple[int, Stored]]](list)
     columns = (table.run, table.step, table.name, table.first_byte, table.n_bytes, table.sha256)
     for part in in_parts(runs):
-        rows = select(*columns).where(table.run.in_(part)).order_by(table.step.desc())
+        rows = select(*columns).where(among(table.run, part)).order_by(table.step.desc())
         for run, step, *place in connection.execute(rows):
             found[run].append((step, Stored(*place)))
     return found
@@ -358,7 +362,7 @@ def _summarised(connection: Connection, runs: Sequence[int]) -> set[tuple[int, i
     """Return the runs and horizons that have a result."""
     found = set[tuple[int, int]]()
     for part in in_parts(runs):
-        rows = select(SUMMARIES.c.run, SUMMARIES.c.horizon).where(SUMMARIES.c.run.in_(part))
+        rows = select(SUMMARIES.c.run, SUMMARIES.c.horizon).where(among(SUMMARIES.c.run, part))
         found |= {(run, horizon) for run, horizon in connection.execute(rows)}
     return found
 
@@ -400,14 +404,15 @@ def _without_rows(connection: Connection, names: set[str]) -> list[str]:
 
 def _add_rows(connection: Connection, written: Sequence[tuple[Claim, Segment, int]]) -> None:
     """Write the rows of steps from the first new one on, all runs' rows of a table at once."""
-    for table in row_tables()[1:]:
+    for table in row_tables():
         parts = [
             (claim.run, rows[rows["step"] >= first_new])
             for claim, segment, first_new in written
             if (rows := segment.rows.get(table.name)) is not None
         ]
         insert_entries(connection, table, parts)
-    insert_series(connection, ((claim.run, segment, new) for claim, segment, new in written))
+    series = [row for claim, s, new in written for row in series_rows(claim.run, s, new)]
+    insert_rows(connection, SERIES, series)
     blocks = [
         (claim.run, *block)
         for claim, segment, first_new in written

@@ -19,12 +19,13 @@ from sqlalchemy import (
     String,
     Table,
     inspect,
+    text,
 )
 from sqlalchemy.schema import CreateIndex, CreateTable
 from sqlmodel import Field, SQLModel
 
 from quorumlab.sim_core.model_registry import entry_kinds
-from quorumlab.sim_core.simulation import EntryKind
+from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind
 
 
 class Experiment(SQLModel, table=True):
@@ -153,13 +154,37 @@ BLOCKS = _table_of_steps(
     Column("step", BigInteger, primary_key=True, autoincrement=False),
     *(Column(name, LargeBinary, nullable=False) for name in ("previous", "hash", "digests")),
 )
-"""One hash chain block per step, with the digests of all entry kinds."""
+"""Blocks of the hash chains, with the digests of all entry kinds."""
+SERIES = Table(
+    "series",
+    SQLModel.metadata,
+    Column("run", BigInteger, primary_key=True, autoincrement=False),
+    Column("step", BigInteger, primary_key=True, autoincrement=False),
+    Column("name", String, primary_key=True),
+    Column("n_values", BigInteger, nullable=False),
+    Column("array_json", String, nullable=False),
+)
+"""The values of a metric from a step on. Its rows are too long for a table WITHOUT ROWID."""
+STEP_METRIC_VIEW = {
+    "sqlite": """
+        CREATE VIEW step_metric AS
+        SELECT s.run, s.step + v.key AS step, s.name, CASE v.atom
+            WHEN 'Infinity' THEN 9e999 WHEN '-Infinity' THEN -9e999 ELSE CAST(v.atom AS REAL) END AS value
+        FROM series AS s, json_each(s.array_json) AS v""",
+    "postgresql": """
+        CREATE VIEW step_metric AS
+        SELECT s.run, s.step + v.place - 1 AS step, s.name, CAST(v.value AS float8) AS value
+        FROM series AS s, json_array_elements_text(CAST(s.array_json AS json))
+            WITH ORDINALITY AS v (value, place)""",
+}
+"""Shows `series` to SQL clients with one row per value, by dialect."""
 
 
 @cache
 def row_tables() -> tuple[Table, ...]:
-    """Return all tables with rows of a run's steps: blocks, and the entries of built-in models."""
-    return (BLOCKS, *map(entry_table, entry_kinds()))
+    """Return all tables with rows of a run's steps: blocks, series, and the network's entries."""
+    kinds = [kind for kind in entry_kinds() if kind is not STEP_METRIC]
+    return (BLOCKS, SERIES, *map(entry_table, kinds))
 
 
 def all_tables() -> tuple[Table, ...]:
@@ -167,12 +192,12 @@ def all_tables() -> tuple[Table, ...]:
     return (EXPERIMENTS, RUNS, EXPERIMENT_RUNS, SUMMARIES, CHECKPOINTS, *row_tables())
 
 
-HEAD = 8
+HEAD = 9
 """Schema version. A change of the tables needs a new one, and a revision in `migrations`."""
 
 
 def missing_parts(connection: Connection) -> dict[str, str]:
-    """Return the CREATE statement of each missing table and index, by name."""
+    """Return the CREATE statement of each missing table, index and view, by name."""
     inspector = inspect(connection)
     present = set(inspector.get_table_names())
     missing: dict[str, Any] = {
@@ -183,6 +208,8 @@ def missing_parts(connection: Connection) -> dict[str, str]:
             {i["name"] for i in inspector.get_indexes(table.name)} if table.name in present else ()
         )
         missing |= {str(i.name): CreateIndex(i) for i in table.indexes if i.name not in names}
+    if STEP_METRIC.name not in inspector.get_view_names():
+        missing[STEP_METRIC.name] = text(STEP_METRIC_VIEW[connection.dialect.name])
     return {
         name: " ".join(str(statement.compile(dialect=connection.dialect)).split())
         for name, statement in missing.items()

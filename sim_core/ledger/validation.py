@@ -5,10 +5,12 @@
 
 from __future__ import annotations
 
+import hashlib
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from functools import cache, partial
+from operator import attrgetter
 from pathlib import Path
 from typing import Any
 
@@ -19,7 +21,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import in_batches, verify_runs
 from quorumlab.sim_core.simulation import Model
 
-FINGERPRINTED = (
+FINGERPRINTED = attrgetter(
     "run_key",
     "config",
     "seed",
@@ -160,10 +162,7 @@ def changed_runs(
     A run is unchanged if its fingerprint equals the stored one and its hash chain verifies. The
     chain check is skipped for runs whose fingerprint is in `known`.
     """
-    fingerprints = {
-        run.id: content_hash([code_of_rules(model_of(run)), *(run[c] for c in FINGERPRINTED)])
-        for run in runs
-    }
+    fingerprints = {run.id: _fingerprint(run) for run in runs}
     verified = known or {}
     unchanged = [run for run in runs if run.validated == fingerprints[run.id]]
     broken = verify_runs(ledger, [r for r in unchanged if verified.get(r.id) != r.validated])
@@ -172,6 +171,11 @@ def changed_runs(
         for run in runs
         if run.validated != fingerprints[run.id] or run.id in broken
     }
+
+
+def _fingerprint(run: Run) -> str:
+    content = code_of_rules(model_of(run)), FINGERPRINTED(run)
+    return hashlib.sha256(repr(content).encode()).hexdigest()
 
 
 @cache

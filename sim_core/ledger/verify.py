@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass
-from itertools import groupby
-from operator import itemgetter
+from itertools import chain, groupby
+from operator import attrgetter, itemgetter
 from typing import Any
 
 from sqlalchemy import select
@@ -14,20 +15,23 @@ from sqlalchemy import select
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.expectations import Run
+from quorumlab.sim_core.ledger.experiments import among
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.rows import Row, pack_records
+from quorumlab.sim_core.ledger.series import spans_of
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES, row_tables
+from quorumlab.sim_core.ledger.tables import BLOCKS, RUNS, SERIES, SUMMARIES, row_tables
 from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_hash
+from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY, series_digests
 from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind, Model
 
 Columns = Mapping[str, Any]
 """A row of the table `run`, unchecked."""
-MAX_RUNS, MAX_STEPS = 200, 10_000
-"""Maximum runs and total steps per read transaction."""
-ROWS_AT_ONCE = 1_000
-"""`yield_per` of large reads: without it, PostgreSQL's client holds all rows in memory."""
+MAX_RUNS, MAX_BLOCKS = 5_000, 25_000
+"""Maximum runs and stored blocks per read transaction."""
+ROWS_AT_ONCE, SERIES_AT_ONCE = 1_000, 100
+"""Rows in memory while a table is streamed."""
 
 
 @dataclass(frozen=True)
@@ -59,37 +63,62 @@ def verify_runs(ledger: Ledger, runs: Iterable[Run]) -> dict[int, Break]:
     return found
 
 
+def runs_at_once(model: Model, steps: int) -> int:
+    """Return how many runs of a length can be read within seconds."""
+    n_blocks = steps // BLOCK_EVERY if model.has_series else steps
+    return max(1, min(MAX_RUNS, MAX_BLOCKS // max(1, n_blocks)))
+
+
 def in_batches(runs: Iterable[Run]) -> Iterator[list[Run]]:
-    """Yield runs in id order, in batches small enough to read within seconds."""
+    """Yield runs in id order, in batches that `runs_at_once` allows."""
     batch: list[Run] = []
-    n_steps = 0
-    for run in sorted(runs, key=itemgetter("id")):
-        if batch and (len(batch) == MAX_RUNS or n_steps + run["steps"] > MAX_STEPS):
+    most = MAX_RUNS
+    for run in sorted(runs, key=attrgetter("id")):
+        own = runs_at_once(model_of(run), run.steps)
+        if len(batch) >= min(most, own):
             yield batch
-            batch, n_steps = [], 0
+            batch, most = [], MAX_RUNS
         batch.append(run)
-        n_steps += run["steps"]
+        most = min(most, own)
     if batch:
         yield batch
 
 
 def _verify(ledger: Ledger, run_ids: Sequence[int]) -> dict[int, Break]:
     """Return the first break of each run, reading all tables in one transaction."""
-    heads = select(SUMMARIES.c.run, SUMMARIES.c.horizon, SUMMARIES.c.head)
+    summaries = select(SUMMARIES.c.run, SUMMARIES.c.horizon, SUMMARIES.c.head)
+    names = (
+        "id",
+        "run_key",
+        "config",
+        "seed",
+        "replicate",
+        "model_version",
+        "detail",
+        "steps",
+        "head",
+    )
+    wanted = select(*(RUNS.c[name] for name in names)).where(among(RUNS.c.id, run_ids))
     with ledger.reading() as connection, ExitStack() as stack:
-        rows = connection.execute(select(RUNS).where(RUNS.c.id.in_(run_ids)).order_by(RUNS.c.id))
-        runs = [dict(row) for row in rows.mappings()]
-        summaries = {
-            (run, horizon): head
-            for run, horizon, head in connection.execute(heads.where(SUMMARIES.c.run.in_(run_ids)))
-        }
-        steps = {}
+        rows = connection.execute(wanted.order_by(RUNS.c.id)).all()
+        heads = defaultdict[int, dict[int, str]](dict)
+        for run, horizon, head in connection.execute(
+            summaries.where(among(SUMMARIES.c.run, run_ids))
+        ).all():
+            heads[run][horizon] = head
+        cursors = {}
         for table in row_tables():
-            ordered = select(table).where(table.c.run.in_(run_ids)).order_by(*table.primary_key)
-            found = connection.execute(ordered.execution_options(yield_per=ROWS_AT_ONCE))
-            steps[table.name] = _Steps(stack.enter_context(found))
-        breaks = {run["id"]: next(_breaks(run, steps, summaries), None) for run in runs}
-        return {run["id"]: Break(run["run_key"], *f) for run in runs if (f := breaks[run["id"]])}
+            ordered = select(table).where(among(table.c.run, run_ids)).order_by(*table.primary_key)
+            found = connection.execute(ordered.execution_options(stream_results=True))
+            size = SERIES_AT_ONCE if table is SERIES else ROWS_AT_ONCE
+            cursors[table.name] = _Steps(
+                chain.from_iterable(stack.enter_context(found).partitions(size))
+            )
+        breaks = {}
+        for columns in (dict(zip(names, row, strict=True)) for row in rows):
+            if first := next(_breaks(columns, cursors, heads[columns["id"]]), None):
+                breaks[columns["id"]] = Break(columns["run_key"], *first)
+        return breaks
 
 
 class _Steps:
@@ -99,12 +128,25 @@ class _Steps:
         self._groups = groupby(rows, key=itemgetter(0, 1))
         self._next = next(self._groups, None)
 
+    @property
+    def has_rows(self) -> bool:
+        """Whether any are left."""
+        return self._next is not None
+
     def take(self, run: int, step: int) -> list[Row]:
         """Return the rows of a step without their first column."""
         if self._next is None or self._next[0] != (run, step):
             return []
         rows = [row[1:] for row in self._next[1]]
         self._next = next(self._groups, None)
+        return rows
+
+    def take_all(self, run: int) -> list[Row]:
+        """Return the remaining rows of a run."""
+        rows: list[Row] = []
+        while self._next is not None and self._next[0][0] == run:
+            rows += self._next[1]
+            self._next = next(self._groups, None)
         return rows
 
     def stray(self, run: int) -> Any:
@@ -118,60 +160,55 @@ Mismatches = Iterator[tuple[int, str, str]]
 """Step, entry and message of each break. Callers must consume only the first."""
 
 
-def _breaks(
-    run: Columns, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
-) -> Mismatches:
-    """Yield the breaks in a run."""
+def _breaks(run: Columns, steps: Mapping[str, _Steps], heads: Mapping[int, str]) -> Mismatches:
+    """Yield the breaks in a run. `heads` has those of its summaries, by horizon."""
     if run["detail"] not in DETAILS:
         yield 0, "run", f"unknown detail {shown(run['detail'])}"
     identity = {name: run[name] for name in ("config", "seed", "replicate")}
     if content_hash(identity | {"model": run["model_version"]}) != run["run_key"]:
         yield 0, "run", "configuration, seed, replicate and model do not match the run's key"
     yield from _strays(run, steps, before=0)
-    yield from _chain(run, steps, summaries)
+    model = model_of(run).as_of(run["model_version"])
+    yield from (_series_chain if model.has_series else _chain)(model, run, steps, heads)
     yield from _strays(run, steps)
 
 
 def _strays(run: Columns, steps: Mapping[str, _Steps], before: int | None = None) -> Mismatches:
     """Yield a break for leftover rows outside the run's steps or stored entry kinds."""
     for name, rows in steps.items():
-        step = rows.stray(run["id"])
-        if not isinstance(step, int | None):
+        if not rows.has_rows or (step := rows.stray(run["id"])) is None:
+            continue
+        if not isinstance(step, int):
             yield 0, name, f"{name} rows of step {step!r:.40}"
-        elif step is not None and (before is None or step < before):
+        elif before is None or step < before:
             yield step, name, f"unexpected {name} rows of step {step}"
 
 
 def _chain(
-    run: Columns, steps: Mapping[str, _Steps], summaries: Mapping[tuple[int, int], str]
+    model: Model, run: Columns, steps: Mapping[str, _Steps], heads: Mapping[int, str]
 ) -> Mismatches:
     """Yield a break for each digest or hash that differs from its recomputed value."""
-    model = model_of(run).as_of(run["model_version"])
-    wanted = model.kept(run["detail"])
+    wanted, number = model.kept(run["detail"]), run["id"]
     kept = [
-        (index, kind, model.digest(kind.name, 0, b""))
+        (HASH_BYTES * index, kind, steps[kind.name].take, model.digest(kind.name, 0, b""))
         for index, kind in enumerate(model.entries)
         if kind.name in wanted
     ]
-    previous = first_hash(run["run_key"])
+    previous, sizes = (
+        first_hash(run["run_key"]),
+        [HASH_BYTES] * 2 + [HASH_BYTES * len(model.entries)],
+    )
     for step in range(run["steps"]):
-        block = steps["block"].take(run["id"], step)
+        block = steps[BLOCKS.name].take(number, step)
         if not block:
             yield step, "block", f"block {step} is missing"
         _, stored_previous, stored_hash, digests = block[0]
-        hashes = stored_previous, stored_hash
-        is_complete = isinstance(digests, bytes) and len(digests) == HASH_BYTES * len(model.entries)
-        if not is_complete or not all(
-            isinstance(h, bytes) and len(h) == HASH_BYTES for h in hashes
-        ):
+        if [isinstance(part, bytes) and len(part) for part in block[0][1:]] != sizes:
             yield step, "block", f"block {step} contains an invalid hash"
-            return
-        for index, kind, empty_digest in kept:
-            cursor = steps[kind.name]
-            is_series = kind is STEP_METRIC
-            rows = _series_rows(cursor, run, step) if is_series else cursor.take(run["id"], step)
+        for start, kind, take, empty_digest in kept:
+            rows = take(number, step)
             found = _digest(model, kind, rows) if rows else empty_digest
-            if found != digests[HASH_BYTES * index : HASH_BYTES * (index + 1)]:
+            if found != digests[start : start + HASH_BYTES]:
                 reason = found if isinstance(found, str) else "rows do not match the digest"
                 yield step, kind.name, f"{kind.name} entries of step {step}: {reason}"
         if stored_previous != previous:
@@ -179,18 +216,48 @@ def _chain(
         previous = block_hash(previous, step, digests)
         if stored_hash != previous:
             yield step, "block", f"the hash of block {step} does not match its content"
-        if summaries.get((run["id"], step + 1), previous.hex()) != previous.hex():
+        if step + 1 in heads and heads[step + 1] != previous.hex():
             yield step, "head", f"the summary at step {step + 1} has a different head"
     if run["head"] is not None and run["head"] != previous.hex():
         yield run["steps"] - 1, "head", "the stored head is not the hash of the last block"
 
 
-def _series_rows(cursor: _Steps, run: Columns, step: int) -> list[Row]:
-    """Return the values that a step's digest covers, sorted without the database's collation."""
-    rows = cursor.take(run["id"], step)
-    while run["steps"] == 1 and isinstance(later := cursor.stray(run["id"]), int):
-        rows += cursor.take(run["id"], later)
-    return sorted(rows, key=lambda row: (row[0], str(row[1])))
+def _series_chain(
+    model: Model, run: Columns, steps: Mapping[str, _Steps], heads: Mapping[int, str]
+) -> Mismatches:
+    """Recompute every block from a run's series, and yield a break where a stored hash differs.
+
+    Runs of earlier releases have the blocks of all steps.
+    """
+    kind, n_steps = STEP_METRIC.name, run["steps"]
+    try:
+        spans = spans_of(steps[SERIES.name].take_all(run["id"]))
+    except ValueError as error:
+        yield 0, kind, f"{kind} entries: {error}"
+        return
+    if n_steps != 1 and (beyond := [span for span in spans if span.end > n_steps]):
+        step = max(n_steps, beyond[0].first)
+        yield step, kind, f"unexpected {kind} rows of step {step}"
+    head, first = first_hash(run["run_key"]), 0
+    blocks = steps[BLOCKS.name]
+    next_block = blocks.stray(run["id"])
+
+    def unlike(what: str) -> tuple[int, str, str]:
+        place = f"step {step}" if first >= step else f"steps {first} to {step}"
+        return min(first, step), kind, f"{kind} entries of {place} do not match {what}"
+
+    for step, digest in enumerate(series_digests(model, spans, 0, n_steps)):
+        previous, head = head, block_hash(head, step, digest)
+        if step == next_block:
+            if blocks.take(run["id"], step) != [(step, previous, head, digest)]:
+                yield unlike(f"block {step}")
+            first, next_block = step + 1, blocks.stray(run["id"])
+        elif step % BLOCK_EVERY == 0:
+            yield step, "block", f"block {step} is missing"
+        if step + 1 in heads and heads[step + 1] != head.hex():
+            yield unlike("the head of the summary")
+    if n_steps and run["head"] != head.hex():
+        yield unlike("the stored head")
 
 
 def _digest(model: Model, kind: EntryKind, rows: Sequence[Row]) -> bytes | str:

@@ -10,10 +10,10 @@ from dataclasses import dataclass
 from quorumlab.sim_core.ledger.store import Claim, Ledger
 from quorumlab.sim_core.runs.simulate import Segment
 
-MAX_SEGMENTS = 64
+MAX_SEGMENTS = 500
 """Most segments in the queue, and so in one transaction."""
-MAX_BYTES = 256 * 1024 * 1024
-"""Most bytes of checkpoints in the queue; a single one may be larger."""
+MAX_BYTES = 64 * 1024 * 1024
+"""Most bytes of segments in the queue; a single one may be larger."""
 FLUSH_SECONDS = 0.2
 """Time to collect segments. A transaction per segment would take longer than its steps."""
 
@@ -57,7 +57,7 @@ class LedgerWriter:
         self.last_seconds = 0.0
         self.counts = QueueCounts()
         self._pending: list[tuple[Claim, Segment, Future[None]]] = []
-        self._n_waiting_producers = 0
+        self._n_waiting_producers = self._n_bytes = 0
         self._is_urgent = self._is_closed = False
         self._changed = threading.Condition()
         self._thread = threading.Thread(target=self._write, name="ledger-writer", daemon=True)
@@ -82,19 +82,22 @@ class LedgerWriter:
         Raises:
             RuntimeError: the writer has ended, perhaps since this call began to wait.
         """
-        written = Future[None]()
+        written: Future[None] = Future()
+        n_bytes = segment.n_bytes
         with self._changed:
-            if not self._has_room(segment):
+            if not self._has_room(n_bytes):
                 self.counts.waited += 1
                 self._n_waiting_producers += 1
                 self._changed.notify_all()
-                self._changed.wait_for(lambda: self._is_closed or self._has_room(segment))
+                self._changed.wait_for(lambda: self._is_closed or self._has_room(n_bytes))
                 self._n_waiting_producers -= 1
             if self._is_closed:
                 raise RuntimeError("the writer of the ledger has ended")
             self._pending.append((claim, segment, written))
             self.counts.deepest = max(self.counts.deepest, len(self._pending))
-            self._changed.notify_all()
+            self._n_bytes += n_bytes
+            if len(self._pending) == 1 or self._is_due():
+                self._changed.notify_all()
         return written
 
     def flush(self) -> None:
@@ -103,10 +106,8 @@ class LedgerWriter:
             self._is_urgent = bool(self._pending)
             self._changed.notify_all()
 
-    def _has_room(self, more: Segment) -> bool:
-        segments = (more, *(segment for _, segment, _ in self._pending))
-        n_bytes = sum(len(segment.checkpoint or b"") for segment in segments)
-        fits = len(self._pending) < self._max_segments and n_bytes <= MAX_BYTES
+    def _has_room(self, n_bytes: int) -> bool:
+        fits = len(self._pending) < self._max_segments and self._n_bytes + n_bytes <= MAX_BYTES
         return fits or not self._pending
 
     def _is_due(self) -> bool:
@@ -123,6 +124,7 @@ class LedgerWriter:
                 pause = began + self._flush_seconds - time.monotonic()
                 self._changed.wait_for(self._is_due, max(0.0, pause))
                 pending, self._pending, self._is_urgent = self._pending, [], False
+                self._n_bytes = 0
                 self._changed.notify_all()
             if not pending:
                 return

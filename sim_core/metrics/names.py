@@ -28,7 +28,8 @@ def stored_name(metric: str) -> str:
     >>> stored_name("sheep"), stored_name("state"), stored_name("metrics.state")
     ('sheep', 'metrics.state', 'metrics.metrics.state')
     """
-    return PREFIX + metric if PREFIXES.sub("", metric) in RESERVED else metric
+    own = PREFIXES.sub("", metric) if metric.startswith(PREFIX) else metric
+    return PREFIX + metric if own in RESERVED else metric
 
 
 def under_own_names(stored: Mapping[str, Value], taken: Container[str]) -> dict[str, Value]:

@@ -16,15 +16,17 @@ from typing import Any
 
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError
 from quorumlab.sim_core.runs.checkpoints import next_step, rebind_to_run
-from quorumlab.sim_core.runs.hash_chain import chain_blocks, first_hash
+from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
+from quorumlab.sim_core.runs.series import decode_values
+from quorumlab.sim_core.runs.series_chain import Span, series_blocks
 from quorumlab.sim_core.runs.simulate import (
     Resources,
     RunSpec,
     Segment,
-    peak_rss_mb,
     simulate_replicates,
 )
-from quorumlab.sim_core.simulation import RemoteObject
+from quorumlab.sim_core.simulation import Model, RemoteObject
+from quorumlab.sim_core.system import peak_rss_mb
 
 
 @dataclass(frozen=True)
@@ -108,9 +110,12 @@ def _batches(jobs: Sequence[Job]) -> list[list[Job]]:
     """Return jobs in groups that can advance together: replicates of one configuration at the same step."""
     batches: list[tuple[RunSpec, int, list[Job]]] = []
     for spec, checkpoint in jobs:
+        max_size = spec.model.together(spec.config) if spec.partitions == 1 else 1
+        if max_size == 1:
+            batches.append((spec, 0, [(spec, checkpoint)]))
+            continue
         template = replace(spec, run_key="", replicate=0)
         step = 0 if checkpoint is None else next_step(checkpoint)
-        max_size = spec.model.together(spec.config) if spec.partitions == 1 else 1
         for other, batch_step, batch in batches:
             if len(batch) < max_size and step == batch_step and template == other:
                 batch.append((spec, checkpoint))
@@ -175,8 +180,7 @@ class SharedSteps:
             return
         kept = self._kept[key]
         if not kept or kept[0].run_key == key:
-            arrays = (*segment.rows.values(), *segment.series.values())
-            self._budget -= len(segment.checkpoint) + sum(array.nbytes for array in arrays)
+            self._budget -= segment.n_bytes
             if self._budget >= 0:
                 kept.append(segment)
 
@@ -186,9 +190,7 @@ class SharedSteps:
         for segment in self._kept[spec.run_key]:
             if segment.next_step > last or segment.next_step == spec.steps:
                 return
-            digests = [block.digests for block in segment.blocks]
-            blocks = chain_blocks(head, segment.first_step, digests)
-            head = blocks[-1].hash
+            blocks, head = _rehashed(segment, spec.model, head)
             assert segment.checkpoint is not None
             yield replace(
                 segment,
@@ -200,3 +202,13 @@ class SharedSteps:
                 resources=Resources(0.0, 0.0, peak_rss_mb()),
                 shared=True,
             )
+
+
+def _rehashed(segment: Segment, model: Model, head: bytes) -> tuple[tuple[Block, ...], bytes]:
+    """Return the blocks and the head that a segment has after another head."""
+    first = segment.first_step
+    if model.has_series:
+        spans = [Span(first, name, decode_values(text)) for name, text in segment.series.items()]
+        return series_blocks(model, head, spans, first, segment.next_step)
+    blocks = chain_blocks(head, first, [block.digests for block in segment.blocks])
+    return blocks, blocks[-1].hash

@@ -1,24 +1,27 @@
-"""What a model reports, in the form in which every database returns it unchanged, and its digests."""
+"""What a model reports, in the form in which every database returns it unchanged."""
 
 from __future__ import annotations
 
-import hashlib
 import math
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import Any, Literal
 
+import msgspec
 import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.run_row import INFINITE
-from quorumlab.sim_core.simulation import STEP_METRIC, Metrics, Model, Progress
+from quorumlab.sim_core.simulation import Metrics, Progress
 
 Series = dict[str, NDArray[np.float64]]
 """The values `[n_steps]` of each metric of a run, with NaN where it has none."""
 MAX_NAME_BYTES = 2_000
 """PostgreSQL cannot index longer names."""
+WORDS: dict[float, str] = {math.inf: "Infinity", -math.inf: "-Infinity"}
+"""JSON has no infinite numbers."""
+_DECODER = msgspec.json.Decoder(list[float | Literal["Infinity", "-Infinity"] | None])
 
 
 def storable_name(name: str) -> str:
@@ -51,13 +54,13 @@ def storable_results(progress: Progress) -> tuple[Metrics, Mapping[str, Any]]:
     return results, {**progress.details, INFINITE: infinite} if infinite else progress.details
 
 
-def storable_series(progress: Progress, n_steps: int | None) -> Series:
+def storable_series(progress: Progress, n_steps: int | None) -> dict[str, list[float]]:
     """Return the series by sorted names, with one zero and one NaN: SQLite keeps no other.
 
     Raises:
         ModelFailed: a series does not have `n_steps` values. None allows any number.
     """
-    series: Series = {}
+    series = {}
     for name, given in progress.metrics.items():
         values = np.asarray(given, dtype=np.float64).reshape(-1)
         if n_steps is not None:
@@ -67,25 +70,41 @@ def storable_series(progress: Progress, n_steps: int | None) -> Series:
                     "Return one value for each step"
                 )
             values = np.broadcast_to(values, n_steps)
-        series[storable_name(name)] = np.where(np.isnan(values), np.nan, values) + 0.0
+        if len(values):
+            numbers = [value + 0.0 if value == value else math.nan for value in values.tolist()]
+            series[storable_name(name)] = numbers
     return dict(sorted(series.items()))
 
 
-def hashed_name(name: str) -> bytes:
-    """Return a name as its records are hashed: a name of over 64 bytes by its SHA-256."""
-    encoded = name.encode()
-    fits = len(encoded) <= STEP_METRIC.record["name"].itemsize
-    return encoded if fits else hashlib.sha256(encoded).hexdigest().encode()
+def encode_values(values: Sequence[float]) -> str:
+    """Return the JSON array in which the ledger keeps the values of a series.
+
+    >>> encode_values([12.0, 0.1, math.nan, -math.inf])
+    '[12,0.1,null,"-Infinity"]'
+    """
+    text = msgspec.json.encode(values)
+    if b"null" in text:
+        text = msgspec.json.encode([WORDS.get(value, value) for value in values])
+    return text.replace(b".0,", b",").replace(b".0]", b"]").decode()
 
 
-def series_digests(model: Model, series: Series, first: int, last: int) -> list[bytes]:
-    """Return the digests of steps `first` to `last - 1`. That of a single step covers all values."""
-    lengths = np.array([len(values) for values in series.values()], dtype=int)
-    n_rows = max(last - first, lengths.max(initial=0))
-    entries = np.zeros((n_rows, len(series)), dtype=STEP_METRIC.record)
-    entries["step"] = first + np.arange(n_rows)[:, None]
-    entries["name"] = [hashed_name(name) for name in series]
-    for column, values in enumerate(series.values()):
-        entries["value"][: len(values), column] = values
-    steps = [entries[np.arange(n_rows)[:, None] < lengths]] if last - first == 1 else list(entries)
-    return [model.digest(STEP_METRIC.name, len(step), step.tobytes()) for step in steps]
+def decode_values(text: str) -> list[float]:
+    """Return the values in such an array.
+
+    Raises:
+        ValueError: it is not one.
+
+    >>> decode_values('[12,0.1,null,"-Infinity"]')
+    [12.0, 0.1, nan, -inf]
+    """
+    if not isinstance(text, str):
+        raise ValueError("expected a JSON array")
+    values: list[Any] = _DECODER.decode(text)
+    if "null" in text or "Infinity" in text:
+        return [math.nan if value is None else float(value) for value in values]
+    return values
+
+
+def count_values(text: str) -> int:
+    """Return the length of such an array, which is never empty."""
+    return text.count(",") + 1

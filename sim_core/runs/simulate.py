@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import resource
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -15,9 +14,9 @@ from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, decode, encode
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
-from quorumlab.sim_core.runs.series import Series, series_digests, storable_results, storable_series
+from quorumlab.sim_core.runs.series import encode_values, storable_results, storable_series
+from quorumlab.sim_core.runs.series_chain import Span, series_blocks
 from quorumlab.sim_core.simulation import (
-    STEP_METRIC,
     Entries,
     ExecutionOptions,
     Metrics,
@@ -27,6 +26,7 @@ from quorumlab.sim_core.simulation import (
     RemoteObject,
     Replicate,
 )
+from quorumlab.sim_core.system import peak_rss_mb, resident_mb
 
 
 @dataclass(frozen=True)
@@ -69,6 +69,8 @@ class Resources:
     wall_seconds: float
     cpu_seconds: float
     peak_rss_mb: float
+    start_seconds: float = 0.0
+    """The part of `wall_seconds` before the first step, in which the model may have been loaded."""
 
 
 @dataclass(frozen=True)
@@ -80,6 +82,7 @@ class Segment:
     next_step: int
     head: bytes
     blocks: tuple[Block, ...]
+    """Blocks to store."""
     rows: Mapping[str, Entries]
     """Entries to store, by kind."""
     checkpoint: bytes | None
@@ -92,22 +95,16 @@ class Segment:
     """Whether the segment was reused from another run's prefix."""
     details: Mapping[str, Any] = field(default_factory=dict)
     """See `Progress.details`."""
-    series: Series = field(default_factory=dict)
-    """Values from `first_step` on, of a model without entries of its own."""
+    series: Mapping[str, str] = field(default_factory=dict)
+    """Values from `first_step` on, of a model without entries of its own; see `encode_values`."""
     files: Mapping[str, bytes] = field(default_factory=dict)
     """See `Progress.files`."""
 
-
-def resident_mb() -> float:
-    """Return this process's resident memory in MiB."""
-    import psutil  # only needed with a memory limit
-
-    return float(psutil.Process().memory_info().rss) / 2**20
-
-
-def peak_rss_mb() -> float:
-    """Return the largest resident set of this process so far, in megabytes."""
-    return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
+    @property
+    def n_bytes(self) -> int:
+        """The size of its checkpoint, rows and series."""
+        rows = sum(entries.nbytes for entries in self.rows.values())
+        return len(self.checkpoint or b"") + rows + sum(map(len, self.series.values()))
 
 
 def simulate(spec: RunSpec, checkpoint: bytes | None = None, **options: Any) -> Iterator[Segment]:
@@ -159,7 +156,9 @@ def simulate_replicates(
         spec.times_checkpoints,
         is_checked=spec.is_checked,
     )
+    began = time.monotonic()
     simulation = spec.model.start(spec.config, replicates, options)
+    start_seconds = time.monotonic() - began
 
     def after_step(n_done: int) -> None:
         fault_point("step")
@@ -184,7 +183,8 @@ def simulate_replicates(
             segment = segments.popleft()
             external = segment.resources  # used by other processes
             cpu, rss = cpu_seconds / n_runs + external.cpu_seconds, peak_mb + external.peak_rss_mb
-            yield replace(segment, resources=Resources(seconds / n_runs, cpu, rss))
+            used = Resources(seconds / n_runs, cpu, rss, min(seconds, start_seconds) / n_runs)
+            yield replace(segment, resources=used)
             del segment
         if step == spec.steps:
             return
@@ -193,21 +193,21 @@ def simulate_replicates(
             raise RunTooLarge(**location, held=f"{used_mb:,.0f}", limit=spec.memory_mb)
         now = clock()
         deadline += now - mark - seconds  # time spent in the consumer does not count
-        mark, cpu_mark = now, time.process_time()
+        mark, cpu_mark, start_seconds = now, time.process_time(), 0.0
 
 
 def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: bytes) -> Segment:
     """Build the segment for steps `first` to `step - 1`, extending the chain from `head`."""
-    series: Series = {}
-    if run.model.entries == (STEP_METRIC,):
+    model, series = run.model, {}
+    if model.has_series:
         is_one_call = run.steps == 1 and progress.state is None
         series = storable_series(progress, None if is_one_call else step - first)
-        digests = series_digests(run.model, series, first, step)
+        spans = [Span(first, name, values) for name, values in series.items()]
+        blocks, head = series_blocks(model, head, spans, first, step)
     else:
-        digests = [b"".join(kinds) for kinds in progress.digests]
+        blocks = chain_blocks(head, first, [b"".join(kinds) for kinds in progress.digests])
+        head = blocks[-1].hash if blocks else head
     results, details = storable_results(progress)
-    blocks = chain_blocks(head, first, digests)
-    head = blocks[-1].hash if blocks else head
     return Segment(
         run_key=run.run_key,
         first_step=first,
@@ -215,7 +215,7 @@ def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: byte
         head=head,
         blocks=blocks,
         rows=progress.entries,
-        series=series,
+        series={name: encode_values(values) for name, values in series.items()},
         checkpoint=None
         if progress.state is None
         else encode(Checkpoint(run.run_key, step, head, progress.state)),

@@ -53,6 +53,8 @@ class Checkout:
         self._stamps: dict[str, Stamp | None] = {}
         self._from_import: dict[Path, bytes] = {}
         self._live_copies: set[Path] = set()
+        self.was_untouched = False
+        """Whether the last call of `changes` found nothing to undo."""
         self.differing: set[Path] = set()
         """Files that the workspace does not keep, and that had changed when they were copied here."""
         try:
@@ -79,7 +81,9 @@ class Checkout:
     def changes(self) -> list[Path]:
         """Return the files that were created or changed since the last `reset`."""
         files: list[Path] = []
-        for path in self._touched():
+        touched = list(self._touched())
+        self.was_untouched = not touched
+        for path in touched:
             if path.is_dir() and not path.is_symlink():
                 files += [p for p in path.rglob("*") if CACHES.isdisjoint(p.parts)]
             else:

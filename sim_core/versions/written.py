@@ -45,15 +45,15 @@ class WrittenFiles:
     def __init__(self, workspace: Path, writer: str) -> None:
         self._workspace = workspace
         self._file = workspace / "versions" / "written" / f"{content_hash(writer)[:24]}.jsonl"
-        self._added: set[str] = set()
+        self._added: set[tuple[str | None, ...]] = set()
 
     def add_output(self, name: str, content: str, replaced: str | None = None) -> None:
         """Record that a file was written, with the hash of its content."""
-        self._add([name, content, replaced])
+        self._add(name, content, replaced)
 
     def add_input(self, name: str) -> None:
         """Record that a run read a file that it had not written."""
-        self._add([name, None, None])
+        self._add(name, None, None)
 
     def histories(self) -> dict[str, History]:
         """Return what is known about each file."""
@@ -68,15 +68,14 @@ class WrittenFiles:
                     found[name].replaced = replaced
         return dict(found)
 
-    def _add(self, entry: list[str | None]) -> None:
-        line = json.dumps(entry)
-        if line in self._added or not self._workspace.is_dir():  # a dry run, or another machine
+    def _add(self, *entry: str | None) -> None:
+        if entry in self._added or not self._workspace.is_dir():  # a dry run, or another machine
             return
-        self._added.add(line)
+        self._added.add(entry)
         try:
             self._file.parent.mkdir(parents=True, exist_ok=True)
             with self._file.open("a", encoding="ascii") as file:
-                file.write(f"\n{line}")
+                file.write(f"\n{json.dumps(entry)}")
         except OSError as error:
             raise FileWriteError(place=self._file, reason=error.strerror) from error
 

@@ -1,23 +1,16 @@
-"""Split runs into batches and limit how many are in flight. Results do not depend on this."""
+"""Batches of runs, and limits on how many are in flight. Results do not depend on this."""
 
 from __future__ import annotations
 
-import math
 import time
-from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.config import AdaptationConfig, AlertsConfig
-from quorumlab.sim_core.runs.batch import prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.monitoring.issues import find_issues
 from quorumlab.tasks.monitoring.sampling import MEMORY, OTHERS, ResourceUsage
 
-BATCHES_PER_WORKER = 8
-"""Target minimum, so that the last batch keeps other workers idle only briefly."""
-GOOD_BATCH, MAX_BATCH = 25, 100
-"""Batching replicates saves much time up to the first size, and none beyond the second."""
 CHECK_SECONDS = 10.0
 LIMITS = AlertsConfig(memory_percent=80, cpu_percent=70, response_seconds=0.4)
 """Lower than the alert limits, to act before an alert. CPU counts only other programs."""
@@ -30,38 +23,6 @@ class Batch:
 
     def __init__(self, index: int, specs: Sequence[RunSpec]) -> None:
         self.index, self.specs = index, specs
-
-
-def make_batches(runs: Sequence[RunSpec], n_workers: int) -> list[Batch]:
-    """Split the runs into batches, the same number for each worker.
-
-    Runs that share their steps before an intervention are in one batch, so that a worker simulates those
-    steps once.
-    """
-    each = len(runs) / n_workers
-    together = min(GOOD_BATCH, *(spec.model.together(spec.config) for spec in runs))
-    most = min(MAX_BATCH, max(together, math.ceil(each / BATCHES_PER_WORKER)))
-    size = math.ceil(each / math.ceil(each / most))
-    parts: list[list[RunSpec]] = [[]]
-    for group in prefix_batches(runs):
-        if parts[-1] and len(parts[-1]) + len(group) > size:
-            parts.append([])
-        parts[-1] += group
-    return [Batch(index, part) for index, part in enumerate(parts)]
-
-
-def next_batch(waiting: deque[Batch], max_runs: int) -> Batch:
-    """Take the next batch, or its first runs if it is larger than allowed.
-
-    >>> waiting = deque([Batch(0, ["a", "b", "c"])])
-    >>> next_batch(waiting, 2).specs, waiting[0].specs
-    (['a', 'b'], ['c'])
-    """
-    batch = waiting.popleft()
-    if len(batch.specs) <= max_runs:
-        return batch
-    waiting.appendleft(Batch(batch.index, batch.specs[max_runs:]))
-    return Batch(batch.index, batch.specs[:max_runs])
 
 
 class Adaptation:

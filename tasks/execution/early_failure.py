@@ -3,11 +3,10 @@
 from __future__ import annotations
 
 import math
-from collections import deque
 from collections.abc import Mapping, Sequence
 
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.schedule import Schedule
 
 FIRST_RUNS = 10
 """Replicates of the first point that must fail. Fewer could be bad luck with the seeds."""
@@ -24,19 +23,14 @@ class EarlyFailure:
             if spec.replicate < (FIRST_RUNS if spec.point == specs[0].point else each)
         }
         self._outcomes: set[str | None] = set()
-        self._held: list[Batch] = []
+        self._held: list[RunSpec] = []
 
-    def remaining(self, waiting: deque[Batch], errors: Mapping[str, str | None]) -> deque[Batch]:
-        """Return the batches to execute, given each error of a batch that ended (None: no error)."""
+    def review(self, waiting: Schedule, errors: Mapping[str, str | None]) -> None:
+        """Hold runs back or return them, given each error of a batch that ended (None: no error)."""
+        is_first = not self._outcomes
         self._outcomes |= {error and error.partition("\n")[0] for error in errors.values()}
         if None in self._outcomes or len(self._outcomes) > 1:
-            waiting.extend(self._held)
-            self._held.clear()
-            return waiting
-        kept: deque[Batch] = deque()
-        for batch in waiting:
-            if first := [spec for spec in batch.specs if spec.run_key in self._first]:
-                kept.append(Batch(batch.index, first))
-            if later := [spec for spec in batch.specs if spec.run_key not in self._first]:
-                self._held.append(Batch(batch.index, later))
-        return kept
+            waiting.add(self._held)
+            self._held = []
+        elif is_first:
+            self._held = waiting.remove(lambda spec: spec.run_key not in self._first)

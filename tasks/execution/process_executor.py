@@ -18,6 +18,7 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from multiprocessing.connection import Connection
+from typing import Any
 
 from quorumlab.sim_core.errors import (
     ExecutorStartError,
@@ -38,8 +39,8 @@ MAX_DEATH_SECONDS = 10.0
 class Worker:
     """One worker process and the driver's end of its socket."""
 
-    def __init__(self, nice: int, log: LogTarget | None = None) -> None:
-        """Start the process, which is ready about a second later; jobs may be sent before.
+    def __init__(self, module: str, nice: int, log: LogTarget | None = None) -> None:
+        """Start a module that calls `serve`, which is ready about a second later; jobs may be sent before.
 
         Raises:
             ServiceUnavailable: the system starts no process.
@@ -49,7 +50,7 @@ class Worker:
         arguments = [str(theirs.fileno()), str(nice), *([log.model_dump_json()] if log else [])]
         try:
             self.process = subprocess.Popen(  # noqa: S603 - our own program
-                [sys.executable, "-P", "-m", WORKER, *arguments],
+                [sys.executable, "-P", "-m", module, *arguments],
                 env={**os.environ, **WORKER_ENVIRONMENT},
                 stdin=subprocess.DEVNULL,
                 stdout=self._output,
@@ -65,17 +66,16 @@ class Worker:
             theirs.close()
         self._socket = Connection(ours.detach())
 
-    def execute(self, jobs: Sequence[Job]) -> Iterator[Item]:
-        """Yield the worker's results and acknowledge each one.
+    def execute(self, jobs: Sequence[Any]) -> Iterator[Any]:
+        """Yield the worker's results.
 
         Raises:
             WorkerDied: the process is gone.
         """
         try:
             self._socket.send(list(jobs))
-            while (item := self._socket.recv()) is not None:
-                yield item
-                self._socket.send(None)
+            while (items := self._socket.recv()) is not None:
+                yield from items
         except (EOFError, OSError) as error:
             raise WorkerDied(reason=self._cause_of_death()) from error
 
@@ -106,22 +106,19 @@ class Worker:
         return ": ".join([cause, *lines[-1:]])
 
 
-class ProcessExecutor(Executor):
-    """Executes each batch in one of its worker processes, which are reused."""
-
-    dies_with_driver = False
+class WorkerPool:
+    """Worker processes of one kind, which are reused."""
 
     def __init__(
-        self, n_workers: int, max_in_flight: int, nice: int = 0, log: LogTarget | None = None
+        self, module: str, n_workers: int, nice: int = 0, log: LogTarget | None = None
     ) -> None:
-        """Start the workers; batches beyond their number wait for one that is free.
+        """Start the workers; jobs beyond their number wait for one that is free.
 
         Raises:
             ServiceUnavailable: the system starts no process.
         """
-        self.max_in_flight = max_in_flight
-        self._n_workers = n_workers
-        self._start = partial(Worker, nice, log)
+        self._start = partial(Worker, module, nice, log)
+        self._is_closed = False
         self._lock = threading.Lock()
         self._busy: set[Worker] = set()
         self._free = queue.LifoQueue[Worker | None]()
@@ -133,13 +130,10 @@ class ProcessExecutor(Executor):
             self.close()
             raise
 
-    def _workers(self) -> str:
-        return "1 worker process" if self._n_workers == 1 else f"{self._n_workers} worker processes"
-
     def execute(
-        self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
-    ) -> Iterator[Item]:
-        """Yield the segments of the jobs as a worker makes them.
+        self, jobs: Sequence[Any], placed: Callable[[WorkerId], None] = lambda _: None
+    ) -> Iterator[Any]:
+        """Yield the results of the jobs as a worker makes them.
 
         If the caller stops early, the worker is killed and replaced.
         """
@@ -183,3 +177,33 @@ class ProcessExecutor(Executor):
             worker = worker or self._start()
             self._busy.add(worker)
             return worker
+
+
+class ProcessExecutor(Executor):
+    """Executes each batch in one of its worker processes."""
+
+    dies_with_driver = False
+
+    def __init__(
+        self, n_workers: int, max_in_flight: int, nice: int = 0, log: LogTarget | None = None
+    ) -> None:
+        """Start the workers.
+
+        Raises:
+            ServiceUnavailable: the system starts no process.
+        """
+        self.max_in_flight, self._n_workers = max_in_flight, n_workers
+        self._pool = WorkerPool(WORKER, n_workers, nice, log)
+
+    def _workers(self) -> str:
+        return "1 worker process" if self._n_workers == 1 else f"{self._n_workers} worker processes"
+
+    def execute(
+        self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
+    ) -> Iterator[Item]:
+        """Yield the segments of the jobs as a worker makes them."""
+        return self._pool.execute(jobs, placed)
+
+    def close(self) -> None:
+        """End all workers."""
+        self._pool.close()

@@ -185,7 +185,7 @@ class Simulator:
 
     def _recover(self, *, reconciles: bool) -> None:
         """Complete the experiment without faults. No committed step may be simulated again."""
-        count = "SELECT count(*) FROM block"
+        count = "SELECT count(*) FROM (SELECT DISTINCT run, step FROM step_metric)"
         [(n_committed,)], self.machine.n_steps = self._query(count), 0
         if reconciles:
             verdicts: list[bool] = []

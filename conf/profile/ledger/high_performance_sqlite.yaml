@@ -2,4 +2,4 @@
 cache_mb: 256
 mmap_mb: 4096
 wal_checkpoint_pages: 10000
-segments_at_once: 256
+segments_at_once: 1000

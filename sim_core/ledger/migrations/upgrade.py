@@ -13,10 +13,16 @@ from sqlmodel import SQLModel
 from quorumlab.sim_core.errors import LedgerVersion, WorkspaceError
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.sqlite_files import copy_database
-from quorumlab.sim_core.ledger.tables import CHECKPOINTS, EXPERIMENT_RUNS, HEAD, all_tables
+from quorumlab.sim_core.ledger.tables import (
+    CHECKPOINTS,
+    EXPERIMENT_RUNS,
+    HEAD,
+    STEP_METRIC_VIEW,
+    all_tables,
+)
 
 LOG = logging.getLogger("quorumlab.ledger")
-RELEASED = (4, 7, HEAD)
+RELEASED = (4, 7, 8, HEAD)
 """The schemas that can be opened."""
 VERSIONS = Table("alembic_version", MetaData(), Column("version_num", String(32), primary_key=True))
 SCHEMA_LOCK = 0x71756F72
@@ -67,6 +73,7 @@ def upgrade(engine: Engine, place: str, *, file_to_copy: Path | None = None) -> 
             return
         if found is None:
             SQLModel.metadata.create_all(connection, tables=all_tables())
+            connection.execute(text(STEP_METRIC_VIEW[connection.dialect.name]))
             VERSIONS.create(connection)
         else:
             _migrate(connection, found, place, file_to_copy)

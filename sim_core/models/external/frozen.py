@@ -7,10 +7,8 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.pool import Host, adopt, described
-from quorumlab.sim_core.models.external.reuse import changed_inputs, identified
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.project import project_folder
@@ -49,6 +47,8 @@ def todays_version(source: ExternalSettings) -> Version:
 
 
 def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
+    from quorumlab.sim_core.models.external.reuse import identified  # workers need no database
+
     start = project_folder().resolve()
     root, mentions = _explore(source.program, start)
     project = Project(root, start, store.workspace, source.inputs, source.ignore)
@@ -121,9 +121,7 @@ def expect_unchanged(settings: ExternalSettings) -> None:
     store = VersionStore(settings.workspace)
     version = store.version(settings.frozen)
     names = outdated(version, store.root_of(version))
-    if Workspace(store.workspace).has_ledger:
-        with opened(store.workspace) as (_, ledger):
-            names += changed_inputs(ledger, version.code, store.start_of(version))
+    names += _changed_inputs(store, version, store.start_of(version))
     executables = executable_of(settings.program).items()
     names += [name for name, found in executables if version.libraries.get(name) != found]
     if names:
@@ -132,13 +130,22 @@ def expect_unchanged(settings: ExternalSettings) -> None:
 
 def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:
     """Check the runs of a shared ledger, which a new workspace did not know when it froze a version."""
-    if Workspace(store.workspace).has_ledger:
-        with opened(store.workspace) as (_, ledger):
-            if names := list(changed_inputs(ledger, version.code, version.start)):
-                raise ConfigurationError(
-                    f"the ledger already has runs of this model with another {listed(names)}. "
-                    "Run the same command again, now that this workspace knows the ledger"
-                )
+    if names := _changed_inputs(store, version, version.start):
+        raise ConfigurationError(
+            f"the ledger already has runs of this model with another {listed(names)}. "
+            "Run the same command again, now that this workspace knows the ledger"
+        )
+
+
+def _changed_inputs(store: VersionStore, version: Version, start: Path) -> list[str]:
+    """Return the files that differ from what the stored runs of a version have read."""
+    from quorumlab.sim_core.ledger.access import opened
+    from quorumlab.sim_core.models.external.reuse import changed_inputs
+
+    if not Workspace(store.workspace).has_ledger:
+        return []
+    with opened(store.workspace) as (_, ledger):
+        return list(changed_inputs(ledger, version.code, start))
 
 
 def save_versions(points: Sequence[ExternalSettings]) -> None:

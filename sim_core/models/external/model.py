@@ -21,7 +21,6 @@ from quorumlab.sim_core.models.external.frozen import (
 from quorumlab.sim_core.models.external.parameters import call_of, missing, recorded
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.rehearsal import rehearse
-from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
 from quorumlab.sim_core.models.external.run import ExternalRun, seed_of
 from quorumlab.sim_core.models.external.settings import (
     DEFAULT_STEPS,
@@ -38,11 +37,14 @@ from quorumlab.sim_core.simulation import (
     Model,
     Rehearsal,
     Replicate,
+    digest_records,
 )
 from quorumlab.sim_core.versions.moment import current_moment
 from quorumlab.sim_core.versions.version import Version
 
 __all__ = ["EXTERNAL", "External", "ExternalExperiment", "ExternalSettings", "seed_of"]
+UNDEFINED = np.array(np.nan, "<f8").tobytes()[-2:]
+"""The bytes that tell the NaN of a record from all numbers."""
 
 
 class External(Model):
@@ -124,9 +126,11 @@ class External(Model):
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
         """Return the digest of a step's values. Which gaps are stored depends on the checkpoints."""
+        if UNDEFINED not in records:
+            return digest_records(kind, n, records)
         entries = np.frombuffer(records, dtype=STEP_METRIC.record, count=n)
         values = entries[~np.isnan(entries["value"])]
-        return super().digest(kind, len(values), values.tobytes())
+        return digest_records(kind, len(values), values.tobytes())
 
     def as_of(self, version: str) -> Model:
         """Return the model that hashed the runs of a protocol version."""
@@ -181,6 +185,8 @@ class _FirstProtocol(External):
 
 def _is_extendable(version: Version, description: dict[str, Any], steps: Any, saves: Any) -> bool:
     """Return whether runs of different horizons can be one run in the ledger."""
+    from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
+
     if description["kind"] != "class":  # the others are told their number of steps
         return description["kind"] == "program" and bool(saves)
     horizons = current_moment().once(

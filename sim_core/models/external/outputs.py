@@ -134,6 +134,7 @@ class RunFolder:
     def at_end(self, opened: Opened) -> tuple[dict[str, Path], list[str]]:
         """Copy the run's files to the project. Return them by name, and warnings about its inputs."""
         changes = self._checkout.changes()
+        self._host.is_clean = self._checkout.was_untouched
         unread = set(filter(self._checkout.is_overwritten_unread, changes))
         self.manifest |= self._inputs.manifest(opened, changes)
         warnings = self._inputs.warnings(self.manifest)

@@ -12,6 +12,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.models.external.parameters import Call, call_of
 from quorumlab.sim_core.models.external.process import ModelProcess
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.models.external.worker.libraries import COPY
@@ -21,6 +22,8 @@ from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.sim_core.versions.written import WrittenFiles
+
+MAX_CALLS = 100
 
 
 class Host:
@@ -42,6 +45,7 @@ class Host:
         self._keeps_import = settings.isolation == "none"
         self._process: ModelProcess | None = None
         self._stop: Callable[[], object] = lambda: None
+        self._calls: dict[int, tuple[ExternalSettings, Call]] = {}
 
     def process(self) -> ModelProcess:
         """Return the process, ready for a run in an unchanged copy.
@@ -62,6 +66,14 @@ class Host:
             self.checkout.reset()
             self.is_clean = True
         return self._process
+
+    def call(self, settings: ExternalSettings) -> Call:
+        """Return what the model is given. The replicates of a point share their settings."""
+        if id(settings) not in self._calls:
+            if len(self._calls) >= MAX_CALLS:
+                self._calls.clear()
+            self._calls[id(settings)] = settings, call_of(settings, self.process().description)
+        return self._calls[id(settings)][1]
 
     def explained(self, error: ModelFailed) -> str:
         """Return an error with the user's own paths, and with advice if it is about a hidden output."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import selectors
 import shlex
 import shutil
 import signal
@@ -16,7 +17,6 @@ import weakref
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cached_property
-from multiprocessing.connection import wait
 from pathlib import Path
 from typing import Any
 
@@ -77,6 +77,9 @@ class ModelProcess:
             )
         except OSError as error:
             raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
+        assert self._process.stdout is not None
+        self._answers = selectors.PollSelector()
+        self._answers.register(self._process.stdout, selectors.EVENT_READ)
 
     def _path_with(self, python: str) -> str:
         """Return a search path on which `python` and `python3` are this interpreter."""
@@ -145,7 +148,7 @@ class ModelProcess:
         pipe, parts, last_check = self._process.stdout.fileno(), list[bytes](), time.monotonic()
         size = 0
         while True:
-            is_ready = wait([pipe], POLL_SECONDS)
+            is_ready = self._answers.select(POLL_SECONDS)
             poll()
             if time.monotonic() > last_check + POLL_SECONDS:
                 last_check = time.monotonic()
@@ -185,7 +188,9 @@ class ModelProcess:
     def printed(self, most: int) -> bytes:
         """Return the last bytes that the model has printed during this run."""
         size = os.fstat(self._output.fileno()).st_size
-        return os.pread(self._output.fileno(), min(size, most), max(0, size - most))
+        return (
+            os.pread(self._output.fileno(), min(size, most), max(0, size - most)) if size else b""
+        )
 
     def _drop_old_output(self) -> None:
         """Cut the output short, while the model is paused so that none of the newest is lost."""
@@ -206,7 +211,7 @@ class ModelProcess:
         """Kill the process and its descendants."""
         if self._output.closed:  # the PID may have been reused
             return
-        with suppress(ProcessLookupError):
+        with suppress(ProcessLookupError, PermissionError):  # macOS: only zombies are left
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
         for pipe in (self._process.stdin, self._process.stdout, self._output):

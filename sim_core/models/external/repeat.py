@@ -9,6 +9,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.models.external.steps import one_by_one
 
 Values = dict[str, Any]
 REPEATED_SECONDS = 5.0
@@ -26,7 +27,7 @@ class Repeat:
     def note(self, response: Values) -> None:
         """Remember a response of the run itself."""
         if "metrics" in response and (not self.expected or time.monotonic() < self._end):
-            self.expected.append(_numbers(response))
+            self.expected += map(_numbers, one_by_one([response]))
 
     def verdict(self, responses: Generator[Values], advice: str) -> Values:
         """Read the repeat as far as needed, and return the run's details about it."""
@@ -44,7 +45,7 @@ class Repeat:
         return {"reproducible": False, "warnings": [text]}
 
     def _differing(self, responses: Generator[Values]) -> list[str]:
-        found = (_numbers(response) for response in responses if "metrics" in response)
+        found = (_numbers(response) for response in one_by_one(responses) if "metrics" in response)
         for one, other in zip(self.expected, found, strict=False):
             # repr makes NaN equal to NaN
             if names := [n for n in one | other if repr(one.get(n)) != repr(other.get(n))]:

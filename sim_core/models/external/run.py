@@ -10,16 +10,15 @@ from dataclasses import replace
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, RunFolder, files_to_keep
-from quorumlab.sim_core.models.external.parameters import call_of
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.repeat import Repeat
 from quorumlab.sim_core.models.external.resuming import Saved, prove
 from quorumlab.sim_core.models.external.settings import DEFAULT_STEPS, ExternalSettings
+from quorumlab.sim_core.models.external.steps import Steps, by_name, one_by_one
 from quorumlab.sim_core.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.versions.manifest import Opened
 
@@ -74,7 +73,7 @@ class ExternalRun:
         self._host = host_of(settings)
         self._process = self._host.process()
         self._description = self._process.description
-        self._call = call_of(settings, self._description)
+        self._call = self._host.call(settings)
         self._folder = RunFolder(self._host, settings.parameters, self._saved, delivers=not is_dry)
         self._isolation = settings.isolation or self._description.get("isolation", "fork")
         self._warnings = list(self._call.warnings)
@@ -93,7 +92,7 @@ class ExternalRun:
         """
         del to_step
         self._after_step, first, horizon = after_step, self._step, self._settings.simulation.steps
-        steps: dict[int, dict[str, float]] = {}
+        tables: list[Steps] = []
         saved, done = None, Values()
         for response in self._responses:
             if self._repeat is not None:
@@ -102,10 +101,10 @@ class ExternalRun:
             if "checkpoint" not in response:
                 self._results = _results(response)
                 done = response if "done" in response else done
-                if "length" not in done and first < self._step:  # a driver has sent its steps
-                    steps[self._step - 1] = self._results
+                if "length" not in done:  # otherwise a driver has sent its steps
+                    tables.append(Steps.of(response, self._step))
             elif first < self._step and (saved := self._save(response)) and saved.step < horizon:
-                metrics = _by_name(steps, first, saved.step)
+                metrics = by_name(tables, first, saved.step)
                 return [Progress({}, saved.arrays(), metrics, step=saved.step)]
         self._step = horizon
         series = {
@@ -118,7 +117,7 @@ class ExternalRun:
                 state=replace(saved, first_responses=[], verdict=self._verdict).arrays()
                 if saved
                 else None,
-                metrics=_by_name(steps, first, horizon) | series,
+                metrics=by_name(tables, first, horizon) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
                 rss_mb=done.get("rss_mb", 0.0),
                 details=details,
@@ -155,7 +154,8 @@ class ExternalRun:
             else:
                 yield from responses
                 return
-        for response in self._ask(self._request(self._isolation, saves=saves)):
+        responses = self._ask(self._request(self._isolation, saves=saves))
+        for response in one_by_one(responses) if saved.step else responses:
             if "done" in response or response["step"] > saved.step:
                 yield response
             elif (
@@ -242,7 +242,7 @@ class ExternalRun:
             "saves": saves,
             "began_ns": time.time_ns() - CLOCK_TICK_NS,
             "resume": None if saved is None else {"step": saved.step, "state": saved.state},
-            "collect": settings.collect.model_dump(),
+            "collect": vars(settings.collect),
             "isolation": isolation,
             "known": self._description.get("known"),
         }
@@ -273,16 +273,3 @@ class ExternalRun:
 
 def _results(response: Values) -> dict[str, float]:
     return {stored_name(name): value for name, value in response["metrics"].items()}
-
-
-def _by_name(
-    steps: dict[int, dict[str, float]], first: int, last: int
-) -> dict[str, NDArray[np.float64]]:
-    """Return each metric's values for steps `first` to `last - 1`, with NaN for missing ones."""
-    series: dict[str, NDArray[np.float64]] = {}
-    for step, metrics in steps.items():
-        for name, value in metrics.items():
-            if name not in series:
-                series[name] = np.full(last - first, np.nan)
-            series[name][step - first] = value
-    return series

@@ -3,15 +3,15 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
-from functools import cached_property, lru_cache
+from functools import cache, cached_property, lru_cache
 from itertools import chain
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from sqlalchemy import Connection, Select, select
+from sqlalchemy import Connection, Result, Select, bindparam, select
 
 from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.ledger.expectations import Run
@@ -25,7 +25,6 @@ from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.plugins import PLUGINS, plugins_in
 
 Counts = NDArray[np.int64]
-VOTES = ENTRY_TABLES["vote"]
 COLUMNS = ("step", "proposal", "outcome", "accept", "reject", "abstain", "registered", "ballots")
 
 
@@ -70,6 +69,17 @@ def without_plugins(config: Mapping[str, Any]) -> dict[str, Any]:
     return found | {"intervention": change | {"adversary": malicious(change["adversary"])}}
 
 
+@cache
+def _select(kind: str, columns: tuple[str, ...]) -> Select[Any]:
+    """Return a statement for all runs: building one takes longer than executing it."""
+    table = ENTRY_TABLES[kind]
+    within = table.c.step.between(bindparam("first"), bindparam("last"))
+    chosen = select(*(table.c[name] for name in columns)).order_by(*table.primary_key)
+    return chosen.where(table.c.run == bindparam("run"), within).execution_options(
+        stream_results=True
+    )
+
+
 @dataclass(frozen=True)
 class RunReader:
     """Reads the rows of one run within one transaction."""
@@ -96,16 +106,18 @@ class RunReader:
             last = np.where(last < first, last, later)
         return last
 
-    def select(self, kind: str, columns: Iterable[str], last: int) -> Select[Any]:
-        """Return the statement for columns of the run's entries of a kind, up to step `last`."""
-        table = ENTRY_TABLES[kind].c
-        chosen = select(*(table[name] for name in columns))
-        return chosen.where(table.run == self.run["id"], table.step <= last)
+    def rows(self, kind: str, columns: tuple[str, ...], last: int, first: int = 0) -> Result[Any]:
+        """Return columns of the run's entries of a kind, from step `first` to step `last`."""
+        return self.connection.execute(
+            _select(kind, columns), {"run": self.run.id, "first": first, "last": last}
+        )
 
-    def numbers(self, statement: Select[Any]) -> Counts:
-        """Return the selected integer rows `[n, 3]`, preceded by a sentinel row for proposal -1."""
-        chunked = statement.execution_options(yield_per=ROWS_AT_ONCE)
-        with self.connection.execute(chunked) as rows:
+    def numbers(
+        self, kind: str, columns: tuple[str, str, str], last: int, first: int = 0
+    ) -> Counts:
+        """Return such integer rows `[n, 3]`, preceded by a sentinel row for proposal -1."""
+        with self.rows(kind, columns, last, first) as found:
+            rows = chain.from_iterable(found.partitions(ROWS_AT_ONCE))
             numbers = chain((-1, -1, 0), chain.from_iterable(rows))
             return np.fromiter(numbers, dtype=np.int64).reshape(-1, 3)
 
@@ -167,17 +179,14 @@ def read_decisions(reader: RunReader) -> Iterator[Decisions]:
             proposer is out of range.
     """
     horizon, n_nodes = reader.run["horizon"], reader.config.simulation.nodes
-    proposals = reader.numbers(
-        reader.select("proposal", ("proposal", "step", "proposer"), horizon - 1)
-    )
+    proposals = reader.numbers("proposal", ("proposal", "step", "proposer"), horizon - 1)
     number, published, proposer = proposals[np.argsort(proposals[:, 0], kind="stable")].T
     if proposer.min() < 0 or proposer.max() >= n_nodes:
         raise ValueError("a proposer is not a valid node")  # compiled code has no bounds checks
     width = -(-reader.config.n_voters // 4)
     last = reader.last_steps(published)
-    decisions = reader.select("decision", COLUMNS, horizon - 1).order_by("step", "proposal")
-    with reader.connection.execute(decisions.execution_options(yield_per=256)) as found:
-        for rows in found.partitions():
+    with reader.rows("decision", COLUMNS, horizon - 1) as found:
+        for rows in found.partitions(256):
             *numbers, blobs = zip(*rows, strict=True)
             if any(len(blob) != width for blob in blobs):
                 raise ValueError(f"ballots have {sorted(map(len, blobs))} bytes, expected {width}")
@@ -201,8 +210,8 @@ def ballots_of_votes(part: Decisions) -> NDArray[np.uint8]:
         ValueError: a value is not a whole number.
     """
     n_nodes, seats = part.reader.config.simulation.nodes, part.seats
-    votes = part.reader.select("vote", ("proposal", "node", "ballot"), int(part.step.max()))
-    cast = part.reader.numbers(votes.where(VOTES.c.step >= int(part.published.min())))
+    first, last = int(part.published.min()), int(part.step.max())
+    cast = part.reader.numbers("vote", ("proposal", "node", "ballot"), last, first)
     voter = cast[:, 0] * n_nodes + cast[:, 1]  # proposal and node as one number
     order = np.argsort(voter, kind="stable")
     wanted = part.proposal[:, None] * n_nodes + seats

@@ -19,7 +19,9 @@ from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.tasks.expectations import validate_with_great_expectations
 from tests.postgres import Postgres, copy_ledger, open_postgres
+from tests.series_cases import counting, documented_head, documented_rows, view_rows
 from tests.unit.core.test_condition import (  # noqa: F401
     test_missing_table_and_index_come_with_the_statements_that_make_them,
 )
@@ -45,6 +47,13 @@ def open_ledger(postgres: Postgres, tmp_path: Path) -> Iterator[Callable[..., Le
     yield make
     for ledger in opened:
         ledger.dispose()
+
+
+def test_more_runs_are_quarantined_than_a_statement_takes_values(ledger, register, make_spec):
+    register(ledger, spec := make_spec())
+    keys = [*map(str, range(66_000)), spec.run_key]
+    ledger.quarantine("experiment", dict.fromkeys(keys, "broken"))
+    assert [row["state"] for row in ledger.runs_of("experiment")] == ["quarantined"]
 
 
 def test_copy_of_a_ledger_gives_the_same_results(
@@ -121,3 +130,15 @@ def test_stopped_writer_loses_its_transaction(open_ledger, register, make_spec):
 def test_reader_cannot_write(ledger):
     with pytest.raises(LedgerFailed, match="read-only"), ledger.reading() as connection:
         connection.execute(text("DELETE FROM run"))
+
+
+def test_series_have_the_documented_rows_and_head(ledger, register, execute, monkeypatch):
+    register(ledger, spec := counting(monkeypatch, 130, every=60))
+    execute(ledger, spec)
+    (run,) = ledger.runs_of("experiment")
+    assert (run.head, view_rows(ledger)) == (
+        documented_head(run.run_key, 130),
+        documented_rows(130),
+    )
+    assert ledger.row_counts([run.id]) == {run.id: 3 * 130 + 2}
+    assert validate_with_great_expectations(ledger, [run]).success

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+import math
 import os
 import signal
 import sqlite3
@@ -11,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 
+import numpy as np
 import pytest
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
@@ -123,3 +126,27 @@ def test_postgresql_of_a_newer_release_or_another_program_is_refused(postgres):
     with pytest.raises(WorkspaceError, match="belongs to another program"):
         open_postgres(foreign)
     assert inspect(engine).get_table_names() == ["alembic_version"]
+
+
+@pytest.mark.parametrize("database", ["sqlite", "postgresql"])
+def test_values_of_steps_read_the_same_before_and_after(unpack, database):
+    """Also with gaps, infinities and a row that does not belong there."""
+    folder = unpack(f"5c4aa13-{database}").folder
+    url = f"sqlite:///{folder / 'ledger.db'}"
+    if database == "postgresql":
+        url = json.loads((folder / "ledger.json").read_text())["url"].replace(":", "+psycopg:", 1)
+    odd = [(0, 1.5), (1, None), (2, math.inf), (4, -math.inf), (5, 1e15), (-3, 2.0)]
+    insert = text("INSERT INTO step_metric VALUES (999, :step, 'it''s \"odd\"', :value)")
+    engine = create_engine(url, poolclass=NullPool)
+
+    def rows():
+        with engine.connect() as connection:
+            return sorted(connection.execute(text("SELECT * FROM step_metric")), key=repr)
+
+    with engine.begin() as connection:
+        connection.execute(insert, [{"step": step, "value": value} for step, value in odd])
+    before = rows()
+    expect_whole(folder)
+    assert [row[:3] for row in rows()] == [row[:3] for row in before]
+    then, now = (np.array([row[3] for row in each], dtype=float) for each in (before, rows()))
+    np.testing.assert_allclose(now, then, rtol=1e-15)

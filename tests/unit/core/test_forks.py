@@ -13,7 +13,7 @@ from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.runs import batch
 from quorumlab.sim_core.runs.batch import Job, RunError, prefix_batches, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
-from quorumlab.tasks.execution.batches import make_batches
+from quorumlab.tasks.execution.schedule import Schedule
 
 MakeSpec = Callable[..., RunSpec]
 N_STEPS, FORK, EVERY = 14, 7, 4
@@ -167,7 +167,9 @@ def test_run_resumes_and_grows_across_its_fork(branch: MakeSpec, policy: str):
 
 def test_batches_keep_runs_with_shared_steps_together(branch: MakeSpec):
     specs = [branch(policy, replicate=replicate) for policy in POLICIES for replicate in range(3)]
-    batches = make_batches(specs, n_workers=3)
+    waiting = Schedule(specs, n_workers=3)
+    batches = [waiting.take(3) for _ in range(3)]
+    assert not waiting
     assert [{spec.replicate for spec in batch.specs} for batch in batches] == [{0}, {1}, {2}]
 
 

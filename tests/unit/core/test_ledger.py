@@ -102,7 +102,7 @@ def test_ledger_keeps_the_entries_that_the_detail_asks_for(
     execute(ledger, spec)
     everything = list(simulate(make_spec(detail="all")))
     n_rows = {name: len(rows) for name, rows in rows_of(ledger, CONTENT).items()}
-    assert n_rows.pop("step_metric") == 0
+    assert n_rows.pop("series") == 0
     assert n_rows.pop("block") == 12
     assert n_rows == {
         kind: sum(len(s.rows[kind]) for s in everything) if kind in KEPT[detail] else 0

@@ -21,6 +21,7 @@ from quorumlab.sim_core.ledger.tables import (
     EXPERIMENTS,
     HEAD,
     RUNS,
+    SERIES,
     SUMMARIES,
 )
 from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
@@ -39,7 +40,7 @@ from tests.pages import ROOT
 from tests.surface import record
 
 DOCS = ROOT / "docs"
-RECORDS = (EXPERIMENTS, RUNS, EXPERIMENT_RUNS, SUMMARIES, CHECKPOINTS, BLOCKS)
+RECORDS = (EXPERIMENTS, RUNS, EXPERIMENT_RUNS, SUMMARIES, CHECKPOINTS, BLOCKS, SERIES)
 
 
 def load(name: str) -> ModuleType:

@@ -12,11 +12,13 @@ from typing import Any
 import pytest
 from sqlalchemy import text
 
-import quorumlab.tasks.validate
+from quorumlab.flows.commands.inspect import stored_plan
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.errors import LedgerFailed
+from quorumlab.sim_core.ledger import verify
+from quorumlab.tasks import early_validation
 from quorumlab.tasks.session import Session, open_session
-from quorumlab.tasks.validate import EarlyValidation, validate
+from quorumlab.tasks.validate import validate
 from tests.inline import run_inline
 
 SMALL = (
@@ -34,11 +36,16 @@ ADD_A_MESSAGE = text(
 @pytest.fixture
 def run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Session]:
     """Return an experiment whose runs are simulated and not validated; two are validated at once."""
-    monkeypatch.setattr(quorumlab.tasks.validate, "RUNS_AT_ONCE", 2)
+    monkeypatch.setattr(verify, "MAX_RUNS", 2)
     run_inline(tmp_path, *SMALL)
     config, _ = compose_experiment(["profile=edge", *SMALL, f"workspace={tmp_path}"])
     with open_session("early", config) as made:
         yield made
+
+
+def in_thread(run: Session) -> early_validation.EarlyValidation:
+    first = stored_plan(run.ledger, run.experiment()).runs[0]
+    return early_validation.EarlyValidation(run, [first.spec])
 
 
 def keys_of(run: Session) -> list[str]:
@@ -56,7 +63,7 @@ def await_valid(run: Session, keys: set[str]) -> None:
 def test_broken_run_is_quarantined_whether_it_broke_before_or_after(run: Session) -> None:
     first, second, third, fourth, _ = keys_of(run)
     run.ledger.write(lambda connection: connection.execute(ADD_A_MESSAGE, {"key": first}))
-    with closing(EarlyValidation(run)) as early:
+    with closing(in_thread(run)) as early:
         for key in (first, second, third, fourth):
             early.ended(key)
         await_valid(run, {second, third, fourth})
@@ -71,7 +78,7 @@ def test_broken_run_is_quarantined_whether_it_broke_before_or_after(run: Session
 def test_failure_beside_the_simulation_costs_nothing(
     run: Session, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real, failed = quorumlab.tasks.validate.finished_runs, threading.Event()
+    real, failed = early_validation.finished_runs, threading.Event()
 
     def away(*arguments: Any) -> Any:
         if threading.current_thread().name.startswith("validation"):
@@ -79,8 +86,8 @@ def test_failure_beside_the_simulation_costs_nothing(
             raise LedgerFailed("the database is away")
         return real(*arguments)
 
-    monkeypatch.setattr(quorumlab.tasks.validate, "finished_runs", away)
-    with closing(EarlyValidation(run)) as early:
+    monkeypatch.setattr(early_validation, "finished_runs", away)
+    with closing(in_thread(run)) as early:
         for key in keys_of(run):
             early.ended(key)
         assert failed.wait(PATIENCE_SECONDS)

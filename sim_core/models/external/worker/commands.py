@@ -17,6 +17,7 @@ from typing import Any
 
 from . import opened as files
 from .arguments import EMPTY, converted
+from .gathering import gathered
 from .libraries import library_versions
 from .protocol import MAX_LINE_BYTES, Unusable, Values
 from .report import Report
@@ -160,8 +161,8 @@ class Program:
             self._stop()
         report = Report()
         try:
-            for line in self._ask({key: request[key] for key in REQUEST_KEYS}):
-                response = _response(line, request["steps"], report)
+            lines = self._ask({key: request[key] for key in REQUEST_KEYS})
+            for response in gathered(_response(line, request["steps"], report) for line in lines):
                 yield response
                 if "done" in response or "error" in response:
                     return

@@ -10,7 +10,6 @@ import os
 import random
 import stat
 import sys
-import threading
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -141,7 +140,7 @@ class ImportWatch:
 
     def __enter__(self) -> ImportWatch:
         self._watch(random.Random, "__init__", self._made)
-        self._watch(threading.Thread, "start", self._made)
+        when_imported("threading", lambda module: self._watch(module.Thread, "start", self._made))
         when_imported("numpy.random", self._watch_numpy)
         sys.addaudithook(self._audit)
         return self

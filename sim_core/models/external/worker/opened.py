@@ -51,6 +51,7 @@ def install() -> None:
     if top := copy().get("top"):
         journal = Path(top, "__pycache__", "opened")  # caches do not count as a run's files
         journal.parent.mkdir(exist_ok=True)
+        journal.touch()
         _watch.journal = os.environ[JOURNAL] = str(journal)
         folders = filter(None, (f"{WORKER}/startup", os.environ.get("PYTHONPATH")))
         os.environ["PYTHONPATH"] = os.pathsep.join(folders)
@@ -61,7 +62,8 @@ def install() -> None:
 
 def begin() -> None:
     """Make this the process of a new run. What the model's import has opened still counts."""
-    Path(_watch.journal).write_bytes(b"")
+    if os.stat(_watch.journal).st_size:  # noqa: PTH116 - a fork pays for each page that it touches
+        os.truncate(_watch.journal, 0)
     _watch.pid, _watch.position = os.getpid(), 0
 
 

@@ -8,12 +8,12 @@ import re
 import sys
 import traceback
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
-from typing import Any
+from typing import Any, NoReturn
 
 from .arguments import describe, parameters_of
 from .collectors import watch_collectors
+from .gathering import gathered
 from .libraries import library_versions
 from .loading import (
     ImportedTwice,
@@ -82,8 +82,10 @@ class PythonModel:
             module = self._load()
         own, used = own_modules(self.module_name), self.seeds.used()
         is_shared = not (used or watch.makers & own.keys() or watch.has_open_files())
-        with self._showing_wrapper():
+        try:
             self.shape = shape_of(module, self.name)
+        except (NeedsWrapper, TypeError) as error:
+            self._show_wrapper(error)
         found = self.shape.describe()
         if self.module_name in own:
             functions_in(own[self.module_name])  # parsed once, and not in each fork
@@ -126,10 +128,10 @@ class PythonModel:
         file = ResultFile(collect["file"]) if collect["file"] else None
         printed_from = os.fstat(PRINTED).st_size
         classes = {name: self._find(place) for name, place in request["classes"].items()}
-        with self._showing_wrapper():
+        try:
             started = shape.start(_with_seed(request), dict(request, classes=classes))
             if isinstance(started, Driver):
-                yield from run_steps(started, request, self.module_name)
+                yield from gathered(run_steps(started, request, self.module_name))
                 report, metrics = started.report, started.final()
                 end = {"length": started.length, "is_running": started.running}
             else:
@@ -153,24 +155,22 @@ class PythonModel:
                     f"{self.name} reported no number. If its results are in attributes or in a file, "
                     "set collect.attributes=[NAME,...] or collect.file=results.csv"
                 )
+        except (NeedsWrapper, TypeError) as error:
+            self._show_wrapper(error)
         yield {**report.done(metrics), **end}
 
     def _find(self, place: str) -> Any:
         module, _, name = place.rpartition(":")
         return find(importlib.import_module(module or self.module_name), name)
 
-    @contextmanager
-    def _showing_wrapper(self) -> Iterator[None]:
-        """Add a wrapper to errors that come from how the model is called, not from the model."""
-        try:
-            yield
-        except NeedsWrapper as error:
+    def _show_wrapper(self, error: Exception) -> NoReturn:
+        """Raise an error, with a wrapper if it comes from how the model is called."""
+        if isinstance(error, NeedsWrapper):
             raise Unusable(self._wrapper(str(error))) from error
-        except TypeError as error:
-            raised_in = traceback.extract_tb(error.__traceback__)[-1].filename
-            if not raised_in.startswith(WORKER) or "argument" not in str(error):
-                raise
-            raise Unusable(self._wrapper(f"TypeError: {error}")) from error
+        raised_in = traceback.extract_tb(error.__traceback__)[-1].filename
+        if not raised_in.startswith(WORKER) or "argument" not in str(error):
+            raise error
+        raise Unusable(self._wrapper(f"TypeError: {error}")) from error
 
     def _wrapper(self, reason: str) -> str:
         name, module = self.name.split(".")[0], sys.modules[self.module_name]

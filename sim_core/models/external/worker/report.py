@@ -64,6 +64,8 @@ class Report:
         Raises:
             Unusable: two values have the same name.
         """
+        if type(value) is dict and not self.series and _is_plain(value):  # the usual case
+            return {name: float(number) for name, number in value.items()}
         metrics = {}
         for path, found in _leaves(value, ()) if value is not None else ():
             name = ".".join(path) or "result"
@@ -89,6 +91,18 @@ class Report:
             )
         extras = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
         return {"done": True, "metrics": metrics, **extras}
+
+
+def _is_plain(values: dict[Any, Any]) -> bool:
+    """Return whether all keys are names, and all values Python's own numbers."""
+    for name, value in values.items():
+        if (
+            type(name) is not str
+            or not name
+            or (type(value) is not int and type(value) is not float)
+        ):
+            return False
+    return True
 
 
 def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:

@@ -21,6 +21,8 @@ def unpacked(value: Any, given: Sequence[str], in_source: Sequence[str]) -> Any:
     Raises:
         Unusable: the number of names is wrong, or the value is a SimPy process.
     """
+    if type(value) in (dict, float, int) and not given:
+        return value
     if inspect.isgenerator(value):
         items = list(itertools.islice(value, 1))
         if items and is_from(type(items[0]), "simpy"):
@@ -51,7 +53,9 @@ def metrics_of(
 ) -> Values:
     """Return the numbers in a returned value or, if it has none, in the object that was run."""
     holder = value if model is None else model
-    metrics = report.flatten(named_attributes(holder, attributes), has_series=True)
+    metrics = (
+        report.flatten(named_attributes(holder, attributes), has_series=True) if attributes else {}
+    )
     metrics.update(report.flatten(value, has_series=True))
     for each in (value, model):
         if not metrics and hasattr(each, "__dict__"):

@@ -14,19 +14,21 @@ import select
 import signal
 import sys
 import tempfile
-from collections.abc import Iterator
+import time
 from contextlib import suppress
-from typing import IO, NoReturn, Union
+from typing import IO, TYPE_CHECKING, NoReturn, Union
 
 from . import opened
-from .commands import Command, Program
 from .libraries import import_from_copy
 from .loading import ImportedTwice, parts_of
 from .protocol import WORKER, Values, format_error
 from .python_model import PythonModel
 from .text import flush_files
 
-Model = Union[PythonModel, Command, Program]
+if TYPE_CHECKING:
+    from .commands import Command, Program
+
+Model = Union[PythonModel, "Command", "Program"]
 ANSWERED = 117
 """Exit code of a run's process that has answered. A model may itself exit with 0."""
 ONCE = "--once"
@@ -57,6 +59,8 @@ def model_of(target: str) -> Model:
     """Return the model that a target names, without loading it."""
     if parts_of(target) is not None:
         return PythonModel(target)
+    from .commands import Command, Program  # it imports `threading`, which slows every fork
+
     return Command(target) if "{" in target else Program(target)
 
 
@@ -67,8 +71,10 @@ def isolate(model: PythonModel, request: Values, responses: IO[bytes]) -> None:
     if child == 0:
         if request["isolation"] == "fork":
             atexit._clear()  # noqa: SLF001 - these handlers clean up what later runs need
-            with suppress(ImportedTwice):
+            try:  # noqa: SIM105
                 answer_and_exit(model, request, responses)
+            except ImportedTwice:
+                pass
         become_fresh_interpreter(model, request, responses)
     status = os.waitpid(child, 0)[1]
     if os.waitstatus_to_exitcode(status) != ANSWERED:
@@ -104,21 +110,13 @@ def answer(model: Model, request: Values, responses: IO[bytes]) -> Values:
     used, last = cpu_seconds(), {}
     opened.begin()
     try:
-        for last in responses_to(model, request):
+        for last in model.execute(request) if request else [dict(model.describe(), done=True)]:
             if "done" not in last and "error" not in last:
                 send(responses, last)
     except (Exception, SystemExit) as error:  # noqa: BLE001 - the result of that run
         return {"error": format_error(error)}
     rss_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / RSS_PER_MIB
     return dict(last, cpu_seconds=cpu_seconds() - used, rss_mb=rss_mb, opened=opened.report())
-
-
-def responses_to(model: Model, request: Values) -> Iterator[Values]:
-    """Yield the responses of a run, or the description."""
-    if request:
-        yield from model.execute(request)
-    else:
-        yield dict(model.describe(), done=True)
 
 
 def send(stream: IO[bytes], message: Values) -> None:
@@ -129,8 +127,8 @@ def send(stream: IO[bytes], message: Values) -> None:
 
 def cpu_seconds() -> float:
     """Return the CPU time of this process and its finished children."""
-    usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
-    return sum(usage.ru_utime + usage.ru_stime for usage in usages)
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return time.process_time() + children.ru_utime + children.ru_stime
 
 
 def start_watcher() -> None:
@@ -152,7 +150,8 @@ def start_watcher() -> None:
     exit_if_ended()
     closed = select.poll()
     closed.register(0, select.POLLHUP)
-    closed.poll()
+    while not closed.poll():  # macOS also returns, with nothing, while a request is unread
+        time.sleep(0.01)
     os.killpg(0, signal.SIGKILL)
 
 

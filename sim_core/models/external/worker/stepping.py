@@ -66,11 +66,7 @@ class Driver:
                 f"The model took steps after step() had returned {self.signals[1]}. "
                 "If that means the end, set `running` to false."
             )
-        for name in END_FLAGS:
-            if self._has_flag(name):
-                self.report.warn(
-                    f"The model took steps after `{name}` was true. To stop it, set `running` to false."
-                )
+        self._expect_no_end_flag()
         for collector in (
             self.collectors if self.length and self.collectors else self._find_collectors()
         ):
@@ -81,12 +77,17 @@ class Driver:
             self.model.run_for(1)
         else:
             returned = self.model.step()
-            self.returned = returned if isinstance(returned, Mapping) else {}
-            if _is_bool(returned) and returned not in self.signals:
+            self.returned = (
+                returned if returned is not None and isinstance(returned, Mapping) else {}
+            )
+            if returned is not None and _is_bool(returned) and returned not in self.signals:
                 self.signals.append(bool(returned))
         self.length += 1
         self.reported = self._reported()
-        return self._metrics({each.name: each.after_step() for each in self._find_collectors()})
+        collectors = self._find_collectors()
+        if self.reported and not collectors:
+            return self.reported
+        return self._metrics({each.name: each.after_step() for each in collectors})
 
     def final(self) -> Values:
         """Return the metrics at the end of the run."""
@@ -99,12 +100,16 @@ class Driver:
             self._expect_own_length()
         return metrics
 
-    def _has_flag(self, name: str) -> bool:
-        try:
-            value = getattr(self.model, name, None)
-        except Exception:  # noqa: BLE001 - a property that the model never asks in this state
-            return False
-        return _is_bool(value) and bool(value)
+    def _expect_no_end_flag(self) -> None:
+        for name in END_FLAGS:
+            try:
+                value = getattr(self.model, name, None)
+            except Exception:  # noqa: BLE001 - a property that the model never asks in this state
+                value = None
+            if value is not None and _is_bool(value) and value:
+                self.report.warn(
+                    f"The model took steps after `{name}` was true. To stop it, set `running` to false."
+                )
 
     def _expect_own_length(self) -> None:
         """Warn if a loop such as `for _ in range(self.days)` would take another number of steps."""
@@ -147,6 +152,8 @@ class Driver:
                 )
         elif not self.collectors:
             values = self.report.flatten(own if isinstance(own, Mapping) else self.returned)
+        if not self.attributes:
+            return values
         return {**self.report.flatten(named_attributes(self.model, self.attributes)), **values}
 
     def _has_model_numbers(self) -> bool:

@@ -137,5 +137,6 @@ def test_a_run_of_one_step_keeps_series_of_any_length_under_its_hash(tmp_path, m
         "max(y) comes from a single value, not from a series, in 3 of 3 runs"
     ]
     with opened(tmp_path) as (_, ledger):
-        ledger.write(lambda db: db.exec_driver_sql("DELETE FROM step_metric WHERE step = 4"))
+        shortened = "UPDATE series SET array_json = '[0,1,2,3]', n_values = 4 WHERE n_values = 5"
+        ledger.write(lambda db: db.exec_driver_sql(shortened))
         assert list(verify_runs(ledger, ledger.runs_of("e"))) == [3]

@@ -32,9 +32,14 @@ def reference(
         return None
     steps, values = zip(*rows, strict=True)
     return {
-        "max": max(values), "min": min(values), "mean": fmean(values), "sum": sum(values),
-        "first": values[0], "last": values[-1],
-        "argmax": steps[values.index(max(values))], "argmin": steps[values.index(min(values))],
+        "max": max(values),
+        "min": min(values),
+        "mean": fmean(values),
+        "sum": sum(values),
+        "first": values[0],
+        "last": values[-1],
+        "argmax": steps[values.index(max(values))],
+        "argmin": steps[values.index(min(values))],
     }[function]
 
 

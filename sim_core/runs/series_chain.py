@@ -1,0 +1,85 @@
+"""The hash chain of a model without entries of its own, from its series.
+
+Every step is hashed, as for any model. The blocks follow from the values, so few of them are stored.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Iterator, Sequence
+from functools import lru_cache
+from itertools import pairwise, repeat
+from struct import Struct
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.runs.hash_chain import Block, block_hash
+from quorumlab.sim_core.simulation import STEP_METRIC, Model
+
+BLOCK_EVERY = 100
+"""The blocks of steps 0, 100, 200 and so on are stored. They show where a chain is broken."""
+NAME_BYTES = STEP_METRIC.record["name"].itemsize
+
+
+class Span(NamedTuple):
+    """The values of one metric in consecutive steps, with NaN where it has none."""
+
+    first: int
+    name: str
+    values: Sequence[float]
+
+    @property
+    def end(self) -> int:
+        """The step after the last one."""
+        return self.first + len(self.values)
+
+
+def hashed_name(name: str) -> bytes:
+    """Return a name as its records are hashed: a name of over 64 bytes by its SHA-256."""
+    encoded = name.encode()
+    return encoded if len(encoded) <= NAME_BYTES else hashlib.sha256(encoded).hexdigest().encode()
+
+
+def series_blocks(
+    model: Model, head: bytes, spans: Sequence[Span], first: int, last: int
+) -> tuple[tuple[Block, ...], bytes]:
+    """Extend a chain by steps `first` to `last - 1`. Return the blocks to store, and the new head."""
+    stored = []
+    for step, digest in enumerate(series_digests(model, spans, first, last), first):
+        previous, head = head, block_hash(head, step, digest)
+        if step % BLOCK_EVERY == 0:
+            stored.append(Block(step, previous, head, digest))
+    return tuple(stored), head
+
+
+def series_digests(model: Model, spans: Sequence[Span], first: int, last: int) -> Iterator[bytes]:
+    """Yield the digests of steps `first` to `last - 1`. That of a single step covers all values."""
+    digest, kind = model.digest, STEP_METRIC.name
+    if last - first == 1:
+        end = max((span.end for span in spans), default=last)
+        records = b"".join(b"".join(steps) for _, steps in _records(spans, first, end))
+        yield digest(kind, len(records) // STEP_METRIC.record.itemsize, records)
+        return
+    for n_records, steps in _records(spans, first, last):
+        yield from map(digest, repeat(kind), repeat(n_records), steps)
+
+
+def _records(spans: Sequence[Span], first: int, last: int) -> Iterator[tuple[int, Iterator[bytes]]]:
+    """For each range of steps with the same metrics, yield their number and the steps' records."""
+    later = sorted(spans, key=lambda span: span.first, reverse=True)
+    edges = {first, last}.union(*((span.first, span.end) for span in spans))
+    present: list[Span] = []
+    for begin, end in pairwise(sorted(edge for edge in edges if first <= edge <= last)):
+        while later and later[-1].first <= begin:
+            present.append(later.pop())
+        present = sorted((s for s in present if s.end > begin), key=lambda span: span.name)
+        fields: list[Any] = []
+        for start, name, values in present:
+            own = values[begin - start : end - start]
+            fields += range(begin, end), repeat(hashed_name(name)), own
+        steps = map(_packer(len(present)).pack, *fields) if fields else repeat(b"", end - begin)
+        yield len(present), steps
+
+
+@lru_cache(maxsize=16)
+def _packer(n_records: int) -> Struct:
+    return Struct("<" + f"I{NAME_BYTES}sd" * n_records)

@@ -1,0 +1,205 @@
+"""Decide which runs are executed next, and how many in one batch. Results do not depend on this.
+
+The first replicate of each point shows how long its runs take. Then long runs go first, and short
+ones in batches that shrink towards the end, so that all workers finish together.
+"""
+
+from __future__ import annotations
+
+import heapq
+import math
+import threading
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field, replace
+
+from quorumlab.sim_core.runs.batch import prefix_batches
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.tasks.execution.batches import Batch
+
+MIN_SECONDS, MAX_SECONDS = 0.25, 60.0
+"""Bounds on the time that a batch should take. Each costs the driver some milliseconds."""
+MAX_RUNS = 1_000
+LONG_SECONDS = 1.0
+"""Shorter runs keep their order."""
+BATCHES_PER_WORKER = 8
+"""Target minimum for runs that advance together."""
+GOOD_TOGETHER, MAX_TOGETHER = 25, 100
+"""Advancing replicates together saves much time up to the first size, and none beyond the second."""
+
+Unit = list[RunSpec]
+"""Runs that gain from being in one batch."""
+
+
+class Pace:
+    """How long the steps of each point have taken. Thread-safe."""
+
+    def __init__(self) -> None:
+        self._seconds = defaultdict[str, float](float)
+        self._steps, self._changed = Counter[str](), set[str]()
+        self._lock = threading.Lock()
+
+    def add(self, point: str, seconds: float, steps: int) -> None:
+        """Count steps that a worker has simulated."""
+        with self._lock:
+            self._seconds[point] += seconds
+            self._steps[point] += steps
+            self._changed.add(point)
+
+    def news(self) -> dict[str, float]:
+        """Return the seconds per step of the points with more steps since the last call."""
+        with self._lock:
+            changed, self._changed = sorted(self._changed), set()
+            return {point: self._seconds[point] / self._steps[point] for point in changed}
+
+
+@dataclass
+class _Point:
+    """The waiting runs of a point."""
+
+    index: int
+    units: deque[Unit] = field(default_factory=deque)
+    n_steps: int = 0
+    n_taken: int = 0
+    """Units that were handed out."""
+    step_seconds: float | None = None
+
+    @property
+    def run_seconds(self) -> float:
+        return (self.step_seconds or 0.0) * self.units[0][0].steps
+
+    @property
+    def rank(self) -> tuple[bool, int, int, int]:
+        """Untried points first, then those with long runs, otherwise each in turn."""
+        length = int(self.run_seconds / LONG_SECONDS).bit_length()
+        return self.n_taken > 0, -length, self.n_taken, self.index
+
+
+class Schedule:
+    """The runs that wait for a worker."""
+
+    def __init__(self, specs: Sequence[RunSpec], n_workers: int, *, checks_seed: bool = False):
+        """With `checks_seed`, one run is marked to be repeated; see `_with_check`."""
+        self.pace = Pace()
+        self._unit_runs = _unit_runs(specs, n_workers)
+        self.most_runs = MAX_RUNS if self._unit_runs == 1 else self._unit_runs
+        """The size of the largest batch."""
+        self._points: dict[str, _Point] = {}
+        self._ranks: list[tuple[tuple[bool, int, int, int], str]] = []
+        """A heap, in which a point's earlier ranks stay."""
+        self._n_runs = self._n_untried = self._n_batches = 0
+        self._seconds = 0.0
+        """What the waiting runs of measured points will take."""
+        self._unchecked = specs[-1].point if checks_seed else None
+        self.add(specs)
+
+    def __len__(self) -> int:
+        return self._n_runs
+
+    def add(self, specs: Iterable[RunSpec]) -> None:
+        """Let runs wait. Those with common steps before an intervention stay together."""
+        for group in prefix_batches(list(specs)):
+            label = group[0].point
+            if label not in self._points:
+                self._points[label] = _Point(len(self._points))
+            point = self._points[label]
+            is_new = not point.units
+            if is_new or len(point.units[-1]) + len(group) > self._unit_runs:
+                point.units.append([])
+            point.units[-1] += group
+            self._count(point, group, 1)
+            if is_new:
+                self._n_untried += not point.n_taken
+                heapq.heappush(self._ranks, (point.rank, label))
+
+    def remove(self, is_removed: Callable[[RunSpec], bool]) -> list[RunSpec]:
+        """Take some of the waiting runs away, and return them."""
+        specs = [spec for point in self._points.values() for unit in point.units for spec in unit]
+        for point in self._points.values():
+            point.units, point.n_steps = deque(), 0
+        self._n_runs, self._n_untried, self._seconds = 0, 0, 0.0
+        self.add(spec for spec in specs if not is_removed(spec))
+        return list(filter(is_removed, specs))
+
+    def take(self, n_workers: int, max_runs: int = MAX_RUNS) -> Batch:
+        """Return the next batch. Some runs must be waiting."""
+        self._learn()
+        target = min(MAX_SECONDS, max(MIN_SECONDS, self._seconds / (2 * n_workers)))
+        untried = math.ceil(self._n_untried / (4 * n_workers))
+        specs, share = self._with_check(), 0.0
+        while self._n_runs and len(specs) < max_runs:
+            label, point = self._first()
+            n_runs = len(point.units[0])
+            if point.step_seconds is not None:
+                share += n_runs * point.run_seconds / target
+            elif not point.n_taken:
+                share += 1 / untried
+            else:  # its first run is long, or has failed
+                share += 1 / max(1, point.n_taken - n_workers)
+            if specs and (share > 1 + 1e-9 or len(specs) + n_runs > max_runs):
+                break
+            specs += self._pop(label, max_runs)
+        if self._unchecked is not None and not self._n_runs:
+            specs[-1], self._unchecked = replace(specs[-1], is_checked=True), None
+        self._n_batches += 1
+        return Batch(self._n_batches - 1, specs)
+
+    def _with_check(self) -> list[RunSpec]:
+        """Return the run to be repeated, as soon as it is known to be short.
+
+        It is the last run of the last point, because the first point often has less randomness.
+        If that is long, the run that is handed out last takes its place: it is among the shortest.
+        """
+        point = self._points.get(self._unchecked or "")
+        if not point or not point.units or point.step_seconds is None:
+            return []
+        if point.run_seconds >= LONG_SECONDS:
+            return []
+        unit, self._unchecked = point.units.pop(), None
+        self._count(point, unit, -1)
+        return [*unit[:-1], replace(unit[-1], is_checked=True)]
+
+    def _learn(self) -> None:
+        for label, seconds in self.pace.news().items():
+            if (point := self._points.get(label)) is not None:
+                self._seconds += (seconds - (point.step_seconds or 0.0)) * point.n_steps
+                point.step_seconds = seconds
+                if point.units:
+                    heapq.heappush(self._ranks, (point.rank, label))
+
+    def _first(self) -> tuple[str, _Point]:
+        while True:
+            rank, label = self._ranks[0]
+            if (point := self._points[label]).units and point.rank == rank:
+                return label, point
+            heapq.heappop(self._ranks)
+
+    def _pop(self, label: str, max_runs: int) -> Unit:
+        point = self._points[label]
+        unit = point.units.popleft()
+        if len(unit) > max_runs:
+            point.units.appendleft(unit[max_runs:])
+            unit = unit[:max_runs]
+        self._count(point, unit, -1)
+        self._n_untried -= not point.n_taken
+        point.n_taken += 1
+        if point.units:
+            heapq.heapreplace(self._ranks, (point.rank, label))
+        return unit
+
+    def _count(self, point: _Point, unit: Unit, sign: int) -> None:
+        n_steps = sign * sum(spec.steps for spec in unit)
+        point.n_steps += n_steps
+        self._n_runs += sign * len(unit)
+        self._seconds += n_steps * (point.step_seconds or 0.0)
+
+
+def _unit_runs(specs: Sequence[RunSpec], n_workers: int) -> int:
+    """Return how many replicates should advance together, so that each worker gets as many."""
+    points = {id(spec.config): spec for spec in specs}.values()
+    together = min(GOOD_TOGETHER, *(spec.model.together(spec.config) for spec in points))
+    if together == 1:
+        return 1
+    each = len(specs) / n_workers
+    most = min(MAX_TOGETHER, max(together, math.ceil(each / BATCHES_PER_WORKER)))
+    return math.ceil(each / math.ceil(each / most))
