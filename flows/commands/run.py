@@ -6,7 +6,6 @@ import importlib
 import os
 import tempfile
 import threading
-import time
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -21,20 +20,15 @@ from quorumlab.flows.experiment import expect_finished, report_experiment, run_e
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
-from quorumlab.sim_core.errors import RunFailed, RunTimeout
+from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.growth import check_growth, has_results, why_start_over
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
-from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.network.settings.traffic import TABLES_FOLDER
 from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.batch import Attachment, RunError
-from quorumlab.sim_core.runs.checkpoints import Checkpoint, encode
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
-from quorumlab.sim_core.simulation import Rehearsal
-from quorumlab.sim_core.system import peak_rss_mb
 from quorumlab.sim_core.versions.moment import one_moment
 from quorumlab.sim_core.workspace import (
     Workspace,
@@ -43,7 +37,7 @@ from quorumlab.sim_core.workspace import (
     write_whole,
 )
 from quorumlab.tasks.early_validation import needs_processes, uses_great_expectations
-from quorumlab.tasks.machine import refuse_what_does_not_fit, usable_processors
+from quorumlab.tasks.machine import refuse_what_does_not_fit
 from quorumlab.tasks.mlflow_client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
@@ -51,11 +45,6 @@ from quorumlab.tasks.monitoring.sampling import append_entry, resource_samples
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.session import LISTENER
-
-SAMPLED_POINTS, SAMPLED_SECONDS = 4, 10
-"""Limits on the points and the time that a dry run samples."""
-LEDGER_BYTES = 300
-"""Estimated ledger growth per step."""
 
 
 def launch_experiment(
@@ -189,50 +178,6 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
 
             own_expectations(config.validation.expectations)
     return plan, is_complete
-
-
-def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
-    """Simulate a few steps and print estimates for the whole experiment. Nothing is written."""
-    plan, _ = check_before_start(config, points)
-    samples = plan.configs[:: max(1, len(plan.configs) // SAMPLED_POINTS)]
-    limit, began = config.limits.max_seconds or float("inf"), time.monotonic()
-
-    def check_timeout(step: int) -> None:
-        if time.monotonic() > began + limit:
-            steps = config.simulation.steps
-            raise RunTimeout(run="that was tried", limit=f"{limit:g}", step=step, steps=steps)
-
-    tried: list[Rehearsal] = []
-    until = time.monotonic() + SAMPLED_SECONDS
-    with console.status("estimating"):
-        for sample in samples:
-            tried.append(
-                load_model(sample.model).rehearse(sample, config.experiment.seed, check_timeout)
-            )
-            if time.monotonic() > until:
-                break
-    seconds = sum(each.seconds for each in tried) / len(tried)
-    notes = dict.fromkeys(note for each in tried for note in each.notes)
-    states = [Checkpoint("00" * 32, 1, b"", each.state) for each in tried if each.state is not None]
-    n_bytes = sum(len(encode(state)) for state in states) / len(tried) * KEPT_CHECKPOINTS
-    n_runs, steps, executor = len(plan.runs), config.simulation.steps, config.executor
-    workers = 1 if executor.kind == "inline" else executor.num_cpus or usable_processors()
-    rule = config.experiment.until
-    more = f" at first, at most {rule.maximum} replicates of a point" if rule else ""
-    total = max(1.0, seconds * n_runs / workers)
-    duration = f"{total:.0f} s" if total < 120 else f"{total / 60:,.0f} minutes"
-    megabytes = (n_bytes + LEDGER_BYTES * steps) * n_runs / 1e6
-    lines = [
-        ("experiment", plan.name),
-        ("points", f"{len(plan.labels)}: {listed(plan.labels)}"),
-        ("runs", f"{n_runs} of {steps} steps{more}"),
-        *notes,
-        ("time", f"about {duration} on {workers} processors, without start-up"),
-        ("memory", f"about {peak_rss_mb() * workers:,.0f} MB in {workers} workers"),
-        ("disk", f"about {max(1, megabytes):,.0f} MB"),
-    ]
-    for title, text in lines:
-        console.print(f"{title:<12} {text}", soft_wrap=True, markup=False)
 
 
 def profile_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
