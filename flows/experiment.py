@@ -29,6 +29,9 @@ from quorumlab.tasks.validate import validate
 from quorumlab.tasks.versions import compare_with_old
 from quorumlab.tasks.write_results import write_results
 
+QUICKLY_PUBLISHED = 50
+"""Points that MLflow takes in about a second. With more, the verdicts are shown first."""
+
 
 def run_experiment(
     config: ExperimentConfig,
@@ -72,6 +75,8 @@ def _report(session: Session, stages: Orchestrator, effort: Effort | None = None
     compared = stages.run(compare_points, session, results, search)
     files = stages.run(write_results, session, compared, validation)
     stages.show_results(compared)
+    if session.config.tracking.kind != "off" and len(compared.findings.labels) > QUICKLY_PUBLISHED:
+        session.listener.compared(compared)
     outcome = stages.run(publish, session, compared, files, again=effort is None)
     _announce(session, outcome)
     return outcome

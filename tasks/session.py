@@ -53,6 +53,9 @@ class ProgressListener:
     def warn(self, text: str) -> None:
         """Something went wrong, and the experiment continues."""
 
+    def compared(self, outcome: Outcome) -> None:
+        """The verdicts are known, and publishing them will take a while."""
+
     def finished(self, outcome: Outcome, session: Session) -> None:
         """The experiment has ended."""
 

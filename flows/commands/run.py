@@ -251,6 +251,7 @@ def _warm_up(config: ExperimentConfig, plan: Plan) -> None:
         "scipy.stats": has_tables and is_compared,
         "altair": config.output.plots,
         "mlflow": config.tracking.kind != "off",
+        "mlflow.store.tracking.sqlalchemy_store": config.tracking.kind == "mlflow_local",
     }
     for library in filter(needed.get, needed):
         importlib.import_module(library)

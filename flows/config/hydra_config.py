@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from copy import deepcopy
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import lru_cache, partial
 from pathlib import Path
 from typing import Any
 
@@ -32,7 +32,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, shown
 from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
 from quorumlab.sim_core.plugins import ENTRY_POINTS, load, offers
-from quorumlab.sim_core.versions.moment import one_moment
+from quorumlab.sim_core.versions.moment import current_moment, one_moment
 
 Values = dict[str, Any]
 PLAIN = re.compile(r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+)=[\w.-]+")
@@ -178,8 +178,14 @@ def _set(values: Values, override: str) -> bool:
     place, is_new = value_at(values, section), override.startswith("++")
     if not isinstance(place, dict) or isinstance(place.get(name, None if is_new else {}), dict):
         return False
-    place[name] = _value_of(override)
+    place[name] = _plain_value_of(override)
     return True
+
+
+@lru_cache(maxsize=256)
+def _plain_value_of(override: str) -> Any:
+    """Return a number or word. Hydra's parser is slow, and most overrides are those of every point."""
+    return _value_of(override)
 
 
 def _value_of(override: str) -> Any:
@@ -224,7 +230,7 @@ def provide_plugins(overrides: Iterable[str]) -> None:
         if group != "model" and group not in ENTRY_POINTS:
             continue
         for name in (part.strip(" '\"") for part in value.split(",")):
-            if name in files_of(group):
+            if name in current_moment().once(f"choices {group}", partial(files_of, group)):
                 continue
             if group == "model":
                 settings = defaults_of(load_model(name).experiment.settings)

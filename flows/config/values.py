@@ -26,7 +26,7 @@ from quorumlab.flows.config.search_path import CONF, files_of, groups
 from quorumlab.sim_core.compat.keys import translate_settings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, expect_known, shortened
-from quorumlab.sim_core.model_registry import load_model, model_names
+from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.yaml_limits import open_yaml
 
@@ -80,7 +80,8 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
         raise ConfigurationError(
             "model: expected a file with the key `program`. quorumlab init writes one"
         )
-    if values["model"] in files_of("model").keys() - model_names():
+    is_loaded = values["model"] in MODELS or values["model"] in loaded
+    if not is_loaded and values["model"] in files_of("model").keys() - model_names():
         raise ConfigurationError(
             f"model: choose it in the file's defaults: [{{override /model: {values['model']}}}]"
         )

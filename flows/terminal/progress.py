@@ -70,6 +70,7 @@ class Terminal(ProgressListener):
         self._n_runs = self._n_ended = 0
         self._done, self._total, self._tenth = 0, 1, 0
         self._known_errors = set[str]()
+        self._has_answered = False
         self.display = Progress(
             TextColumn("{task.description}", justify="left"),
             BarColumn(bar_width=20),
@@ -152,6 +153,14 @@ class Terminal(ProgressListener):
         lines = Text("\n").join(map(for_terminal, text.split("\n")))
         self.console.print("[yellow]warning:[/]", lines)
 
+    def compared(self, outcome: Outcome) -> None:
+        """Show the verdicts now, with what speaks against them, and not again at the end."""
+        if outcome.comparison is not None:
+            for text in outcome.findings.warnings:
+                self.warn(text)
+            _show_answer(outcome.comparison, self.console)
+            self._has_answered = True
+
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Show results, verdicts, and what to do next."""
         self.display.stop()
@@ -176,7 +185,7 @@ class Terminal(ProgressListener):
             and len(outcome.findings.labels) > 1
             and outcome.counts["finished"]
         ):
-            if (report := outcome.comparison) is not None:
+            if (report := outcome.comparison) is not None and not self._has_answered:
                 _show_answer(report, self.console)
             command = escape(_command(session, "compare", outcome.name))
             self.console.print(f"next: [bold]{command}[/]", highlight=False, soft_wrap=True)
