@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 import os
 import tempfile
 import threading
@@ -19,6 +18,7 @@ from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_p
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.flows.warm_up import warm_up
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.ledger.access import find_experiment, opened
@@ -36,7 +36,6 @@ from quorumlab.sim_core.workspace import (
     read_ledger_settings,
     write_whole,
 )
-from quorumlab.tasks.early_validation import needs_processes, uses_great_expectations
 from quorumlab.tasks.machine import refuse_what_does_not_fit
 from quorumlab.tasks.mlflow_client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
@@ -78,8 +77,7 @@ def launch_experiment(
         if needs_server:
             begin_server(workspace)
         if not is_complete:
-            warm_up = threading.Thread(target=_warm_up, args=(config, plan), daemon=True)
-            warm_up.start()
+            threading.Thread(target=warm_up, args=(config, plan), daemon=True).start()
         terminal = Terminal(console)
         if is_flow:
             with console.status("starting Prefect"):
@@ -236,26 +234,3 @@ def stored_config(workspace: Path, name: str) -> ExperimentConfig:
     if "postgresql" in (settings.kind, config.ledger.kind):  # the server may have moved since
         changes["ledger"] = settings.model_copy(update={"detail": config.ledger.detail})
     return config.model_copy(update=changes)
-
-
-def _warm_up(config: ExperimentConfig, plan: Plan) -> None:
-    """Import the libraries of later stages while Prefect starts."""
-    has_tables, is_compared = config.output.tables, len(plan.labels) > 1
-    needed = {  # in the order of their use
-        "great_expectations": uses_great_expectations(config)
-        and not needs_processes([run.spec for run in plan.runs]),
-        "pandas": has_tables,
-        "pyarrow.parquet": has_tables,
-        "scipy.special": has_tables,
-        "jinja2": has_tables,
-        "scipy.stats": has_tables and is_compared,
-        "altair": config.output.plots,
-        "mlflow": config.tracking.kind != "off",
-        "mlflow.store.tracking.sqlalchemy_store": config.tracking.kind == "mlflow_local",
-    }
-    for library in filter(needed.get, needed):
-        importlib.import_module(library)
-    if config.output.plots:
-        import vl_convert
-
-        vl_convert.vegalite_to_svg({"mark": "point"})  # starts its JavaScript engine

@@ -1,0 +1,32 @@
+"""Prepare the last stages of an experiment while its runs are simulated."""
+
+from __future__ import annotations
+
+import importlib
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.tasks.early_validation import needs_processes, uses_great_expectations
+
+
+def warm_up(config: ExperimentConfig, plan: Plan) -> None:
+    """Import the libraries of later stages while Prefect starts."""
+    has_tables, is_compared = config.output.tables, len(plan.labels) > 1
+    needed = {  # in the order of their use
+        "great_expectations": uses_great_expectations(config)
+        and not needs_processes([run.spec for run in plan.runs]),
+        "pandas": has_tables,
+        "pyarrow.parquet": has_tables,
+        "scipy.special": has_tables,
+        "jinja2": has_tables,
+        "scipy.stats": has_tables and is_compared,
+        "altair": config.output.plots,
+        "mlflow": config.tracking.kind != "off",
+        "mlflow.store.tracking.sqlalchemy_store": config.tracking.kind == "mlflow_local",
+    }
+    for library in filter(needed.get, needed):
+        importlib.import_module(library)
+    if config.output.plots:
+        import vl_convert
+
+        vl_convert.vegalite_to_svg({"mark": "point"})  # starts its JavaScript engine
