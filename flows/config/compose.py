@@ -27,7 +27,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import expect_known, shortened
 from quorumlab.sim_core.model_registry import experiment_config
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.plan import Point, check_run_limit
 
 MAX_LABEL = 100
 
@@ -56,6 +56,7 @@ def compose_experiment(
                 "optimise.factors: quorumlab optimise chooses the points of an optimisation"
             )
         if config.design.kind == "none":
+            check_run_limit(len(sweeps) * max(1, len(study)), config)
             points = _points(config, config_name, common, sweeps, study)
             _warn_of_replaced(overrides, study)
             baseline = config.comparison.baseline

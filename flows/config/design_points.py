@@ -21,7 +21,7 @@ from quorumlab.sim_core.config.design import Factor, NoDesign, SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import describe_validation, shown
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.plan import Point, check_run_limit
 from quorumlab.sim_core.simulation import ModelSettings
 
 MAX_LABEL = 40
@@ -43,6 +43,7 @@ def design_points(config: ExperimentConfig, compose: Compose) -> list[Point]:
         labels = ["_".join(map(_label, config.design.factors, row)) for row in rows]
     if len(set(labels)) < len(rows) or max(map(len, labels)) > MAX_LABEL:
         labels = [f"p{number}" for number in range(1, len(rows) + 1)]
+    check_run_limit(len(rows), config)
     maker = PointMaker(config, config.design.factors, compose, place="design.factors")
     maker.check(rows)
     return list(map(maker.point, labels, rows))

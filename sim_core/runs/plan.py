@@ -85,7 +85,7 @@ def plan_runs(
         expect_metrics(config.model, "experiment.until.metrics", section.until.metrics)
         if section.until.best is not None:
             _check_selection(config, section.until.best, len(points))
-    _check_run_limit(len(points), config)
+    check_run_limit(len(points), config)
     labels = tuple(point.label for point in points)
     if config.comparison.baseline is not None:
         baseline = current_label(config.comparison.baseline, labels)
@@ -158,7 +158,7 @@ def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None
         raise ConfigurationError(f"{key}: there is only one point. Sweep a parameter with -m")
 
 
-def _check_run_limit(n_points: int, config: ExperimentConfig) -> None:
+def check_run_limit(n_points: int, config: ExperimentConfig) -> None:
     """Check the maximum possible number of runs against `limits.max_runs`."""
     until, limit = config.experiment.until, config.limits.max_runs
     replicates = until.maximum if until else config.experiment.replicates
