@@ -10,7 +10,7 @@ classes: {} # what builds an argument from nested parameters, such as {scenario:
 seed_parameter: null # the parameter that takes the seed; null: one with a usual name
 seed_type: null # int, int31, numpy, random or random_state; null: as annotated, or int
 check_seed: true # repeat one run in a fresh interpreter
-isolation: null # fork, process or none; null: fork where that is safe
+isolation: null # fork, process or none; null: the fastest that is safe
 checkpoints: null # null: true for a class with step(); a program that can save its state needs true
 inputs: [] # further files or patterns that results depend on
 ignore: [] # files that they do not depend on, as in .gitignore

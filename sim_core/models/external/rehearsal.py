@@ -10,7 +10,7 @@ from typing import Any
 from quorumlab.sim_core.models.external.parameters import call_of
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.run import ExternalRun
-from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.models.external.settings import ExternalSettings, isolation_of, name_of
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.simulation import ExecutionOptions, Metrics, Progress, Rehearsal, Replicate
 
@@ -48,8 +48,9 @@ def rehearse(
     one = run(seed, is_checked=True)
     seed_note = _seed_note(one, other, call_of(settings, description).seed_parameter)
     notes = [*_model_notes(settings, description), *_run_notes(one.results, one.details, seed_note)]
+    is_isolated = "isolation" in description and isolation_of(settings, description) != "none"
     would_pay = seconds < TINY_SECONDS or description.get("starts_slowly")
-    if would_pay and settings.isolation is None and "isolation" in description:
+    if would_pay and is_isolated and settings.isolation is None:
         notes.append(("speed", "isolation=none is faster, if runs change no global state"))
     return Rehearsal(seconds, other.state, tuple(notes))
 

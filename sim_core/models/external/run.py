@@ -17,7 +17,11 @@ from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, RunFol
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.repeat import Repeat
 from quorumlab.sim_core.models.external.resuming import Saved, prove
-from quorumlab.sim_core.models.external.settings import DEFAULT_STEPS, ExternalSettings
+from quorumlab.sim_core.models.external.settings import (
+    DEFAULT_STEPS,
+    ExternalSettings,
+    isolation_of,
+)
 from quorumlab.sim_core.models.external.steps import Steps, by_name, one_by_one
 from quorumlab.sim_core.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.versions.manifest import Opened
@@ -75,7 +79,7 @@ class ExternalRun:
         self._description = self._process.description
         self._call = self._host.call(settings)
         self._folder = RunFolder(self._host, settings.parameters, self._saved, delivers=not is_dry)
-        self._isolation = settings.isolation or self._description.get("isolation", "fork")
+        self._isolation = isolation_of(settings, self._description)
         self._warnings = list(self._call.warnings)
         self._saves = not is_dry and self._can_save()
         self._verdict, earlier = self._saved.verdict, self._saved.first_responses

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import ClassVar, Literal
+from typing import Any, ClassVar, Literal
 
 from pydantic import Field, JsonValue
 
@@ -51,7 +51,8 @@ class ExternalSettings(ModelSettings):
     collect: CollectSection = CollectSection()
     isolation: Literal["fork", "process", "none"] | None = None
     """Where a run starts: in a fork of the imported model, in a new interpreter, or in the process of
-    earlier runs. Defaults to `fork`, or to `process` where forks are known to fail."""
+    earlier runs. Defaults to `fork`, to `process` where forks are known to fail, and to `none` for a
+    function that provably keeps no state."""
     checkpoints: bool | None = None
     """Whether runs are saved, so that they can resume. Defaults to true for a class with `step()`."""
     inputs: Texts = ()
@@ -100,3 +101,12 @@ def name_of(program: str) -> str:
     """
     parts = parts_of(program)
     return program if parts is None else f"{Path(parts[0]).name}:{parts[1]}"
+
+
+def isolation_of(settings: ExternalSettings, description: dict[str, Any]) -> str:
+    """Return where the runs of a model start."""
+    if settings.isolation is not None:
+        return settings.isolation
+    if description.get("is_stateless") and not settings.classes:
+        return "none"
+    return str(description.get("isolation", "fork"))

@@ -12,6 +12,7 @@ import quorumlab
 from quorumlab.flows.commands.delete import delete_named
 from quorumlab.flows.commands.export import export_experiment
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
+from quorumlab.sim_core.models.external.process import ModelProcess
 from tests.own_models import SEEDS, Project, warnings_of
 
 MODELS = """
@@ -190,6 +191,21 @@ def test_seed_that_does_not_arrive_is_reported(project):
 def test_only_runs_without_isolation_share_state(project, isolation, calls, contacts):
     _, second = project.runs("m.py:leaky", f"isolation={isolation}")
     assert second.metrics == {"calls": calls, "contacts": contacts}
+
+
+def test_function_without_state_is_not_forked_and_gives_the_same_numbers(tmp_path, monkeypatch):
+    asked, ask = [], ModelProcess.ask
+
+    def noting(process, request, *more):
+        asked.append(request.get("isolation"))
+        return ask(process, request, *more)
+
+    monkeypatch.setattr(ModelProcess, "ask", noting)
+    project = Project(tmp_path, {"m.py": "import random\ndef run(): return random.gauss(0, 1)"})
+    expected = [{"result": random.Random(seed).gauss(0, 1)} for seed in SEEDS]
+    assert [run.metrics for run in project.runs("m.py:run")] == expected
+    assert [run.metrics for run in project.runs("m.py:run", "isolation=fork")] == expected
+    assert list(filter(None, asked)) == ["none", "none", "fork", "fork"]
 
 
 @pytest.mark.parametrize(

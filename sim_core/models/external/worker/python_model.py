@@ -33,6 +33,7 @@ from .seeds import Seeds, seed_as
 from .shapes import Finished, Function, shape_of
 from .snapshots import run_steps
 from .source import functions_in
+from .stateless import is_stateless
 from .stepping import Driver
 from .text import ResultFile, read_printed
 
@@ -96,6 +97,9 @@ class PythonModel:
             **found,
             "known": dict(found.get("known", {}), used=used, anew=[] if is_shared else list(own)),
             "isolation": "fork" if can_fork else "process",
+            "is_stateless": is_shared
+            and type(self.shape) is Function
+            and is_stateless(self.shape.factory),
             "starts_slowly": not (can_fork and is_shared) or "numba" in sys.modules,
             "words": sorted(set(re.findall(r"\w+", source))),
             "seed_words": re.findall(r"\w+", " ".join(SEEDING.findall(source))),
