@@ -6,7 +6,7 @@ import itertools
 import re
 import sys
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from hydra.types import RunMode
@@ -37,18 +37,26 @@ class IsOptimisation(ConfigurationError):
 
 
 def compose_experiment(
-    overrides: Sequence[str], *, config_name: str = "config", multirun: bool = False
+    overrides: Sequence[str],
+    *,
+    config_name: str = "config",
+    multirun: bool = False,
+    preview: Callable[[Mapping[str, Any]], None] | None = None,
 ) -> tuple[ExperimentConfig, list[Point]]:
     """Return the configuration and the points of an experiment.
 
     With `multirun`, overrides may be sweeps (`key=a,b`, `range`, `choice`, `glob`); the points are
     all combinations, each with the points of the study. `hydra.sweeper.params` is always swept.
+    `preview` gets the first point's unchecked values, before its model is loaded.
 
     Raises:
         ConfigurationError: an unknown key or choice, a wrong type or value.
     """
     with initialized(overrides, config_name) as (overrides, workspace):
         common, sweeps = _sweeps(config_name, overrides, multirun=multirun)
+        if preview is not None:
+            with explained(overrides):
+                preview(unresolved(config_name, sweeps[0]).values)
         base, study = _base(config_name, common, sweeps[0])
         config = experiment_config(base)
         if config.optimise.factors:
