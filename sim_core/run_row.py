@@ -41,6 +41,7 @@ class State(StrEnum):
 
 
 ENDED = (State.FINISHED, State.FAILED, State.QUARANTINED)
+_STATES: dict[str, State] = {state: state for state in State}
 
 
 def _printable(text: str) -> str:
@@ -50,7 +51,7 @@ def _printable(text: str) -> str:
 
 
 def _state(word: str) -> State | str:
-    return next((state for state in State if state == word), word)
+    return _STATES.get(word, word)
 
 
 Text = Annotated[StrictStr, AfterValidator(_printable)]

@@ -58,7 +58,7 @@ def simulate(
     n_executed = 0
     with contextlib.ExitStack() as stack:
         while current is not None:
-            rows = session.ledger.runs_of(session.name)
+            rows = session.ledger.runs_of(session.name, begun_only=True)
             session.telemetry.planned(len(current.runs))
             session.listener.planned(current, {row.run_key: row.steps_done for row in rows})
             if missing := missing_runs(current, rows):
@@ -95,9 +95,12 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
     found = {row.run_key: row for row in rows}
     missing = []
     for run in plan.runs:
-        row, model = found[run.spec.run_key], run.spec.model
-        has_detail = model.kept(run.spec.detail) <= kept_kinds(model, row.run_key, row.detail)
-        if not row.has_result or not has_detail:
+        row, model = found.get(run.spec.run_key), run.spec.model
+        if (
+            row is None
+            or not row.has_result
+            or not model.kept(run.spec.detail) <= kept_kinds(model, row.run_key, row.detail)
+        ):
             missing.append(run.spec)
     return missing
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 from quorumlab.sim_core.config.experiment import OwnExpectation
 from quorumlab.sim_core.errors import RunInvalid
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.expectations import Run
+from quorumlab.sim_core.ledger.experiments import KEYS_AT_ONCE
 from quorumlab.sim_core.ledger.validation import (
     ValidationReport,
     finished_runs,
@@ -24,8 +25,8 @@ def validate(session: Session, effort: Effort | None = None) -> ValidationReport
         return None
     with session.stage("validate", "validating the ledger"):
         fault_point("validate.begin")
-        finished = finished_runs(session.ledger, session.name)
         known = effort.validated if effort else {}
+        finished = finished_runs(session.ledger, session.name, _keys_to_read(session, known))
         report, valid = validate_changed(
             session.ledger,
             finished,
@@ -46,6 +47,16 @@ def validate(session: Session, effort: Effort | None = None) -> ValidationReport
     if session.config.validation.mode == "strict":
         session.ledger.quarantine(session.name, reasons)
     return report
+
+
+def _keys_to_read(session: Session, known: Mapping[int, str]) -> list[str] | None:
+    """Return the few runs that this command has not found valid yet, or None for all runs."""
+    if not known or session.config.validation.expectations:
+        return None
+    runs = session.ledger.validated_of(session.name)
+    keys = [key for run, key, validated in runs if known.get(run, "") != validated]
+    one = [key for _, key, _ in runs[:1]]  # its model tells which rules have been checked
+    return keys + one if len(keys) < KEYS_AT_ONCE else None
 
 
 def with_own_expectations(

@@ -183,7 +183,8 @@ def postgres_url(settings: PostgresLedger) -> str:
         raise ConfigurationError(f"{URL_VARIABLE} {error}") from error
 
 
-def _as_json(value: Any) -> str:
+def as_json(value: Any) -> str:
+    """Return the text of a JSON column."""
     return msgspec.json.encode(value).decode()
 
 
@@ -196,7 +197,7 @@ def _sqlite_engine(
         connections = {"creator": lambda: connect_read_only(read_from), "poolclass": NullPool}
     engine = create_engine(
         f"sqlite:///{path}",
-        json_serializer=_as_json,
+        json_serializer=as_json,
         json_deserializer=read_json,
         execution_options={"read_from": read_from},
         **connections,
@@ -243,7 +244,7 @@ def _set_clock(connection: Connection, seconds: float | None) -> None:
 def _postgres_engine(settings: PostgresLedger) -> Engine:
     engine = create_engine(
         make_url(postgres_url(settings)).set(drivername="postgresql+psycopg"),
-        json_serializer=_as_json,
+        json_serializer=as_json,
         pool_size=settings.pool_size,
         max_overflow=settings.max_overflow,
         pool_recycle=RECYCLE_SECONDS,

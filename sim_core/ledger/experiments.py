@@ -9,6 +9,7 @@ from typing import Any
 from sqlalchemy import ColumnElement, Connection, Table, func, literal_column, select, text, update
 from sqlalchemy.dialects import postgresql, sqlite
 
+from quorumlab.sim_core.ledger.engine import as_json
 from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs
 from quorumlab.sim_core.ledger.tables import (
     CHECKPOINTS,
@@ -20,7 +21,7 @@ from quorumlab.sim_core.ledger.tables import (
     Experiment,
     row_tables,
 )
-from quorumlab.sim_core.ledger.transactions import Database
+from quorumlab.sim_core.ledger.transactions import Database, execute_many
 from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 
@@ -38,6 +39,15 @@ ERASED: dict[str, Any] = {
     "tries": 0,
 }
 """A run's row before anything happens, except its epoch."""
+PLAN_RUN = """
+    INSERT INTO run (run_key, config, model_version, seed, replicate, detail,
+        epoch, state, steps, wall_seconds, cpu_seconds, peak_rss_mb, tries)
+    VALUES (?, ?, ?, ?, ?, ?, 0, 'planned', 0, 0, 0, 0, 0) ON CONFLICT DO NOTHING"""
+USE_RUN = """
+    INSERT INTO experimentrun (experiment, run, point, replicate, horizon, published)
+    SELECT ?, id, ?, ?, ?, false FROM run WHERE run_key = ?
+    ON CONFLICT (experiment, run) DO UPDATE SET point = excluded.point, horizon = excluded.horizon,
+        published = experimentrun.horizon = excluded.horizon AND experimentrun.published"""
 
 
 def planned_run(spec: RunSpec, settings: dict[str, Any]) -> dict[str, Any]:
@@ -80,7 +90,14 @@ class ExperimentTables(Database):
         """Write an experiment, and point and specification of its runs; those that exist are shared."""
         columns = experiment.model_dump()
         configs = {id(spec.config): spec for _, spec in planned}  # which runs of a point share
-        settings = {key: spec.model.identity(spec.config) for key, spec in configs.items()}
+        settings = {
+            key: (as_json(spec.model.identity(spec.config)), spec.model.version())
+            for key, spec in configs.items()
+        }
+        runs = [
+            (s.run_key, *settings[id(s.config)], s.seed, s.replicate, s.detail) for _, s in planned
+        ]
+        uses = [(experiment.name, point, s.replicate, s.steps, s.run_key) for point, s in planned]
         changing = {k: v for k, v in columns.items() if k not in ("name", "created_at")}
 
         def write(connection: Connection) -> None:
@@ -88,56 +105,10 @@ class ExperimentTables(Database):
             connection.execute(
                 statement.on_conflict_do_update(index_elements=["name"], set_=changing)
             )
-            for part in in_parts(planned):
-                self._plan(connection, experiment.name, part, settings)
+            execute_many(connection, PLAN_RUN, runs)
+            execute_many(connection, USE_RUN, uses)
 
         self.write(write)
-
-    def _plan(
-        self,
-        connection: Connection,
-        name: str,
-        planned: Sequence[tuple[int, RunSpec]],
-        settings: Mapping[int, dict[str, Any]],
-    ) -> None:
-        rows = [
-            {
-                "run_key": spec.run_key,
-                "epoch": 0,
-                **planned_run(spec, settings[id(spec.config)]),
-                **ERASED,
-            }
-            for _, spec in planned
-        ]
-        connection.execute(self._insert(RUNS).on_conflict_do_nothing(), rows)
-        keys = [spec.run_key for _, spec in planned]
-        found = connection.execute(
-            select(RUNS.c.run_key, RUNS.c.id).where(RUNS.c.run_key.in_(keys))
-        )
-        ids = dict(found.tuples().all())
-        statement = self._insert(EXPERIMENT_RUNS)
-        new = statement.excluded
-        statement = statement.on_conflict_do_update(
-            index_elements=["experiment", "run"],
-            set_={
-                "point": new.point,
-                "published": (EXPERIMENT_RUNS.c.horizon == new.horizon)
-                & EXPERIMENT_RUNS.c.published,
-                "horizon": new.horizon,
-            },
-        )
-        uses = [
-            {
-                "experiment": name,
-                "run": ids[spec.run_key],
-                "point": point,
-                "replicate": spec.replicate,
-                "horizon": spec.steps,
-                "published": False,
-            }
-            for point, spec in planned
-        ]
-        connection.execute(statement, uses)
 
     def experiment(self, name: str) -> Experiment | None:
         """Return the row of an experiment, or None.
@@ -173,10 +144,13 @@ class ExperimentTables(Database):
             statement = statement.where(EXPERIMENTS.c.state == was)
         self.execute(statement.values(updated_at=time.time(), **values))
 
-    def runs_of(self, name: str, keys: Sequence[str] | None = None) -> list[RunRow]:
+    def runs_of(
+        self, name: str, keys: Sequence[str] | None = None, *, begun_only: bool = False
+    ) -> list[RunRow]:
         """Return the runs of an experiment with their summaries, by point and replicate.
 
-        With `keys`, some thousands at most, it returns these runs only.
+        With `keys`, some thousands at most, it returns these runs only. `begun_only` leaves out
+        those that were never claimed.
 
         Raises:
             LedgerFailed: a row is damaged.
@@ -203,6 +177,8 @@ class ExperimentTables(Database):
         )
         if keys is not None:
             statement = statement.where(RUNS.c.run_key.in_(keys))
+        if begun_only:
+            statement = statement.where(RUNS.c.epoch != 0)
         with self.reading() as connection:
             found = connection.execute(statement)
             names, rows = list(found.keys()), found.all()
@@ -237,16 +213,27 @@ class ExperimentTables(Database):
 
     def set_published(self, name: str, mlflow_runs: Mapping[int, str | None]) -> None:
         """Mark runs of an experiment, by their numbers, as complete in MLflow, and in which run."""
-        values = [{"name": name, "run": run, "id": found} for run, found in mlflow_runs.items()]
-        statement = "UPDATE experimentrun SET mlflow_run_id = :id, published = true"
-        self.execute(text(f"{statement} WHERE experiment = :name AND run = :run"), values)
+        rows = [(found, name, run) for run, found in mlflow_runs.items()]
+        statement = "UPDATE experimentrun SET mlflow_run_id = ?, published = true WHERE experiment = ? AND run = ?"
+        self.write(lambda connection: execute_many(connection, statement, rows))
 
     def set_validated(self, fingerprints: Iterable[tuple[int, int, str]]) -> None:
         """Mark runs, by number and horizon, as valid, with the fingerprint of what was checked."""
-        values = [{"run": run, "to": to, "found": found} for run, to, found in fingerprints]
-        statement = "UPDATE summary SET validated = :found WHERE run = :run AND horizon = :to"
-        if values:
-            self.execute(text(statement), values)
+        statement = "UPDATE summary SET validated = ? WHERE run = ? AND horizon = ?"
+        if rows := [(found, run, horizon) for run, horizon, found in fingerprints]:
+            self.write(lambda connection: execute_many(connection, statement, rows))
+
+    def validated_of(self, name: str) -> list[tuple[int, str, str | None]]:
+        """Return number, key and `validated` of an experiment's runs that have reached its horizon."""
+        uses = EXPERIMENT_RUNS.c
+        statement = (
+            select(RUNS.c.id, RUNS.c.run_key, SUMMARIES.c.validated)
+            .join(EXPERIMENT_RUNS, uses.run == RUNS.c.id)
+            .join(SUMMARIES, (SUMMARIES.c.run == uses.run) & (SUMMARIES.c.horizon == uses.horizon))
+            .where(uses.experiment == name)
+        )
+        with self.reading() as connection:
+            return list(connection.execute(statement).tuples().all())
 
     def quarantine(self, name: str, reasons: Mapping[str, str]) -> None:
         """Quarantine runs of an experiment, given by run key with the reason; release its other runs."""

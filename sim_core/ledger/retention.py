@@ -148,6 +148,8 @@ def find_garbage(
     owners can no longer commit. With an experiment, only files of its runs are considered.
     """
     names = [match for name in folder.names() if (match := NAME.fullmatch(name))]
+    if not names:
+        return []
     runs = select(RUNS.c.run_key, RUNS.c.epoch, RUNS.c.state)
     if experiment is not None:
         mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)

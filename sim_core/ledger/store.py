@@ -9,11 +9,12 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from sqlalchemy import Connection, Engine, bindparam, delete, select, text, tuple_, update
+from sqlalchemy import Connection, Engine, delete, select, tuple_, update
 
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost, QuorumlabError
 from quorumlab.sim_core.fault_points import fault_point
+from quorumlab.sim_core.ledger.engine import as_json
 from quorumlab.sim_core.ledger.experiments import ERASED, ExperimentTables, among, in_parts
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.rows import insert_entries, insert_rows
@@ -27,19 +28,26 @@ from quorumlab.sim_core.ledger.tables import (
     SUMMARIES,
     row_tables,
 )
+from quorumlab.sim_core.ledger.transactions import execute_many
 from quorumlab.sim_core.operations import Operations
 from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.simulation import Model
 
-ADVANCE_RUN = text("""
-    UPDATE run SET state = :state, peak_rss_mb = :peak_rss_mb,
-        wall_seconds = wall_seconds + :wall_seconds, cpu_seconds = cpu_seconds + :cpu_seconds,
-        head = CASE WHEN steps <= :horizon THEN :head ELSE head END,
-        tries = CASE WHEN steps <= :horizon THEN 0 ELSE tries END,
-        steps = CASE WHEN steps <= :horizon THEN :horizon ELSE steps END
-    WHERE id = :run""")
+CLAIM_RUN = """
+    UPDATE run SET state = 'running', error = NULL, epoch = ?, tries = ?, detail = ?, claimed_at = ?
+    WHERE id = ?"""
+ADVANCE_RUN = """
+    UPDATE run SET state = ?, peak_rss_mb = ?,
+        wall_seconds = wall_seconds + ?, cpu_seconds = cpu_seconds + ?,
+        head = CASE WHEN steps <= ? THEN ? ELSE head END,
+        tries = CASE WHEN steps <= ? THEN 0 ELSE tries END,
+        steps = CASE WHEN steps <= ? THEN ? ELSE steps END
+    WHERE id = ?"""
+ADD_SUMMARY = """
+    INSERT INTO summary (run, horizon, head, metrics, details) VALUES (?, ?, ?, ?, ?)
+    ON CONFLICT DO NOTHING"""
 KEPT_CHECKPOINTS = 2
 """Checkpoints kept per run. If the last one is damaged, the run resumes from the one before."""
 
@@ -105,6 +113,7 @@ class Ledger(ExperimentTables):
             runs = [row["id"] for row in rows.values()]
             stored, summaries = _stored(connection, runs), _summarised(connection, runs)
             claims, changed, outdated = [], [], []
+            now = round(time.time(), 3)
             for spec in specs:
                 row = rows[spec.run_key]
                 run, steps, detail = row["id"], row["steps"], row["detail"]
@@ -122,30 +131,17 @@ class Ledger(ExperimentTables):
                 # Only deaths in a row count, and only those that this run alone can have caused.
                 earlier_tries = row["tries"] if was_abandoned else 0
                 is_alone = len(specs) == 1
-                values = {
-                    "epoch": row["epoch"] + 1,
-                    "tries": earlier_tries + 1 if is_alone else earlier_tries,
-                    "detail": detail,
-                    "claimed_at": row["claimed_at"] or round(time.time(), 3),
-                }
-                changed.append({"run": run} | values)
-                epoch, tries = values["epoch"], values["tries"]
-                claim = (
-                    run,
-                    spec.run_key,
-                    epoch,
-                    steps,
-                    detail,
-                    tuple(known),
-                    tries,
-                    was_abandoned,
+                epoch, tries = row["epoch"] + 1, earlier_tries + 1 if is_alone else earlier_tries
+                changed.append((epoch, tries, detail, row["claimed_at"] or now, run))
+                claims.append(
+                    Claim(
+                        run, spec.run_key, epoch, steps, detail, tuple(known), tries, was_abandoned
+                    )
                 )
-                claims.append(Claim(*claim))
             if not claims:
                 return [], []
             old = erase_runs(connection, outdated)
-            own = update(RUNS).where(RUNS.c.id == bindparam("run"))
-            connection.execute(own.values(state=State.RUNNING, error=None), changed)
+            execute_many(connection, CLAIM_RUN, changed)
             used, runs = set[int](), [claim.run for claim in claims]
             for part in in_parts(runs):
                 uses = update(EXPERIMENT_RUNS).where(among(EXPERIMENT_RUNS.c.run, part))
@@ -230,7 +226,7 @@ class Ledger(ExperimentTables):
                     steps[claim.run_key] = max(first_new, segment.next_step)
                     if segment is newest[claim] and segment.next_step >= first_new:
                         kept.add(claim)
-            self._advance(connection, written)
+            _advance(connection, written)
             entered = {claim: stored for claim, stored in files.items() if claim in kept}
             old = _keep_checkpoints(connection, newest, entered)
             if first and not entered:  # an earlier try may have entered it
@@ -269,31 +265,6 @@ class Ledger(ExperimentTables):
                     raise OwnershipLost(run=claim.run_key[:12]) from error
             raise
         return dict(zip(contents, stored, strict=True))
-
-    def _advance(
-        self, connection: Connection, written: Sequence[tuple[Claim, Segment, int]]
-    ) -> None:
-        """Update the rows of runs, and add a summary for each step at which a segment ends."""
-        if not written:
-            return
-        summaries = [
-            {
-                "run": claim.run,
-                "horizon": segment.next_step,
-                "head": segment.head.hex(),
-                "metrics": segment.metrics,
-                "details": dict(segment.details) or None,
-            }
-            for claim, segment, _ in written
-        ]
-        progress = [
-            {**row, "state": State.FINISHED if s.is_last else State.RUNNING, **vars(s.resources)}
-            for row, (_, s, _) in zip(summaries, written, strict=True)
-        ]
-        connection.execute(ADVANCE_RUN, progress)
-        ends = zip(summaries, written, strict=True)
-        if known := [row for row, (_, segment, _) in ends if segment.metrics or segment.is_last]:
-            connection.execute(self._insert(SUMMARIES).on_conflict_do_nothing(), known)
 
     def fail(self, claim: Claim, error: str) -> None:
         """Mark a run failed, with the reason; what it has committed stays.
@@ -400,6 +371,21 @@ def _without_rows(connection: Connection, names: set[str]) -> list[str]:
         used = select(CHECKPOINTS.c.name).where(CHECKPOINTS.c.name.in_(part))
         names -= set(connection.execute(used).scalars())
     return sorted(names)
+
+
+def _advance(connection: Connection, written: Sequence[tuple[Claim, Segment, int]]) -> None:
+    """Update the rows of runs, and add a summary for each step at which a segment has results."""
+    progress, summaries = [], []
+    for claim, segment, _ in written:
+        end, head, used = segment.next_step, segment.head.hex(), segment.resources
+        state = State.FINISHED if segment.is_last else State.RUNNING
+        usage = used.peak_rss_mb, used.wall_seconds, used.cpu_seconds
+        progress.append((state.value, *usage, end, head, end, end, end, claim.run))
+        if segment.metrics or segment.is_last:
+            details = as_json(dict(segment.details)) if segment.details else None
+            summaries.append((claim.run, end, head, as_json(segment.metrics), details))
+    execute_many(connection, ADVANCE_RUN, progress)
+    execute_many(connection, ADD_SUMMARY, summaries)
 
 
 def _add_rows(connection: Connection, written: Sequence[tuple[Claim, Segment, int]]) -> None:

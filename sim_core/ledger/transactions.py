@@ -121,6 +121,13 @@ class Database:
         self.engine.dispose()
 
 
+def execute_many(connection: Connection, statement: str, rows: list[tuple[Any, ...]]) -> None:
+    """Execute a statement with `?` for each row. SQLAlchemy takes longer to bind named values."""
+    if rows:
+        is_sqlite = connection.dialect.name == "sqlite"
+        connection.exec_driver_sql(statement if is_sqlite else statement.replace("?", "%s"), rows)
+
+
 def kind_of(error: BaseException) -> type[LedgerFailed]:
     """Return which error of the ledger a failure of the database is."""
     if isinstance(error, PoolTimeout):

@@ -5,6 +5,7 @@ A run key hashes only the inputs that affect the result.
 
 from __future__ import annotations
 
+import hashlib
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -15,7 +16,7 @@ from pydantic import Field
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.hashing import canonical_json, content_hash
 from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
@@ -121,6 +122,8 @@ def _planned_runs(
     runs: list[PlannedRun] = []
     seen: dict[str, int] = {}
     for index, (part, count) in enumerate(zip(configs, counts, strict=True)):
+        every = config.checkpoint.every or part.simulation.steps
+        every = load_model(part.model).checkpoint_every(part, every)
         for replicate, key in enumerate(run_keys(part, config.experiment.seed, range(count))):
             if seen.setdefault(key, index) != index:
                 raise ConfigurationError(
@@ -132,9 +135,7 @@ def _planned_runs(
                 seed=config.experiment.seed,
                 replicate=replicate,
                 detail=config.ledger.detail,
-                checkpoint_every=load_model(part.model).checkpoint_every(
-                    part, config.checkpoint.every or part.simulation.steps
-                ),
+                checkpoint_every=every,
                 times_checkpoints=config.checkpoint.every is None,
                 max_seconds=config.limits.max_seconds or math.inf,
                 memory_mb=config.limits.memory_mb,
@@ -186,8 +187,10 @@ def run_keys(config: ModelSettings, seed: int, replicates: range) -> list[str]:
         DataError: a data file is missing.
     """
     version = load_model(config.model).version()
-    content = {"config": result_relevant(config), "seed": seed, "model": version}
-    return [content_hash({**content, "replicate": replicate}) for replicate in replicates]
+    content = {"config": result_relevant(config), "seed": seed, "model": version, "replicate": 0}
+    before, key, after = canonical_json(content).rpartition('"replicate":0')
+    texts = (f"{before}{key[:-1]}{replicate:d}{after}" for replicate in replicates)
+    return [hashlib.sha256(text.encode()).hexdigest() for text in texts]
 
 
 def run_key(config: ModelSettings, seed: int, replicate: int) -> str:

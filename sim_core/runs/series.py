@@ -62,16 +62,16 @@ def storable_series(progress: Progress, n_steps: int | None) -> dict[str, list[f
     """
     series = {}
     for name, given in progress.metrics.items():
-        values = np.asarray(given, dtype=np.float64).reshape(-1)
+        values = np.asarray(given, dtype=np.float64).ravel().tolist()
         if n_steps is not None:
             if len(values) not in (1, n_steps):
                 raise ModelFailed(
                     f"metric {shown(name)} has {len(values):,} values for {n_steps:,} steps. "
                     "Return one value for each step"
                 )
-            values = np.broadcast_to(values, n_steps)
-        if len(values):
-            numbers = [value + 0.0 if value == value else math.nan for value in values.tolist()]
+            values = values * n_steps if len(values) == 1 else values
+        if values:
+            numbers = [value + 0.0 if value == value else math.nan for value in values]
             series[storable_name(name)] = numbers
     return dict(sorted(series.items()))
 

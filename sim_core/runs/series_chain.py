@@ -55,9 +55,14 @@ def series_digests(model: Model, spans: Sequence[Span], first: int, last: int) -
     """Yield the digests of steps `first` to `last - 1`. That of a single step covers all values."""
     digest, kind = model.digest, STEP_METRIC.name
     if last - first == 1:
-        end = max((span.end for span in spans), default=last)
-        records = b"".join(b"".join(steps) for _, steps in _records(spans, first, end))
-        yield digest(kind, len(records) // STEP_METRIC.record.itemsize, records)
+        fields = sorted(
+            (step, name, value)
+            for at, name, values in spans
+            for step, value in enumerate(values, at)
+        )
+        pack = _packer(1).pack
+        records = [pack(step, hashed_name(name), value) for step, name, value in fields]
+        yield digest(kind, len(records), b"".join(records))
         return
     for n_records, steps in _records(spans, first, last):
         yield from map(digest, repeat(kind), repeat(n_records), steps)

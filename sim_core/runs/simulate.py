@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from typing import Any
 
 from quorumlab.sim_core.config.experiment import ProfileKind
@@ -170,21 +170,18 @@ def simulate_replicates(
         first, step = step, next_end(spec, step, cuts)
         for run in specs:
             fault_point(f"segment.{run.replicate}")
-        segments = deque(
-            _segment(run, progress, first, progress.step or step, head)
-            for run, progress, head in zip(
-                specs, simulation.advance(step, after_step), heads, strict=True
-            )
-        )
-        step, heads = segments[0].next_step, [segment.head for segment in segments]
+        advanced = deque(simulation.advance(step, after_step))
+        step = advanced[0].step or step
         seconds, cpu_seconds = clock() - mark, time.process_time() - cpu_mark
-        peak_mb = peak_rss_mb()
-        while segments:  # release each segment early: checkpoints can be large
-            segment = segments.popleft()
-            external = segment.resources  # used by other processes
-            cpu, rss = cpu_seconds / n_runs + external.cpu_seconds, peak_mb + external.peak_rss_mb
-            used = Resources(seconds / n_runs, cpu, rss, min(seconds, start_seconds) / n_runs)
-            yield replace(segment, resources=used)
+        peak_mb, loading = peak_rss_mb(), min(seconds, start_seconds)
+        for index, run in enumerate(specs):
+            progress = advanced.popleft()  # release each early: states can be large
+            cpu, rss = cpu_seconds / n_runs + progress.cpu_seconds, peak_mb + progress.rss_mb
+            used = Resources(seconds / n_runs, cpu, rss, loading / n_runs)
+            segment = _segment(run, progress, first, step, heads[index], used)
+            heads[index] = segment.head
+            del progress
+            yield segment
             del segment
         if step == spec.steps:
             return
@@ -196,7 +193,9 @@ def simulate_replicates(
         mark, cpu_mark, start_seconds = now, time.process_time(), 0.0
 
 
-def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: bytes) -> Segment:
+def _segment(
+    run: RunSpec, progress: Progress, first: int, step: int, head: bytes, used: Resources
+) -> Segment:
     """Build the segment for steps `first` to `step - 1`, extending the chain from `head`."""
     model, series = run.model, {}
     if model.has_series:
@@ -221,7 +220,7 @@ def _segment(run: RunSpec, progress: Progress, first: int, step: int, head: byte
         else encode(Checkpoint(run.run_key, step, head, progress.state)),
         metrics=results,
         is_last=step == run.steps,
-        resources=Resources(0.0, progress.cpu_seconds, progress.rss_mb),
+        resources=used,
         details=details,
         files=progress.files,
     )

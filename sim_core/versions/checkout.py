@@ -49,6 +49,7 @@ class Checkout:
         self.root, self.cwd = self.mirrored(self.project), self.mirrored(self.start)
         self.covered = {str(self.root / name): name for name in version.files}
         """The names of the version's files, by their paths in the copy."""
+        self.has_all_copies = all(file.is_copied for file in version.files.values())
         self._entries: dict[str, set[str]] = {}
         self._stamps: dict[str, Stamp | None] = {}
         self._from_import: dict[Path, bytes] = {}

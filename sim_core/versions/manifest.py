@@ -93,6 +93,20 @@ class RunInputs:
         self._start, self._root = checkout.start, checkout.project
         self._named = named_inputs(checkout.version, parameters, self._start, self._root)
 
+    def is_covered(self, opened: Opened) -> bool:
+        """Return whether the run has only read files of which the version has a copy, as most do."""
+        checkout = self._checkout
+        has_searched = opened.written or opened.missed or opened.listed
+        if self._named or has_searched or not checkout.has_all_copies:
+            return False
+        return opened.read.keys() <= checkout.covered.keys()
+
+    def record_covered(self, opened: Opened, record: WrittenFiles) -> None:
+        """Record the files of the version that the run has read."""
+        covered = self._checkout.covered
+        for text in opened.read.keys() & covered.keys():
+            record.add_input(covered[text])
+
     def manifest(self, opened: Opened, changes: Iterable[Path]) -> dict[str, str]:
         """Return the hashes of the run's uncovered inputs so far.
 
@@ -168,8 +182,7 @@ class RunInputs:
         `unread` has the files of the copy that were overwritten, and that no program has read.
         """
         checkout, files = self._checkout, self._checkout.version.files
-        for text in opened.read.keys() & checkout.covered.keys():  # most of them, so without paths
-            record.add_input(checkout.covered[text])
+        self.record_covered(opened, record)
         read = {
             checkout.original(Path(text)) for text in opened.read if text not in checkout.covered
         }

@@ -62,7 +62,7 @@ def logged(jobs: Sequence[Job], items: Iterator[Item]) -> Iterator[Item]:
         if isinstance(item, RunError):
             with about_run(spec):
                 LOG.debug("the run failed\n%s", item.traceback.rstrip())
-        elif isinstance(item, Segment):
+        elif isinstance(item, Segment) and LOG.isEnabledFor(logging.DEBUG):
             with about_run(spec, item.next_step):
                 LOG.debug("simulated in %.3f s", item.resources.wall_seconds)
         if len(unfinished) > 1 and (isinstance(item, RunError) or getattr(item, "is_last", False)):

@@ -135,6 +135,10 @@ class RunFolder:
         """Copy the run's files to the project. Return them by name, and warnings about its inputs."""
         changes = self._checkout.changes()
         self._host.is_clean = self._checkout.was_untouched
+        if not changes and not self.manifest and self._inputs.is_covered(opened):
+            if self._delivers:
+                self._inputs.record_covered(opened, self._host.written)
+            return {}, []
         unread = set(filter(self._checkout.is_overwritten_unread, changes))
         self.manifest |= self._inputs.manifest(opened, changes)
         warnings = self._inputs.warnings(self.manifest)

@@ -135,7 +135,7 @@ def test_segments_that_are_committed_again_add_nothing(ledger, register, make_sp
     assert (run_of(ledger, spec)["steps"], run_of(ledger, spec)["state"]) == (12, "finished")
 
 
-@pytest.mark.parametrize(("place", "function"), [(Ledger, "_advance"), (CheckpointFolder, "write")])
+@pytest.mark.parametrize(("place", "function"), [(store, "_advance"), (CheckpointFolder, "write")])
 def test_segment_is_written_completely_or_not_at_all(
     ledger, register, make_spec, monkeypatch: pytest.MonkeyPatch, place: type, function: str
 ):
