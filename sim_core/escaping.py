@@ -103,12 +103,30 @@ def csv_text(rows: Sequence[Mapping[Any, Any]]) -> str:
     >>> csv_text([{"=1+1": -2.0, "b": None}]).split()
     ["'=1+1,b", '-2.0,']
     """
-    columns = list(dict.fromkeys(chain.from_iterable(rows)))
+    names = dict.fromkeys(chain.from_iterable(rows))
+    return "".join(csv_lines({name: [row.get(name) for row in rows] for name in names}))
+
+
+def csv_lines(columns: Mapping[Any, Sequence[Any]]) -> list[str]:
+    r"""Return the heading and each row of a table as in `csv_text`.
+
+    >>> csv_lines({"a": [0.5, math.nan], "b": ["x", "-y"]})
+    ['a,b\n', '0.5,x\n', ",'-y\n"]
+    """
     lines: list[str] = []
     writer = csv.writer(SimpleNamespace(write=lines.append))  # quotes both kinds of line break
     writer.writerow(map(_cell, columns))
-    writer.writerows(map(_cell, map(row.get, columns)) for row in rows)
-    return "".join(line.removesuffix("\r\n") + "\n" for line in lines)
+    writer.writerows(zip(*map(_cells, columns.values()), strict=True))
+    return [line.removesuffix("\r\n") + "\n" for line in lines]
+
+
+def _cells(column: Sequence[Any]) -> Iterable[Any]:
+    """Return the cells of a column. Most need no change, which is quicker to find out at once."""
+    kinds = set(map(type, column)) - {int, type(None)}
+    if kinds == {float}:
+        return [None if value != value else value for value in column]
+    is_plain = kinds <= {str} and not any(FORMULA.match(v) for v in {*column} if type(v) is str)
+    return column if is_plain else map(_cell, column)
 
 
 def _cell(value: Any) -> Any:

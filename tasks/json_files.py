@@ -2,16 +2,35 @@
 
 from __future__ import annotations
 
+import codecs
 import json
-import re
 from pathlib import Path
+from typing import Any
 
 import msgspec
 
 from quorumlab.sim_core.escaping import for_json
 from quorumlab.sim_core.workspace import writing_whole
 
-NOT_ASCII = re.compile(rb"[^\x00-\x7f]+")
+ESCAPE = "quorumlab.json"
+"""Name of the handler that spells out what ASCII lacks."""
+
+
+def _escaped(error: UnicodeError) -> tuple[str, int]:
+    assert isinstance(error, UnicodeEncodeError)
+    return json.dumps(error.object[error.start : error.end])[1:-1], error.end
+
+
+codecs.register_error(ESCAPE, _escaped)
+
+
+def read_json(path: Path) -> Any:
+    """Return the content of a file that `write_json` wrote."""
+    text = path.read_bytes()
+    try:
+        return msgspec.json.decode(text)
+    except msgspec.DecodeError:  # only Python's decoder takes invalid Unicode
+        return json.loads(text)
 
 
 def write_json(path: Path, content: object) -> None:
@@ -21,7 +40,7 @@ def write_json(path: Path, content: object) -> None:
     except UnicodeEncodeError:  # a file name, for instance, need not be valid Unicode
         text = json.dumps(for_json(content), indent=2, allow_nan=False).encode()
     if not text.isascii():
-        text = NOT_ASCII.sub(lambda found: json.dumps(found[0].decode())[1:-1].encode(), text)
+        text = text.decode().encode("ascii", ESCAPE)
     with writing_whole(path) as file:
         file.writelines([text, b"\n"])
 

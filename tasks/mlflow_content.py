@@ -16,7 +16,7 @@ from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
-from quorumlab.sim_core.escaping import csv_text, for_json, for_markdown, mlflow_keys
+from quorumlab.sim_core.escaping import csv_lines, for_json, for_markdown, mlflow_keys
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.expressions import LENGTH
@@ -223,16 +223,17 @@ class _Tables:
     findings: ExperimentResults
 
     @cached_property
-    def _rows(self) -> dict[str, list[dict[str, Any]]]:
-        table, by_label = self.findings.runs, defaultdict(list)
-        names = list(map(str, table))
-        for cells in zip(*(table[name].tolist() for name in names), strict=True):
-            row = dict(zip(names, cells, strict=True))
-            by_label[row["label"]].append(row)
+    def _lines(self) -> dict[str, list[str]]:
+        table = self.findings.runs
+        columns = {str(name): table[name].tolist() for name in table}
+        head, *lines = csv_lines(columns)
+        by_label: dict[str, list[str]] = defaultdict(lambda: [head])
+        for label, line in zip(columns["label"], lines, strict=True):
+            by_label[label].append(line)
         return by_label
 
     def texts(self, label: str) -> dict[str, str]:
-        return {"replicates.csv": csv_text(self._rows[label])}
+        return {"replicates.csv": "".join(self._lines[label])}
 
 
 @dataclass(frozen=True)

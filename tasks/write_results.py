@@ -21,7 +21,7 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.workspace import write_whole
 from quorumlab.tasks.execution.utilisation import trace
-from quorumlab.tasks.json_files import write_json
+from quorumlab.tasks.json_files import read_json, write_json
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.page import Origin
@@ -64,10 +64,17 @@ def write_results(
             for r in outcome.findings.records
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
-        made = GeneratedFiles(session.folder, content_hash(for_json(origin)))
+        made = GeneratedFiles(session.folder, _hash(origin))
         if not made.are_current():
             return replace(made, new=tuple(make_files(session, outcome)))
     return made
+
+
+def _hash(origin: object) -> str:
+    try:
+        return content_hash(origin)
+    except ValueError:  # an infinite metric is too rare to look for one in every run first
+        return content_hash(for_json(origin))
 
 
 def report_page(session: Session, outcome: Outcome) -> Path | None:
@@ -189,7 +196,7 @@ def write_summary(session: Session, outcome: Outcome) -> None:
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
     """Add the MLflow run ID of each point to summary.json."""
     path = folder / "summary.json"
-    summary = json.loads(path.read_text("utf-8"))
+    summary = read_json(path)
     for entry in (*summary["points"], *summary["runs"]):
         entry["mlflow_run_id"] = runs.get(entry["label"])
     write_json(path, summary)

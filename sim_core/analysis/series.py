@@ -11,12 +11,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.ledger.series import (
-    RUNS_AT_ONCE,
-    by_step,
-    read_series,
-    series_names,
-)
+from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.expressions import FORMS, LENGTH, Expression, parse_expression
@@ -25,6 +20,8 @@ from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.series import Series
 from quorumlab.sim_core.simulation import Metrics
+
+RUNS_AT_ONCE = 50
 
 
 def series_of(

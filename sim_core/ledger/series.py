@@ -12,7 +12,7 @@ import numpy as np
 from numpy.typing import NDArray
 from sqlalchemy import select
 
-from quorumlab.sim_core.ledger.experiments import in_parts
+from quorumlab.sim_core.ledger.experiments import among, in_parts
 from quorumlab.sim_core.ledger.row_checks import damaged
 from quorumlab.sim_core.ledger.tables import RUNS, SERIES
 from quorumlab.sim_core.run_row import MAX_STEPS
@@ -20,8 +20,6 @@ from quorumlab.sim_core.runs.series import Series, count_values, decode_values, 
 from quorumlab.sim_core.runs.series_chain import Span
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.simulation import LedgerReader
-
-RUNS_AT_ONCE = 50
 
 
 def series_rows(run: int, segment: Segment, first_new: int) -> Iterator[tuple[Any, ...]]:
@@ -63,7 +61,7 @@ def _spans(run: int, rows: Iterable[Sequence[Any]]) -> list[Span]:
 def read_series(
     ledger: LedgerReader, horizons: Mapping[int, int], names: Collection[str] | None = None
 ) -> Iterator[tuple[int, Series]]:
-    """Yield the number and the series of each run that has any, a few runs in memory at a time.
+    """Yield the number and the series of each run that has any. Ask for as many as fit in memory.
 
     `horizons` has the steps to read of each run, and `names` limits the series. Those of a run
     of one step, such as the lists that a function returns, may be longer than the run.
@@ -71,11 +69,9 @@ def read_series(
     Raises:
         LedgerFailed: a row is damaged.
     """
-    runs = list(horizons)
-    for first in range(0, len(runs), RUNS_AT_ONCE):
-        part = runs[first : first + RUNS_AT_ONCE]
+    for part in in_parts(list(horizons)):
         wanted = select(SERIES, RUNS.c.steps).join(RUNS, RUNS.c.id == SERIES.c.run)
-        wanted = wanted.where(SERIES.c.run.in_(part)).order_by(SERIES.c.run, SERIES.c.step)
+        wanted = wanted.where(among(SERIES.c.run, part)).order_by(SERIES.c.run, SERIES.c.step)
         if names is not None:
             wanted = wanted.where(SERIES.c.name.in_(list(names)))
         with ledger.reading() as connection:
@@ -92,7 +88,7 @@ def _arrays(spans: Sequence[Span], horizon: int | None) -> Series:
             earlier = found.setdefault(name, [])
             earlier += [math.nan] * (first - len(earlier))
             earlier += values
-    return {name: np.array(found[name][:horizon]) for name in sorted(found)}
+    return {name: np.array(found[name], np.float64)[:horizon] for name in sorted(found)}
 
 
 def value_rows(ledger: LedgerReader, run: int) -> Iterator[tuple[int, int, str, float | None]]:
@@ -132,6 +128,6 @@ def series_names(ledger: LedgerReader, runs: Sequence[int]) -> list[str]:
     names: set[str] = set()
     with ledger.reading() as connection:
         for part in in_parts(runs):
-            wanted = select(SERIES.c.name).where(SERIES.c.run.in_(part)).distinct()
+            wanted = select(SERIES.c.name).where(among(SERIES.c.run, part)).distinct()
             names.update(connection.execute(wanted).scalars())
     return sorted(names)
