@@ -1,6 +1,6 @@
 """The time, memory and disk space of a whole command, from trials of its runs.
 
-Trials measure the model and the ledger. What quorumlab and its libraries add is in the tables below,
+Trials measure the model and the ledger. What quorumlab and its libraries add is in the constants below,
 which `tests/benchmarks/estimates.py` checks against real commands.
 """
 
@@ -34,20 +34,20 @@ class Cost(NamedTuple):
     disk_mb: float = 0.0
 
 
-PROGRAM = Cost(3.0, 250, 0.2)
-PREFECT = Cost(5.0, 450, 1.0)
+PROGRAM = Cost(3.3, 250, 0.2)
+PREFECT = Cost(4.5, 320, 5.7)
 """With its server, and with Great Expectations."""
-MLFLOW = Cost(1.5, 80, 2.5)
-PLOTS = Cost(2.0, 150, 1.2)
-RAY = Cost(6.0, 700)
+MLFLOW = Cost(1.3, 60, 1.5)
+PLOTS = Cost(1.5, 100, 1.0)
+RAY = Cost(5.0, 750)
 WORKER = Cost(memory_mb=70)
 """Without the model."""
-RUN = Cost(0.0008, 0.005, 0.001)
-POINT = Cost(0.008, 0.04, 0.005)
-PUBLISHED_POINT = Cost(0.015, 0, 0.01)
-VALUE = Cost(2e-6, 0, 2e-6)
+RUN = Cost(0.0008, 0.005, 0.0012)
+POINT = Cost(0.008, 0.04, 0.002)
+PUBLISHED_POINT = Cost(0.018, 0, 0.013)
+VALUE = Cost(1.5e-6, 0, 3e-6)
 """One value of a series, on its way from the ledger to `steps.parquet`."""
-REFERENCE_SECONDS = 0.2
+REFERENCE_SECONDS = 0.12
 """What the loop in `slowness` takes on the reference machine."""
 
 
@@ -61,7 +61,8 @@ class Totals:
 
 def slowness() -> float:
     """Return how many times slower than the reference machine this one runs Python just now."""
-    return seconds_of(sum, (n * n for n in range(5_000_000))) / REFERENCE_SECONDS
+    loops = [seconds_of(sum, (n * n for n in range(2_000_000))) for _ in range(3)]
+    return float(np.median(loops)) / REFERENCE_SECONDS
 
 
 def estimate(
@@ -104,7 +105,7 @@ def _of_all_points(tried: Mapping[int, float], sizes: NDArray[np.float64]) -> ND
         return np.zeros(len(sizes))
     known = sorted(tried)
     rates = [tried[point] / sizes[point] for point in known]
-    return np.multiply(np.interp(np.arange(len(sizes)), known, rates), sizes, dtype=np.float64)
+    return np.asarray(np.interp(np.arange(len(sizes)), known, rates) * sizes, dtype=np.float64)
 
 
 def _unshared(runs: Sequence[PlannedRun]) -> NDArray[np.float64]:
@@ -144,16 +145,24 @@ def _added(config: ExperimentConfig, plan: Plan, workers: int, n_values: float) 
     """Return what quorumlab and its libraries add to the cost of the runs."""
     is_tracked = config.tracking.kind != "off"
     executor = worth_starting(config.executor, plan.size).kind
-    amounts = [
+    results = _sum(
+        (PLOTS, config.output.plots),
+        (RUN, len(plan.runs)),
+        (POINT, len(plan.labels)),
+        (VALUE, n_values),
+    )
+    return _sum(
+        (results, 1),
+        (Cost(disk_mb=results.disk_mb), is_tracked),  # MLflow keeps copies of the result files
         (PROGRAM, 1),
         (PREFECT, config.orchestrator.kind == "prefect"),
         (MLFLOW, is_tracked),
-        (PLOTS, config.output.plots),
         (RAY, workers > 0 and executor.startswith("ray")),
         (WORKER, 0 if executor == "inline" else workers),
-        (RUN, len(plan.runs)),
-        (POINT, len(plan.labels)),
         (PUBLISHED_POINT, min(len(plan.labels), MAX_POINTS) if is_tracked else 0),
-        (VALUE, n_values),
-    ]
+    )
+
+
+def _sum(*amounts: tuple[Cost, float]) -> Cost:
+    """Return the total of costs, each with how often it occurs."""
     return Cost(*np.sum([np.multiply(cost, n) for cost, n in amounts], axis=0).tolist())

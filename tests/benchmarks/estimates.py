@@ -1,6 +1,6 @@
 """The estimates of dry runs beside the real commands: `python -m tests.benchmarks.estimates [CASE ...]`.
 
-Use it on an idle machine to set the tables of `flows/estimates/totals.py`.
+Use it on an idle machine to set the constants of `flows/estimates/totals.py`.
 """
 
 from __future__ import annotations
