@@ -18,6 +18,7 @@ from quorumlab.tasks.validation_process import Valid, validate_changed
 
 LAST_RUNS_AT_ONCE = 25
 """Minimum batch size. Batches shrink near the end to shorten the final validation."""
+BATCHES_IN_DRIVER = 3
 PROCESSORS_PER_PROCESS = 4
 
 
@@ -28,7 +29,7 @@ def uses_great_expectations(config: ExperimentConfig) -> bool:
 
 def needs_processes(specs: Sequence[RunSpec]) -> bool:
     """Return whether validating runs would take the driver longer than starting a process."""
-    return len(specs) > runs_at_once(specs[0].model, specs[0].steps)
+    return len(specs) > BATCHES_IN_DRIVER * runs_at_once(specs[0].model, specs[0].steps)
 
 
 class EarlyValidation:

@@ -28,8 +28,8 @@ from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind, Model
 
 Columns = Mapping[str, Any]
 """A row of the table `run`, unchecked."""
-MAX_RUNS, MAX_BLOCKS = 5_000, 25_000
-"""Maximum runs and stored blocks per read transaction."""
+MAX_RUNS, MAX_BLOCKS = 1_500, 10_000
+"""Maximum runs and stored blocks per batch. SQLite takes ever longer to parse a longer list of runs."""
 ROWS_AT_ONCE, SERIES_AT_ONCE = 1_000, 100
 """Rows in memory while a table is streamed."""
 

@@ -51,6 +51,8 @@ def by_name(tables: Sequence[Steps], first: int, last: int) -> dict[str, NDArray
     >>> by_name([Steps(2, ["x"], np.array([[5.0], [6.0]]))], 1, 3)
     {'x': array([ 6., nan])}
     """
+    if len(tables) == 1 and (tables[0].last, len(tables[0].values)) == (last, last - first):
+        return dict(zip(map(stored_name, tables[0].names), tables[0].values.T, strict=True))
     series: dict[str, NDArray[np.float64]] = {}
     for end, names, values in tables:
         begin, end_within = max(first, end - len(values)), min(last, end)

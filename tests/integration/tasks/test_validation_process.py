@@ -20,7 +20,7 @@ SMALL = "experiment.name=e", "simulation={nodes: 8, steps: 6}", "experiment.repl
 
 @pytest.fixture
 def session(tmp_path, monkeypatch):
-    monkeypatch.setattr(verify, "MAX_RUNS", 2)
+    monkeypatch.setattr(verify, "MAX_RUNS", 1)
     run_inline(tmp_path, *SMALL)
     config, _ = compose_experiment([*SMALL, f"workspace={tmp_path}"])
     with open_session("e", config) as made:
