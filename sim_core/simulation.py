@@ -11,7 +11,7 @@ import hashlib
 import struct
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path
@@ -125,6 +125,8 @@ class Progress:
     """Files to keep with a run that has reached its horizon, by relative path."""
     step: int | None = None
     """The step reached, if a model that times its own checkpoints has not stopped at `to_step`."""
+    ahead_seconds: float = 0.0
+    """Time that the run has taken before its start, in `Model.look_ahead`."""
 
 
 class Simulation(Protocol):
@@ -303,6 +305,11 @@ class Model(ABC):
     def together(self, settings: Any) -> int:
         """Return the maximum number of replicates to advance together."""
         return max(1, TOGETHER_SIZE // self.size(settings))
+
+    def look_ahead(
+        self, upcoming: Iterable[tuple[Any, Replicate]], poll: Callable[[], object]
+    ) -> None:
+        """Prepare the runs that this process starts next. `poll` raises if it is interrupted."""
 
     def checkpoint_every(self, settings: Any, every: int) -> int:
         """Return the checkpoint interval to use, given the configured interval `every`."""

@@ -25,7 +25,7 @@ from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
 
 LOG = logging.getLogger("quorumlab")
-UPDATE_SECONDS, CLOSE_SECONDS = 1.0, 5.0
+UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
 MAX_VERDICTS = 500
 MAX_SENTENCES = 20
 MAX_COLUMNS = 4
@@ -33,7 +33,7 @@ MAX_COLUMNS = 4
 
 
 class ProgressArtifact:
-    """A progress bar in Prefect's UI, updated every second by a thread."""
+    """A progress bar in Prefect's UI, updated every few seconds by a thread."""
 
     def __init__(self, total_steps: int, log: Log = LOG) -> None:
         self._total, self._log = max(total_steps, 1), log

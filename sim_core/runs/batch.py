@@ -9,9 +9,11 @@ from __future__ import annotations
 
 import time
 import traceback
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections import deque
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import chain
 from typing import Any
 
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError
@@ -25,7 +27,7 @@ from quorumlab.sim_core.runs.simulate import (
     Segment,
     simulate_replicates,
 )
-from quorumlab.sim_core.simulation import Model, RemoteObject
+from quorumlab.sim_core.simulation import Model, ModelSettings, RemoteObject, Replicate
 from quorumlab.sim_core.system import peak_rss_mb
 
 
@@ -65,7 +67,10 @@ def simulate_jobs(
     """
     shared = SharedSteps([spec for spec, checkpoint in jobs if checkpoint is None])
     advance = partial(_advance, shared=shared, open_remote=open_remote, clock=clock)
-    for batch in _batches(jobs):
+    batches = deque(_batches(jobs))
+    while batches:
+        batches[0][0][0].model.look_ahead(_upcoming(batches), clock)
+        batch = batches.popleft()
         remaining: list[Job] = []
         for spec, checkpoint in batch:
             newest = checkpoint
@@ -76,6 +81,14 @@ def simulate_jobs(
             remaining.append((spec, newest))
         for part in _batches(remaining):
             yield from advance(part)
+
+
+def _upcoming(batches: Iterable[Sequence[Job]]) -> Iterator[tuple[ModelSettings, Replicate]]:
+    """Yield the next runs, up to one that resumes or has limits that a quick run could exceed."""
+    for spec, checkpoint in chain.from_iterable(batches):
+        if checkpoint is not None or spec.memory_mb is not None or spec.max_seconds < 1:
+            return
+        yield spec.config, Replicate(spec.seed, spec.replicate)
 
 
 def _advance(

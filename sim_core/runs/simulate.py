@@ -177,7 +177,7 @@ def simulate_replicates(
         for index, run in enumerate(specs):
             progress = advanced.popleft()  # release each early: states can be large
             cpu, rss = cpu_seconds / n_runs + progress.cpu_seconds, peak_mb + progress.rss_mb
-            used = Resources(seconds / n_runs, cpu, rss, loading / n_runs)
+            used = Resources(seconds / n_runs + progress.ahead_seconds, cpu, rss, loading / n_runs)
             segment = _segment(run, progress, first, step, heads[index], used)
             heads[index] = segment.head
             del progress

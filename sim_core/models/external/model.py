@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -10,6 +10,7 @@ import numpy as np
 
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.models.external.ahead import look_ahead
 from quorumlab.sim_core.models.external.cluster import needs_of, on_node
 from quorumlab.sim_core.models.external.frozen import (
     SOURCE_KEYS,
@@ -21,7 +22,8 @@ from quorumlab.sim_core.models.external.frozen import (
 from quorumlab.sim_core.models.external.parameters import call_of, missing, recorded
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.rehearsal import rehearse
-from quorumlab.sim_core.models.external.run import ExternalRun, seed_of
+from quorumlab.sim_core.models.external.request import seed_of
+from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import (
     DEFAULT_STEPS,
     ExternalExperiment,
@@ -166,6 +168,12 @@ class External(Model):
         """Start or resume a run."""
         (replicate,) = replicates
         return ExternalRun(settings, replicate, options)
+
+    def look_ahead(
+        self, upcoming: Iterable[tuple[ExternalSettings, Replicate]], poll: Callable[[], object]
+    ) -> None:
+        """Execute quick runs of a stateless function in one go."""
+        look_ahead(upcoming, poll)
 
     def rehearse(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]

@@ -131,10 +131,14 @@ class RunFolder:
                     self._append(Path(path), size)
             self._inputs.record_files(opened, (), self._host.written)
 
-    def at_end(self, opened: Opened) -> tuple[dict[str, Path], list[str]]:
+    def at_end(
+        self, opened: Opened, *, may_write: bool = True
+    ) -> tuple[dict[str, Path], list[str]]:
         """Copy the run's files to the project. Return them by name, and warnings about its inputs."""
-        changes = self._checkout.changes()
-        self._host.is_clean = self._checkout.was_untouched
+        changes = []
+        if may_write:
+            changes = self._checkout.changes()
+            self._host.is_clean = self._checkout.was_untouched
         if not changes and not self.manifest and self._inputs.is_covered(opened):
             if self._delivers:
                 self._inputs.record_covered(opened, self._host.written)

@@ -42,6 +42,11 @@ class Host:
         """How long the process took to import the model."""
         self.cannot_resume: str | None = None
         """Why the first checkpoint has failed its proof."""
+        self.description: dict[str, Any] = {}
+        """That of the last process."""
+        self.answers: dict[tuple[int, int, int], tuple[ExternalSettings, dict[str, Any]]] = {}
+        """Last responses of runs that were executed ahead; see `look_ahead`."""
+        self.n_quick, self.may_look_ahead = 0, True
         self._keeps_import = settings.isolation == "none"
         self._process: ModelProcess | None = None
         self._stop: Callable[[], object] = lambda: None
@@ -58,6 +63,7 @@ class Host:
             self.checkout.reset()
             began = time.monotonic()
             self._process, self.is_clean = self._start(), False
+            self.description = self._process.description
             self.start_seconds = time.monotonic() - began
             self._stop = weakref.finalize(self, self._process.close)
             if self._keeps_import:
@@ -72,7 +78,7 @@ class Host:
         if id(settings) not in self._calls:
             if len(self._calls) >= MAX_CALLS:
                 self._calls.clear()
-            self._calls[id(settings)] = settings, call_of(settings, self.process().description)
+            self._calls[id(settings)] = settings, call_of(settings, self.description)
         return self._calls[id(settings)][1]
 
     def explained(self, error: ModelFailed) -> str:
@@ -153,14 +159,19 @@ def adopt(host: Host, version: Version) -> None:
         _hosts.pop(next(iter(_hosts))).close()
 
 
+def running_host(settings: ExternalSettings) -> Host | None:
+    """Return the host of a model's version, if this process has one."""
+    host = _hosts.get((settings.python, settings.program))
+    return host if host is not None and host.checkout.version.id == settings.frozen else None
+
+
 def host_of(settings: ExternalSettings) -> Host:
     """Return the host of a model's version.
 
     Raises:
         WorkspaceError: the stored version is incomplete.
     """
-    host = _hosts.get((settings.python, settings.program))
-    if host is None or host.checkout.version.id != settings.frozen:
+    if (host := running_host(settings)) is None:
         store = VersionStore(settings.workspace)
         version = store.version(settings.frozen)
         adopt(host := Host(settings, version, store), version)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import math
 import time
 from collections.abc import Callable, Generator
@@ -13,9 +12,11 @@ import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.metrics.names import stored_name
+from quorumlab.sim_core.models.external.ahead import note_time, take_answer
 from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, RunFolder, files_to_keep
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.repeat import Repeat
+from quorumlab.sim_core.models.external.request import model_seed, request_for
 from quorumlab.sim_core.models.external.resuming import Saved, prove
 from quorumlab.sim_core.models.external.settings import (
     DEFAULT_STEPS,
@@ -41,16 +42,6 @@ SPLICED = (
 )
 
 
-def seed_of(seed: int, replicate: int) -> int:
-    """Return a replicate's seed, which is below 2**32 and the same at every point.
-
-    >>> seed_of(1, 0), seed_of(1, 1)
-    (996108454, 1553053142)
-    """
-    digest = hashlib.sha256(f"{seed}:{replicate}".encode()).digest()
-    return int.from_bytes(digest[:4], "little")
-
-
 class ExternalRun:
     """One run of a user's model. It starts with the first call of `advance`."""
 
@@ -70,9 +61,7 @@ class ExternalRun:
         self._settings, self._replicate, self._options = settings, replicate, options
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
         self._step, self._results = self._saved.step, self._saved.results
-        self._seed = seed_of(replicate.seed, replicate.number)
-        if settings.seed_type == "int31":
-            self._seed %= 2**31
+        self._seed = model_seed(settings, replicate)
         self._after_step: Callable[[int], None] = lambda _: None
         self._host = host_of(settings)
         self._process = self._host.process()
@@ -86,7 +75,8 @@ class ExternalRun:
         is_checked = earlier or (options.is_checked and replicate.state is None)
         self._repeat = Repeat(earlier) if is_checked and settings.check_seed else None
         self._began = time.monotonic()
-        self._responses = self._run()
+        self._answer = take_answer(self._host, settings, replicate)
+        self._responses = self._run() if self._answer is None else iter([self._answer])
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
         """Read the model's responses up to its next checkpoint, whatever `to_step`, or to its end.
@@ -114,6 +104,8 @@ class ExternalRun:
         series = {
             stored_name(name): np.array(values) for name, values in done.get("series", {}).items()
         }
+        ahead_seconds = done.get("wall_seconds", 0.0)
+        note_time(self._host, ahead_seconds or time.monotonic() - self._began)
         details, files = self._finish(done)
         return [
             Progress(
@@ -123,6 +115,7 @@ class ExternalRun:
                 else None,
                 metrics=by_name(tables, first, horizon) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
+                ahead_seconds=ahead_seconds,
                 rss_mb=done.get("rss_mb", 0.0),
                 details=details,
                 files=files,
@@ -191,15 +184,16 @@ class ExternalRun:
 
     def _finish(self, done: Values) -> tuple[Values, dict[str, bytes]]:
         """Return the details and files of the run, and repeat it if it is the one to be checked."""
-        written, of_inputs = self._folder.at_end(Opened(**done["opened"]))
+        written, of_inputs = self._folder.at_end(
+            Opened(**done["opened"]), may_write=self._answer is None
+        )
         details: Values = {"seed": self._seed}
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest
         if self._folder.appended:
             details["appended"] = sorted(self._folder.appended)
-        files, too_large = files_to_keep(
-            self._process.printed(MAX_PRINTED_BYTES), done["tables"], written
-        )
+        printed = b"" if self._answer else self._process.printed(MAX_PRINTED_BYTES)
+        files, too_large = files_to_keep(printed, done["tables"], written)
         warnings = [*self._warnings, *done["warnings"], *of_inputs, *too_large]
         if self._host.cannot_resume is not None:
             warnings.append(f"Interrupted runs start over: {self._host.cannot_resume}.")
@@ -231,24 +225,14 @@ class ExternalRun:
     def _request(
         self, isolation: str, saved: Saved | None = None, *, saves: bool = False
     ) -> Values:
-        settings, call, options = self._settings, self._call, self._options
+        options = self._options
         by_default = PROGRAM_EVERY if self._description["kind"] == "program" else None
         every = by_default if options.times_checkpoints else options.checkpoint_every
-        return {
-            "parameters": call.parameters,
-            "classes": settings.classes,
-            "seed": self._seed,
-            "seed_parameter": call.seed_parameter,
-            "seed_type": call.seed_type,
-            "replicate": self._replicate.number,
-            "steps": settings.simulation.steps,
+        return request_for(self._settings, self._replicate, self._host, isolation) | {
             "checkpoint_every": every if saves else None,
             "saves": saves,
             "began_ns": time.time_ns() - CLOCK_TICK_NS,
             "resume": None if saved is None else {"step": saved.step, "state": saved.state},
-            "collect": vars(settings.collect),
-            "isolation": isolation,
-            "known": self._description.get("known"),
         }
 
     def _ask(self, request: Values) -> Generator[Values]:

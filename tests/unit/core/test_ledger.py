@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost
+from quorumlab.sim_core.ledger import store
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES

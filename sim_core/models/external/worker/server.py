@@ -32,6 +32,7 @@ Model = Union[PythonModel, "Command", "Program"]
 ANSWERED = 117
 """Exit code of a run's process that has answered. A model may itself exit with 0."""
 ONCE = "--once"
+SEVERAL_SECONDS = 0.25
 RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
 
 
@@ -49,7 +50,9 @@ def main(target: str, mode: str = "") -> None:
         request = json.loads(line)
         if mode == ONCE:
             answer_and_exit(model, request, responses)
-        if not request or not isinstance(model, PythonModel) or request["isolation"] == "none":
+        if "several" in request:
+            send(responses, answer_several(model, request["several"], responses))
+        elif not request or not isinstance(model, PythonModel) or request["isolation"] == "none":
             send(responses, answer(model, request, responses))
         else:
             isolate(model, request, responses)
@@ -117,6 +120,17 @@ def answer(model: Model, request: Values, responses: IO[bytes]) -> Values:
         return {"error": format_error(error)}
     rss_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / RSS_PER_MIB
     return dict(last, cpu_seconds=cpu_seconds() - used, rss_mb=rss_mb, opened=opened.report())
+
+
+def answer_several(model: Model, requests: list[Values], responses: IO[bytes]) -> Values:
+    """Return the answers to the first requests: up to an error, or for as long as they are quick."""
+    answers, end = [], time.monotonic() + SEVERAL_SECONDS
+    for request in requests:
+        began = time.monotonic()
+        if began > end or "error" in (last := answer(model, request, responses)):
+            break
+        answers.append(dict(last, wall_seconds=time.monotonic() - began))
+    return {"done": True, "answers": answers}
 
 
 def send(stream: IO[bytes], message: Values) -> None:
