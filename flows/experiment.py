@@ -19,7 +19,7 @@ from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.orchestrator import Orchestrator
 from quorumlab.tasks.outcome import Effort, Outcome
 from quorumlab.tasks.plan import plan_experiment
-from quorumlab.tasks.publish import publish
+from quorumlab.tasks.publish import preparing_publication, publish
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
@@ -62,7 +62,8 @@ def run_experiment(
         with _running(session, plan):
             with session.telemetry.sampling():
                 effort = stages.run(simulate, session, plan, stages, _search(config))
-            outcome = _report(session, stages, effort)
+            with preparing_publication(session, effort):
+                outcome = _report(session, stages, effort)
         if kept is not None and config.experiment.keep_old:
             compare_with_old(session, outcome, kept.name)
     return expect_finished(outcome)

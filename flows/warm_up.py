@@ -6,11 +6,16 @@ import importlib
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.tasks.charts.drawing import start_engine
 from quorumlab.tasks.early_validation import needs_processes, uses_great_expectations
+from quorumlab.tasks.side_process import DRAWING, has_second_core
 
 
 def warm_up(config: ExperimentConfig, plan: Plan) -> None:
-    """Import the libraries of later stages while Prefect starts."""
+    """Import the libraries of later stages, and start what draws the charts."""
+    draws_apart = has_second_core(config)
+    if config.output.plots and draws_apart:
+        DRAWING.start()
     has_tables, is_compared = config.output.tables, len(plan.labels) > 1
     needed = {  # in the order of their use
         "great_expectations": uses_great_expectations(config)
@@ -26,7 +31,5 @@ def warm_up(config: ExperimentConfig, plan: Plan) -> None:
     }
     for library in filter(needed.get, needed):
         importlib.import_module(library)
-    if config.output.plots:
-        import vl_convert
-
-        vl_convert.vegalite_to_svg({"mark": "point"})  # starts its JavaScript engine
+    if config.output.plots and not draws_apart:
+        start_engine()

@@ -10,16 +10,15 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from concurrent.futures import Future
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
-from urllib.parse import unquote, urlsplit
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
-from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -34,6 +33,7 @@ from quorumlab.tasks.mlflow_additions import (
 from quorumlab.tasks.mlflow_client import find_experiment as find_group
 from quorumlab.tasks.mlflow_client import mlflow_client, optional_files, search_runs
 from quorumlab.tasks.mlflow_content import MAX_POINTS, Content, contents_of, metric_keys
+from quorumlab.tasks.mlflow_creation import LACKS_FILES, NewRun, add_texts, create_run, files_in
 from quorumlab.tasks.mlflow_database import DATABASE, FILES
 from quorumlab.tasks.mlflow_groups import (
     BEGAN,
@@ -47,6 +47,7 @@ from quorumlab.tasks.mlflow_groups import (
 )
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.side_process import PUBLISHING, Submit
 from quorumlab.tasks.write_results import steps_source
 
 if TYPE_CHECKING:  # importing them takes seconds
@@ -54,10 +55,12 @@ if TYPE_CHECKING:  # importing them takes seconds
     from mlflow.entities import Run
 
 CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
-LACKS_FILES, REPLACED_BY = "quorumlab.lacks_files", "quorumlab.replaced_by"
+REPLACED_BY = "quorumlab.replaced_by"
 FIRST_RELEASE = "quorumlab.state"
 """Only the runs of the first release have this tag. They are laid out differently, and stay."""
 PROGRESS_EVERY = 100
+MAX_HANDED_OVER = 3
+"""Runs that wait for the side process."""
 
 
 @dataclass(frozen=True)
@@ -70,6 +73,11 @@ class Target:
     experiment: Experiment
     workspace: Path
     optional_files: Callable[[str], AbstractContextManager[None]]
+
+    @property
+    def artifacts(self) -> Path:
+        """The workspace's folder of artifacts."""
+        return self.workspace.absolute() / FILES
 
 
 def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> dict[str, str]:
@@ -111,11 +119,20 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         found = _replaceable(target)
         complete = {r.data.tags[CONTENT]: r for r in found if r.info.status != "RUNNING"}
         ids: dict[str, str] = {}
-        for number, content in enumerate(contents, 1):
-            same = None if renew and content.folder else complete.get(content.digest)
-            ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
-            if number % PROGRESS_EVERY == 0:
-                session.listener.stage(f"publishing to MLflow: {number:,} of {len(contents):,}")
+
+        def count(done: int) -> None:
+            if done % PROGRESS_EVERY == 0:
+                session.listener.stage(f"publishing to MLflow: {done:,} of {len(contents):,}")
+
+        with PUBLISHING.serving() as submit:
+            if submit is not None:
+                new = [point for point in points if point.digest not in complete]
+                ids = _create_together(target, new, submit, count)
+        for content in contents:
+            if content.subject not in ids:
+                same = None if renew and content.folder else complete.get(content.digest)
+                ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
+                count(len(ids))
         settings = {key for content in contents for key in content.params}
         earlier = {r.mlflow_run_id: r.label for r in findings.records if r.mlflow_run_id}
         for old, successor in _successors(found, contents, ids, earlier):
@@ -147,12 +164,35 @@ def _provide(target: Target, content: Content, same: Run | None, parent: str | N
     return run
 
 
-def _create(target: Target, content: Content, parent: str | None) -> str:
-    from mlflow.entities import Metric, Param
+def _create_together(
+    target: Target, points: Sequence[Content], submit: Submit, count: Callable[[int], None]
+) -> dict[str, str]:
+    """Create runs here and in the side process, and return their ids by subject."""
+    ids: dict[str, str] = {}
+    handed_over: dict[str, Future[str]] = {}
+    for number, point in enumerate(points, 1):
+        for subject in [subject for subject, run in handed_over.items() if run.done()]:
+            ids[subject] = handed_over.pop(subject).result()
+        if len(handed_over) < MAX_HANDED_OVER:
+            job = target.client.tracking_uri, target.artifacts, _new_run(target, point, None)
+            handed_over[point.subject] = submit(job)
+        else:
+            ids[point.subject] = _create(target, point, None)
+        count(number)
+    return ids | {subject: run.result() for subject, run in handed_over.items()}
 
-    client, texts = target.client, content.texts()
+
+def _create(target: Target, content: Content, parent: str | None) -> str:
+    new = _new_run(target, content, parent)
+    return create_run(
+        target.client, new, lambda run: _upload(target, run, new.texts, content.folder)
+    )
+
+
+def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
+    texts = content.texts()
     summary = [(key, value, content.start_ms, 0) for key, value in content.metrics.items()]
-    metrics = [Metric(*value) for value in (*summary, *content.curves())]
+    metrics = [*summary, *content.curves()]
     tags = {
         **content.tags,
         **({PARENT: parent} if parent else {}),
@@ -164,16 +204,18 @@ def _create(target: Target, content: Content, parent: str | None) -> str:
         NAME: content.name,
         NOTE: content.note,
     }
-    tags |= record_of(tags, content.params, {m.key for m in metrics}, _sizes(texts, content.folder))
-    created = client.create_run(target.group, content.start_ms, tags=tags, run_name=content.name)
-    run = str(created.info.run_id)
-    fault_point("publish.created")
-    client.log_batch(run, metrics, [Param(*param) for param in content.params.items()])
-    fault_point("publish.logged")
-    if not _upload(target, created, texts, content.folder):
-        client.set_tag(run, LACKS_FILES, "true")
-    client.set_terminated(run, "FINISHED" if content.is_finished else "FAILED", content.end_ms)
-    return run
+    tags |= record_of(tags, content.params, {m[0] for m in metrics}, _sizes(texts, content.folder))
+    return NewRun(
+        group=target.group,
+        name=content.name,
+        tags=tags,
+        params=content.params,
+        metrics=metrics,
+        texts=texts,
+        start_ms=content.start_ms,
+        end_ms=content.end_ms,
+        is_finished=content.is_finished,
+    )
 
 
 def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
@@ -185,26 +227,13 @@ def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
 
 
 def _upload(target: Target, run: Run, texts: Mapping[str, str], folder: Path | None) -> bool:
-    run_id, own = run.info.run_id, _files_in(target.workspace, run)
+    run_id = run.info.run_id
     with target.optional_files(run_id):
-        for name, text in texts.items():
-            if own is None:
-                target.client.log_text(run_id, text, name)
-            else:  # MLflow would read the whole run again, only to find this folder
-                own.mkdir(parents=True, exist_ok=True)
-                (own / name).write_bytes(text.encode())
+        add_texts(target.client, target.artifacts, texts, run)
         if folder is not None:
             target.client.log_artifacts(run_id, str(folder))
         return True
     return False
-
-
-def _files_in(workspace: Path, run: Run) -> Path | None:
-    """Return the folder of a run's files, if it is in the workspace."""
-    address = urlsplit(run.info.artifact_uri)
-    files = Path(unquote(address.path))
-    is_here = address.scheme in ("file", "") and files.is_relative_to(workspace.absolute() / FILES)
-    return files if is_here else None
 
 
 def _successors(
@@ -268,5 +297,5 @@ def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
     """Delete runs, and their files in the workspace, which MLflow would keep until `mlflow gc`."""
     for run in runs:
         client.delete_run(run.info.run_id)
-        if (files := _files_in(workspace, run)) is not None:
+        if (files := files_in(workspace.absolute() / FILES, run)) is not None:
             shutil.rmtree(files.parent, ignore_errors=True)

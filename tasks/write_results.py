@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
 from functools import partial
 from itertools import chain
@@ -24,7 +24,7 @@ from quorumlab.tasks.execution.utilisation import trace
 from quorumlab.tasks.json_files import read_json, write_json
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.page import Origin
+from quorumlab.tasks.report.page import Origin, ReportData, write_report
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:  # charts are slow to import
@@ -106,8 +106,6 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     page = report_page(session, outcome)
     if page is None and not session.config.output.plots:
         return files
-    from quorumlab.tasks.report.page import ReportData, write_report
-
     seed, versions = session.config.experiment.seed, (environment["model_version"],)
     origin = Origin(
         outcome.name, seed, versions, counts["finished"], counts["planned"], environment
@@ -123,24 +121,31 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     )
     pictures: dict[str, list[Picture]] = {}
     if session.config.output.plots:
-        from quorumlab.tasks.charts.gallery import gallery, optimisation, resource_curves
-        from quorumlab.tasks.charts.theme import render_chart
-
-        if outcome.optimisation is not None:
-            chart = optimisation(outcome.optimisation)
-            pictures["Optimisation"] = [render_chart("optimisation", chart)]
-        pictures |= gallery(subject.points, subject.records, subject.report, subject.steps_of)
-        if (
-            outcome.effort.executions
-            and len(history := read_resources(session.folder)) >= MIN_SAMPLES_OF_CURVE
-        ):
-            pictures["Resources"] = [render_chart("resources", resource_curves(history))]
+        pictures = _pictures(session, outcome, subject)
         for picture in chain.from_iterable(pictures.values()):
             files += picture.save(session.folder / "plots")
     if page is not None:
         write_report(subject, pictures, page)
         files.append(page)
     return files
+
+
+def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[str, list[Picture]]:
+    from quorumlab.tasks.charts import gallery
+
+    def sections() -> Iterator[gallery.Section]:
+        if outcome.optimisation is not None:
+            yield "Optimisation", {"optimisation": gallery.optimisation(outcome.optimisation)}
+        yield from gallery.sections(
+            subject.points, subject.records, subject.report, subject.steps_of
+        )
+        if (
+            outcome.effort.executions
+            and len(history := read_resources(session.folder)) >= MIN_SAMPLES_OF_CURVE
+        ):
+            yield "Resources", {"resources": gallery.resource_curves(history)}
+
+    return gallery.render(sections())
 
 
 def write_summary(session: Session, outcome: Outcome) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from itertools import chain, islice
@@ -12,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from sqlalchemy import Connection, Table, literal, select, tuple_
 
-from quorumlab.sim_core.ledger.experiments import in_parts
+from quorumlab.sim_core.ledger.experiments import among, in_parts
 from quorumlab.sim_core.ledger.series import value_rows
 from quorumlab.sim_core.ledger.tables import row_tables
 from quorumlab.sim_core.simulation import STEP_METRIC, Entries, EntryKind
@@ -148,9 +149,20 @@ def read_table(ledger: LedgerReader, table: Table, runs: Sequence[int]) -> pd.Da
     """Return the rows of runs in the order of their keys."""
     import pandas as pd
 
-    rows: list[tuple[Any, ...]] = []
+    rows: list[Row] = []
     with ledger.reading() as connection:
         for part in in_parts(runs):
-            ordered = select(table).where(table.c.run.in_(part)).order_by(*table.primary_key)
-            rows += map(tuple, connection.execute(ordered))  # pandas is slow with SQLAlchemy's rows
-    return pd.DataFrame(rows, columns=table.columns.keys())
+            ordered = select(table).where(among(table.c.run, part)).order_by(*table.primary_key)
+            rows += connection.execute(ordered).all()
+    names = table.columns.keys()
+    if not rows:
+        return pd.DataFrame(columns=names)
+    return pd.DataFrame(dict(zip(names, map(_column, zip(*rows, strict=True)), strict=True)))
+
+
+def _column(values: Sequence[Any]) -> Any:
+    """Return values as an array if all are integers, which pandas is slow to find out."""
+    try:
+        return np.frombuffer(array("q", values), np.int64)
+    except TypeError:
+        return list(values)

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import os
 from collections import ChainMap
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from concurrent.futures import Future
 from itertools import islice
 from typing import Any
 
@@ -21,8 +22,10 @@ from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.running_sums import Curve
+from quorumlab.sim_core.errors import WorkerDied
 from quorumlab.sim_core.escaping import for_file
 from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.tasks.charts.drawing import Drawing, as_svg
 from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings
 from quorumlab.tasks.charts.theme import (
     BLUE,
@@ -31,12 +34,13 @@ from quorumlab.tasks.charts.theme import (
     MAX_DRAWN,
     ORANGE,
     Picture,
+    drawing_of,
     heading,
     metric_label,
-    render_chart,
     series,
     with_intervals,
 )
+from quorumlab.tasks.side_process import DRAWING, LOG
 
 KINDS = {
     "trial": (GREY, "circle"),
@@ -52,6 +56,8 @@ MAX_METRICS = 4
 MAX_CURVES = 8
 Gallery = dict[str, list[Picture]]
 """Pictures by the title of their section."""
+Section = tuple[str, Mapping[str, alt.TopLevelMixin]]
+"""A title, and charts by name."""
 
 
 def gallery(
@@ -61,28 +67,64 @@ def gallery(
     steps_of: StepsOf,
 ) -> Gallery:
     """Render the charts of an experiment. Charts of differences need a `report`."""
+    return render(sections(points, records, report, steps_of))
+
+
+def render(parts: Iterable[Section]) -> Gallery:
+    """Render the sections that have charts. A section may be drawn while the next is made."""
+    drawings = (
+        (title, for_file(name, charts), drawing_of(chart))
+        for title, charts in parts
+        for name, chart in charts.items()
+    )
+    pictures: Gallery = {}
+    with DRAWING.serving() as submit:
+        handed_over = [
+            (title, name, d, submit(d) if submit else None) for title, name, d in drawings
+        ]
+        for title, name, drawing, answer in handed_over:
+            pictures.setdefault(title, []).append(_picture(name, drawing, answer))
+    return pictures
+
+
+def _picture(name: str, drawing: Drawing, answer: Future[tuple[str, bytes]] | None) -> Picture:
+    if answer is not None:
+        try:
+            return Picture(name, *answer.result())
+        except WorkerDied as error:
+            LOG.info("the driver draws %s: %s", name, error)
+    return Picture(name, as_svg(drawing))
+
+
+def sections(
+    points: Sequence[PointResult],
+    records: Sequence[RunRecord],
+    report: Report | None,
+    steps_of: StepsOf,
+) -> Iterator[Section]:
+    """Yield the charts of an experiment."""
     finished = [record for record in records if record.state == "finished"]
     meanings = meanings_of(records)
     drawn = [m for m in metric_names(finished) if any(_can_draw(r, m) for r in finished)]
     shown = meanings.main(drawn)
     if not shown:
-        return {}
-    sections: dict[str, dict[str, alt.TopLevelMixin]] = {}
+        return
     if report and report.rankings:
-        sections["Ranking"] = {"ranking": standings(report.rankings[0])}
-    sections["Results"] = {"intervals": intervals(finished, shown)}
+        yield "Ranking", {"ranking": standings(report.rankings[0])}
+    yield "Results", {"intervals": intervals(finished, shown)}
     metrics = (
         dict.fromkeys(c.metric for c in (*report.findings, *report.comparisons)) if report else {}
     )
     if report:
-        differences = sections[f"Differences from {report.baseline}"] = {}
+        differences = {}
         for metric in metrics:
             chart = effects([c for c in report.comparisons if c.metric == metric])
             if chart is not None:
                 differences[f"effects_{metric}"] = chart
+        yield f"Differences from {report.baseline}", differences
     ranked = [metric for metric in metrics or shown if metric in drawn]
     found = filter(None, (over_factors(finished, metric, points) for metric in ranked))
-    sections["Factors"] = dict(ChainMap(*islice(found, MAX_METRICS)))
+    yield "Factors", dict(ChainMap(*islice(found, MAX_METRICS)))
     clearest = _labels_to_plot(points, report)
 
     def choose(names: Sequence[str]) -> list[str]:
@@ -98,12 +140,7 @@ def gallery(
         f"curve_{metric}": step_curves(own, metric, meanings, len(points))
         for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN).items()
     }
-    sections["Over steps"] = {name: chart for name, chart in curves.items() if chart}
-    return {
-        title: [render_chart(for_file(name, charts), chart) for name, chart in charts.items()]
-        for title, charts in sections.items()
-        if charts
-    }
+    yield "Over steps", {name: chart for name, chart in curves.items() if chart}
 
 
 def _can_draw(record: RunRecord, metric: str) -> bool:

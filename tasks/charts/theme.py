@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from html import escape
 from itertools import cycle, islice
 from pathlib import Path
@@ -20,6 +20,7 @@ from quorumlab.sim_core.analysis.intervals import CONFIDENCE
 from quorumlab.sim_core.escaping import for_json, printable
 from quorumlab.sim_core.simulation import Metric
 from quorumlab.sim_core.workspace import write_whole
+from quorumlab.tasks.charts.drawing import Drawing, as_png, as_svg
 
 PALETTE = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")
 """Colours that colour-blind readers can tell apart (Okabe and Ito 2008), without the yellow."""
@@ -34,8 +35,6 @@ DARK = {
 """Replacement colours for dark pages."""
 MAX_DRAWN = 1e150
 """The squares of larger values overflow."""
-PIXELS = 2
-"""Scale of PNG files: 192 dots per inch."""
 CONTROL = "(\\\\\\\\)|\\\\(?:u00..|[bfnrt])|[\ufffe\uffff]"
 """Matches JSON-escaped control characters, which crash vl-convert. Group 1 is a backslash to keep."""
 TRANSFORMER = "quorumlab"
@@ -68,14 +67,14 @@ CONFIG: dict[str, Any] = {
 }  # fmt: skip
 
 
-def series(field: str, names: Sequence[str], title: str | None = None) -> dict[str, Any]:
+def series(shorthand: str, names: Sequence[str], title: str | None = None) -> dict[str, Any]:
     """Return encodings that give each name its colour and line style, with one legend."""
     columns = max(1, 60 // (max(map(len, names)) + 5))
     legend = alt.Legend(title=title, columns=columns) if len(names) > 1 else None
     colours, dashes = zip(*islice(zip(cycle(PALETTE), cycle(DASHES)), len(names)), strict=True)
     return {
-        "color": alt.Color(field, legend=legend).scale(domain=names, range=colours),
-        "strokeDash": alt.StrokeDash(field, legend=legend).scale(domain=names, range=dashes),
+        "color": alt.Color(shorthand, legend=legend).scale(domain=names, range=colours),
+        "strokeDash": alt.StrokeDash(shorthand, legend=legend).scale(domain=names, range=dashes),
     }
 
 
@@ -145,21 +144,24 @@ class Picture:
     """File name without a suffix."""
     svg: str
     """An element that `dark_style` adapts to dark pages."""
+    png: bytes | None = field(default=None, repr=False, compare=False)
+    """The same as a bitmap, if that is drawn already."""
 
     def save(self, folder: Path) -> list[Path]:
         """Write the chart as SVG, for light and dark pages, and as PNG; return the files."""
-        import vl_convert
-
         files = [folder / f"{self.name}.svg", folder / f"{self.name}.png"]
         write_whole(files[0], self.svg.replace(">", f"><style>{dark_style()}</style>", 1))
-        write_whole(files[1], vl_convert.svg_to_png(self.svg, scale=PIXELS))
+        write_whole(files[1], self.png or as_png(self.svg))
         return files
 
 
 def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
-    """Return a chart as a picture; its title and subtitle become the description."""
-    import vl_convert  # starts a JavaScript engine: 90 MB and most of a second
+    """Return a chart as a picture."""
+    return Picture(name, as_svg(drawing_of(chart)))
 
+
+def drawing_of(chart: alt.TopLevelMixin) -> Drawing:
+    """Return a chart ready to be drawn; its title and subtitle become the description."""
     alt.data_transformers.register(TRANSFORMER, _as_rows)
     with alt.data_transformers.enable(TRANSFORMER):
         spec = chart.to_dict(validate=False)
@@ -167,15 +169,16 @@ def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     description = f"{title['text']}: {', '.join(title.get('subtitle', []))}"
     text = json.dumps(spec, ensure_ascii=False).encode(errors="replace").decode()
     text = re.sub(CONTROL, lambda found: found[1] or "\ufffd", text)
-    svg = vl_convert.vegalite_to_svg(text, config=CONFIG)
     kind = "chart wide" if isinstance(chart, alt.FacetChart | alt.ConcatChart) else "chart"
     head = f'class="{kind}" role="img" aria-label="{escape(description)}"'
-    return Picture(name, svg.replace('class="marks"', head, 1))
+    return Drawing(text, CONFIG, head)
 
 
 def _as_rows(table: Any) -> dict[str, Any]:
     """Return a chart's data. Altair's own conversion takes a third of the time of a small chart."""
-    return {"values": for_json(table.to_dict("records"))}
+    names = list(table)
+    rows = zip(*(for_json(column.tolist()) for _, column in table.items()), strict=True)
+    return {"values": [dict(zip(names, row, strict=True)) for row in rows]}
 
 
 def dark_style() -> str:
