@@ -8,6 +8,8 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.charts.drawing import start_engine
 from quorumlab.tasks.early_validation import needs_processes, uses_great_expectations
+from quorumlab.tasks.mlflow_database import revisions
+from quorumlab.tasks.report.page import template
 from quorumlab.tasks.side_process import DRAWING, has_second_core
 
 
@@ -23,13 +25,16 @@ def warm_up(config: ExperimentConfig, plan: Plan) -> None:
         "pandas": has_tables,
         "pyarrow.parquet": has_tables,
         "scipy.special": has_tables,
-        "jinja2": has_tables,
-        "scipy.stats": has_tables and is_compared,
+        "scipy.stats": has_tables and is_compared,  # for the bootstrap in comparison.json
         "altair": config.output.plots,
         "mlflow": config.tracking.kind != "off",
         "mlflow.store.tracking.sqlalchemy_store": config.tracking.kind == "mlflow_local",
     }
     for library in filter(needed.get, needed):
         importlib.import_module(library)
+    if has_tables and is_compared:
+        template()
+    if config.tracking.kind == "mlflow_local":
+        revisions()
     if config.output.plots and not draws_apart:
         start_engine()

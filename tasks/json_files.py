@@ -36,11 +36,12 @@ def read_json(path: Path) -> Any:
 def write_json(path: Path, content: object) -> None:
     """Write a JSON file atomically, in ASCII, with null for the numbers that JSON does not have."""
     try:  # ten times as fast as Python's encoder
-        text = msgspec.json.format(msgspec.json.encode(content, enc_hook=_as_float), indent=2)
+        text = msgspec.json.encode(content, enc_hook=_as_float)
+        if not text.isascii():
+            text = text.decode().encode("ascii", ESCAPE)
+        text = msgspec.json.format(text, indent=2)
     except UnicodeEncodeError:  # a file name, for instance, need not be valid Unicode
         text = json.dumps(for_json(content), indent=2, allow_nan=False).encode()
-    if not text.isascii():
-        text = text.decode().encode("ascii", ESCAPE)
     with writing_whole(path) as file:
         file.writelines([text, b"\n"])
 

@@ -84,17 +84,23 @@ def _split(
 ) -> Iterator[_Runs]:
     """Yield the known runs of a frame by group."""
     names = [str(name) for name in steps if name not in COLUMNS]
-    columns = {
-        name: np.asarray(steps[name].astype("float64"), np.float64) for name in choose(names)
-    }
+    columns = {name: steps[name].to_numpy(np.float64, na_value=np.nan) for name in choose(names)}
     if steps.empty or not columns:
         return
-    owners, step = steps[["label", "run_id"]], steps["step"].to_numpy(np.intp)
-    is_first = (owners != owners.shift()).any(axis=1).to_numpy()
+    owners, step = (
+        [steps[name].array for name in ("label", "run_id")],
+        steps["step"].to_numpy(np.intp),
+    )
+    is_first = np.zeros(len(steps), dtype=bool)
+    is_first[0] = True
+    for owner in owners:
+        is_first[1:] |= np.asarray(owner[1:] != owner[:-1], dtype=bool)
     run, starts = np.cumsum(is_first) - 1, np.flatnonzero(is_first)
-    has_any = steps[names].notna().any(axis=1).to_numpy()
+    has_any = ~np.isnan(next(iter(columns.values())))
+    if not has_any.all():
+        has_any = steps[names].notna().any(axis=1).to_numpy()
     lengths = (np.maximum.reduceat(np.where(has_any, step, -1), starts) + 1).tolist()
-    keys = zip(*(owners[name].iloc[starts].tolist() for name in owners), strict=True)
+    keys = zip(*(owner.take(starts).tolist() for owner in owners), strict=True)
     found, bounds = [known.get(key) for key in keys], [*starts.tolist(), len(steps)]
     for group, together in groupby(enumerate(found), key=lambda pair: pair[1] and pair[1][0]):
         if group is not None:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from itertools import chain
 from pathlib import Path
 from typing import BinaryIO
 
 import pandas as pd
 import pyarrow as pa
+import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
 from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE
@@ -38,12 +40,18 @@ def _tables(frames: Iterable[pd.DataFrame]) -> Iterator[pa.Table]:
 
 
 def _write(file: BinaryIO, schema: pa.Schema, tables: Iterable[pa.Table]) -> bool:
-    """Write tables until one has other columns; return whether all are written."""
-    with pq.ParquetWriter(file, schema) as writer:
+    """Write tables until one has other columns; return whether all are written.
+
+    A thread compresses each table while the next one is read.
+    """
+    with pq.ParquetWriter(file, schema) as writer, ThreadPoolExecutor(1, "parquet") as thread:
+        writing = thread.submit(lambda: None)
         for table in tables:
+            writing.result()
             if not table.schema.equals(schema):
                 return False
-            writer.write_table(table)
+            writing = thread.submit(writer.write_table, table)
+        writing.result()
     return True
 
 
@@ -65,14 +73,17 @@ def read_steps(path: Path) -> Iterator[pd.DataFrame]:
     """Yield the table in parts, each with whole runs."""
     with pq.ParquetFile(path, pre_buffer=False) as file:
         n_rows = 1 + VALUES_AT_ONCE // len(file.schema_arrow)
-        waiting: list[pd.DataFrame] = []
+        waiting: list[pa.RecordBatch] = []
         for batch in file.iter_batches(n_rows, use_threads=False):
-            steps = batch.to_pandas(use_threads=False)
-            is_last = steps["run_id"].eq(steps["run_id"].iloc[-1])
-            is_last &= steps["label"].eq(steps["label"].iloc[-1])
-            if start := int(is_last.argmax()):
-                yield pd.concat([*waiting, steps.iloc[:start]], ignore_index=True)
+            is_last = pc.and_(*(pc.equal(batch[c], batch[c][-1]) for c in ("run_id", "label")))
+            if start := pc.index(is_last, True).as_py():
+                yield _frame([*waiting, batch.slice(0, start)])
                 waiting = []
-            waiting.append(steps.iloc[start:])
+            waiting.append(batch.slice(start))
         if waiting:
-            yield pd.concat(waiting, ignore_index=True)
+            yield _frame(waiting)
+
+
+def _frame(batches: Sequence[pa.RecordBatch]) -> pd.DataFrame:
+    frame: pd.DataFrame = pa.Table.from_batches(batches).to_pandas(use_threads=False)
+    return frame

@@ -7,7 +7,7 @@ import hashlib
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cache, cached_property
 from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -37,6 +37,8 @@ from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:  # charts are slow to import
+    from jinja2 import Template
+
     from quorumlab.tasks.charts.gallery import Gallery
 
 MAX_ROWS = 100
@@ -101,10 +103,18 @@ class ReportData:
         return point_results(self.labels, self.records, self.intervals)
 
 
-def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
-    """Write a self-contained page. `pictures` are its charts by section."""
+@cache
+def template() -> Template:
+    """Return the compiled template of the page."""
     from jinja2 import Environment
 
+    environment = Environment(autoescape=True, trim_blocks=True)
+    environment.filters |= {"percent": percent, "plain": plain}
+    return environment.from_string((FOLDER / "report.html.jinja").read_text("utf-8"))
+
+
+def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
+    """Write a self-contained page. `pictures` are its charts by section."""
     report = subject.report if subject.report and subject.report.comparisons else None
     style = (FOLDER / "report.css").read_text("utf-8")
     if pictures:
@@ -112,10 +122,7 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
 
         style += dark_style()
     digest = base64.b64encode(hashlib.sha256(style.encode()).digest()).decode()
-    template = (FOLDER / "report.html.jinja").read_text("utf-8")
-    environment = Environment(autoescape=True, trim_blocks=True)
-    environment.filters |= {"percent": percent, "plain": plain}
-    text = environment.from_string(template).render(
+    text = template().render(
         subject=subject,
         report=report,
         style_digest=digest,
