@@ -91,11 +91,12 @@ class Programs:
         return Case(name, "s", sample, reference, self._tiny_shape(*settings))
 
     def _driver_replicates(self) -> Sample:
-        few, many = (shapes(self.scale * share)["replicates"] for share in (0.1, 1))
+        """Both sizes are so large that other processes validate, and so are those of the network."""
+        few, many = (shapes(self.scale * share)["replicates"] for share in (0.25, 1.25))
         return per_further_run({s.n_runs: run_shape(s, *self.overrides) for s in (few, many)})
 
     def _driver_network(self) -> Sample:
-        sizes = (scaled(runs, self.scale) for runs in (200, 2_000))
+        sizes = (scaled(runs, self.scale) for runs in (700, 2_700))
         return per_further_run({runs: run_network(runs, *self.overrides) for runs in sizes})
 
     def _memory(self) -> Case:
