@@ -10,6 +10,9 @@ from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.machine import refuse_what_does_not_fit
 
+NOTICED_SECONDS = 1.0
+"""A shorter run shows by itself that it is over its limit."""
+
 
 def plan_experiment(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
     """Return the runs of an experiment. Without points, the configuration is the only one.
@@ -29,7 +32,7 @@ def _refuse_certain_timeout(spec: RunSpec) -> None:
     """Refuse a run that cannot reach a checkpoint in time. The clock is only read between steps."""
     n_steps = min(spec.steps, spec.checkpoint_every)
     seconds = n_steps * spec.model.least_step_seconds(spec.config) / spec.partitions
-    if seconds > spec.max_seconds:
+    if seconds > max(spec.max_seconds, NOTICED_SECONDS):
         raise ConfigurationError(
             f"point {spec.point}: a run of size {spec.model.size(spec.config):,} needs at least "
             f"{seconds:,.1f} s to reach its first checkpoint, more than "

@@ -200,9 +200,10 @@ class RayExecutor(Executor):
                 return worker
             self._seen.add(worker)
             placed(worker)
+            settings = {spec.run_key: spec.config for spec, _ in jobs}
             for reference in stream:
                 for item in self._ray.get(reference):
-                    self._expect_same_inputs(jobs, item, worker)
+                    self._expect_same_inputs(settings[item.run_key], item, worker)
                     yield item
         except self._ray.exceptions.RayError as error:
             raise self._translated(error) from error
@@ -213,10 +214,9 @@ class RayExecutor(Executor):
             self._streams.discard(stream)
         return None
 
-    def _expect_same_inputs(self, jobs: Sequence[Job], item: Item, worker: WorkerId) -> None:
+    def _expect_same_inputs(self, settings: Any, item: Item, worker: WorkerId) -> None:
         """Refuse a result from files that nobody knew of before the run, and that differ here."""
         if self._needs.other_inputs and isinstance(item, Segment) and item.details:
-            settings = next(spec.config for spec, _ in jobs if spec.run_key == item.run_key)
             if names := self._needs.other_inputs(settings, item.details):
                 reason = (
                     f"it has another {listed(names)} (if that is no input, add it to ignore=[...])"

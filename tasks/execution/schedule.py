@@ -82,8 +82,6 @@ class Schedule:
         """With `checks_seed`, one run is marked to be repeated; see `_with_check`."""
         self.pace = Pace()
         self._unit_runs = _unit_runs(specs, n_workers)
-        self.most_runs = MAX_RUNS if self._unit_runs == 1 else self._unit_runs
-        """The size of the largest batch."""
         self._points: dict[str, _Point] = {}
         self._ranks: list[tuple[tuple[bool, int, int, int], str]] = []
         """A heap, in which a point's earlier ranks stay."""
@@ -92,6 +90,9 @@ class Schedule:
         """What the waiting runs of measured points will take."""
         self._unchecked = specs[-1].point if checks_seed else None
         self.add(specs)
+        largest = max(len(unit) for point in self._points.values() for unit in point.units)
+        self.most_runs = max(largest, MAX_RUNS if self._unit_runs == 1 else self._unit_runs)
+        """The size of the largest batch."""
 
     def __len__(self) -> int:
         return self._n_runs

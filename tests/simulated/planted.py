@@ -40,8 +40,16 @@ from quorumlab.tasks import mlflow_runs, publish, simulate_batch
 from tests.simulated.schedules import simulator
 
 TARGETS: dict[ModuleType, tuple[str, ...]] = {
-    store: ("Ledger", "_locked", "_stored", "_keep_checkpoints", "delete_checkpoints", "_add_rows"),
-    experiments: ("ExperimentTables.register", "ExperimentTables._plan"),
+    store: (
+        "Ledger",
+        "_locked",
+        "_stored",
+        "_keep_checkpoints",
+        "delete_checkpoints",
+        "_advance",
+        "_add_rows",
+    ),
+    experiments: ("ExperimentTables.register",),
     checkpoints: ("CheckpointFolder",),
     retention: ("find_garbage", "remove_garbage"),
     writer: ("LedgerWriter._write", "LedgerWriter._commit", "LedgerWriter.__exit__"),

@@ -173,6 +173,11 @@ def test_batches_keep_runs_with_shared_steps_together(branch: MakeSpec):
     assert [{spec.replicate for spec in batch.specs} for batch in batches] == [{0}, {1}, {2}]
 
 
+def test_branches_are_not_split_to_occupy_more_workers(branch: MakeSpec):
+    waiting = Schedule([branch(policy) for policy in POLICIES], n_workers=8)
+    assert len(waiting.take(8, waiting.most_runs).specs) == len(POLICIES)
+
+
 @pytest.mark.parametrize(
     ("groups", "names"),
     [

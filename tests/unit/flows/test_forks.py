@@ -10,7 +10,7 @@ import pytest
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
-from quorumlab.tasks.execution import batches
+from quorumlab.tasks.execution import schedule
 from tests.inline import FORKED, ledger_rows, run_inline
 
 
@@ -22,8 +22,9 @@ def test_forked_experiment_leaves_the_ledger_of_one_without_forks(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as patch:
-        patch.setattr(batches, "prefix_batches", lambda runs: [[run] for run in runs])
-        patch.setattr(batches, "MAX_BATCH", 1)
+        patch.setattr(schedule, "prefix_batches", lambda runs: [[run] for run in runs])
+        patch.setattr(schedule, "MAX_TOGETHER", 1)
+        patch.setattr(schedule, "MAX_RUNS", 1)
         run_inline(tmp_path / "alone", *FORKED)
     forked = run_inline(tmp_path / "forked", *FORKED)
     expected = ledger_rows(tmp_path / "alone")

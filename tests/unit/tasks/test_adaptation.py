@@ -61,7 +61,7 @@ def test_results_do_not_depend_on_the_machine(
     limits = batches.LIMITS.model_copy(update={"memory_percent": 0.001})
     monkeypatch.setattr(batches, "LIMITS", limits)
     monkeypatch.setattr(batches, "CHECK_SECONDS", 1e-6)
-    monkeypatch.setattr(batches, "GOOD_BATCH", 5)
+    monkeypatch.setattr("quorumlab.tasks.execution.schedule.GOOD_TOGETHER", 5)
     overrides = ["profile=edge", "experiment.name=short", "experiment.replicates=9"]
     overrides += ["simulation.nodes=8", "simulation.steps=6"]
     config, points = compose_experiment([*overrides, f"workspace={tmp_path}"])

@@ -26,7 +26,8 @@ BUILTINS = {
 }  # fmt: skip
 REACHING_OUT = ("GLOBAL", "ATTR", "NAME", "IMPORT", "CLASS", "LOCALS")
 """Words in the names of instructions that use more than a function's own variables."""
-READING = ("LOAD_GLOBAL", "LOAD_ATTR", "KW_NAMES")
+HARMLESS = ("LOAD_GLOBAL", "LOAD_ATTR", "KW_NAMES", "SET_FUNCTION_ATTRIBUTE")
+"""Those of them that only read, or that complete a call or a new inner function."""
 
 
 def is_stateless(function: Any) -> bool:
@@ -57,7 +58,7 @@ def _is_harmless(value: Any, seen: set[FunctionType]) -> bool:
         return True
     seen.add(value)
     instructions = list(_instructions(value.__code__))
-    for name in {each.opname for each in instructions}.difference(READING):
+    for name in {each.opname for each in instructions}.difference(HARMLESS):
         if any(word in name for word in REACHING_OUT):
             return False
     attributes = {

@@ -13,6 +13,7 @@ STATELESS = [
     "def f(speed=1.2, seed=0): return {'wait': random.Random(seed).expovariate(speed)}",
     "def f(n: int = 3, rate: float | None = None): return [math.sqrt(i) for i in range(n)]",
     "RATES = (0.1, (2, 'a'))\ndef f(): return sum(random.random() < RATES[0] for _ in 'ab')",
+    "def f(p=0.5): return sum(random.random() < p for _ in range(9))",
     "from random import gauss, random\ndef f(): return gauss(0, 1) + random()",
     "def g(n): return n and f(n - 1)\ndef f(n=3): return g(n)",
     "def f(): q = collections.deque([1]); q.append(2); print(q); return statistics.mean(q)",
