@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
-from functools import partial
+from functools import cache, partial
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -27,7 +27,9 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.page import Origin, ReportData, write_report
 from quorumlab.tasks.session import Session
 
-if TYPE_CHECKING:  # charts are slow to import
+if TYPE_CHECKING:  # they are slow to import
+    import pandas as pd
+
     from quorumlab.tasks.charts.theme import Picture
 
 HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "meanings"}
@@ -95,17 +97,16 @@ def steps_source(session: Session) -> StepsOf:
 
 def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
-    files: list[Path] = []
     findings, counts, environment = outcome.findings, outcome.counts, outcome.environment
-    if session.config.output.tables:
-        from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
-
-        files += [session.folder / "runs.parquet", session.folder / STEPS]
-        write_whole(files[0], findings.runs.to_parquet(index=False))
-        write_steps(files[1], partial(steps_in_parts, session.ledger, findings.records))
+    tables = cache(partial(_write_tables, session, outcome))
     page = report_page(session, outcome)
     if page is None and not session.config.output.plots:
-        return files
+        return tables()
+
+    def steps_of(records: Sequence[RunRecord]) -> Iterable[pd.DataFrame]:
+        tables()  # only now, so that the charts without steps are drawn meanwhile
+        return steps_source(session)(records)
+
     seed, versions = session.config.experiment.seed, (environment["model_version"],)
     origin = Origin(
         outcome.name, seed, versions, counts["finished"], counts["planned"], environment
@@ -116,18 +117,28 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
         findings.labels,
         findings.records,
         outcome.comparison,
-        steps_source(session),
+        steps_of,
         intervals=findings.points,
     )
-    pictures: dict[str, list[Picture]] = {}
-    if session.config.output.plots:
-        pictures = _pictures(session, outcome, subject)
-        for picture in chain.from_iterable(pictures.values()):
-            files += picture.save(session.folder / "plots")
+    pictures = _pictures(session, outcome, subject) if session.config.output.plots else {}
+    files = [*tables()]
+    for picture in chain.from_iterable(pictures.values()):
+        files += picture.save(session.folder / "plots")
     if page is not None:
         write_report(subject, pictures, page)
         files.append(page)
     return files
+
+
+def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
+    if not session.config.output.tables:
+        return []
+    from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
+
+    runs, steps = session.folder / "runs.parquet", session.folder / STEPS
+    write_whole(runs, outcome.findings.runs.to_parquet(index=False))
+    write_steps(steps, partial(steps_in_parts, session.ledger, outcome.findings.records))
+    return [runs, steps]
 
 
 def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[str, list[Picture]]:
