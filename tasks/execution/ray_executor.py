@@ -216,12 +216,11 @@ class RayExecutor(Executor):
 
     def _expect_same_inputs(self, settings: Any, item: Item, worker: WorkerId) -> None:
         """Refuse a result from files that nobody knew of before the run, and that differ here."""
-        if self._needs.other_inputs and isinstance(item, Segment) and item.details:
-            if names := self._needs.other_inputs(settings, item.details):
-                reason = (
-                    f"it has another {listed(names)} (if that is no input, add it to ignore=[...])"
-                )
-                raise RayNodeDiffers(node=worker.node, reason=reason)
+        if not (self._needs.other_inputs and isinstance(item, Segment) and item.details):
+            return
+        if names := self._needs.other_inputs(settings, item.details):
+            reason = f"it has another {listed(names)} (if that is no input, add it to ignore=[...])"
+            raise RayNodeDiffers(node=worker.node, reason=reason)
 
     def close(self) -> None:
         """Cancel all jobs and end the workers that execute them."""

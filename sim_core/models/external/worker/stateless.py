@@ -40,14 +40,25 @@ def is_stateless(function: Any) -> bool:
     >>> is_stateless(total), is_stateless(remembering)
     (True, False)
     """
-    if not _is_harmless(function, set()) or type(function) is not FunctionType:
+    seen: set[Any] = set()
+    if type(function) is not FunctionType or not _is_harmless(function, seen):
+        return False
+    # A module can be passed on, so any of the functions may ask it for any attribute.
+    names = {name for each in seen if type(each) is FunctionType for name in _attributes(each)}
+    modules = [vars(each) for each in seen if type(each) is ModuleType]
+    members = [module[name] for module in modules for name in names & module.keys()]
+    if not all(type(each) in SCALARS or _is_standard(each) for each in members):
         return False
     annotations = [each.annotation for each in parameters_of(function).values()]
     kinds = [kind for each in annotations for kind in typing.get_args(each) or [each]]
     return all(kind in (*SCALARS, EMPTY) for kind in kinds)  # or an argument may become an object
 
 
-def _is_harmless(value: Any, seen: set[FunctionType]) -> bool:
+def _is_harmless(value: Any, seen: set[Any]) -> bool:
+    """Return whether a value cannot be changed. Add the functions and modules that it reaches to `seen`."""
+    if _is_standard_module(value):
+        seen.add(value)
+        return True
     if type(value) in (tuple, frozenset):
         return all(_is_harmless(part, seen) for part in value)
     if type(value) in (*SCALARS, range) or _is_standard(value):
@@ -61,19 +72,17 @@ def _is_harmless(value: Any, seen: set[FunctionType]) -> bool:
     for name in {each.opname for each in instructions}.difference(HARMLESS):
         if any(word in name for word in REACHING_OUT):
             return False
-    attributes = {
-        each.argval for each in instructions if each.opname in ("LOAD_ATTR", "LOAD_METHOD")
-    }
-    if any(name.startswith("_") or name.endswith("_frame") for name in attributes):
+    if any(name.startswith("_") or name.endswith("_frame") for name in _attributes(value)):
         return False
     reached = [*(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values()]
-    for name in {each.argval for each in instructions if each.opname == "LOAD_GLOBAL"}:
-        found = value.__globals__.get(name, getattr(builtins, name, EMPTY))
-        if _is_standard_module(found):
-            reached += [getattr(found, each) for each in attributes if hasattr(found, each)]
-        else:
-            reached.append(found)
+    names = {each.argval for each in instructions if each.opname == "LOAD_GLOBAL"}
+    reached += [value.__globals__.get(name, getattr(builtins, name, EMPTY)) for name in names]
     return all(_is_harmless(each, seen) for each in reached)
+
+
+def _attributes(function: FunctionType) -> set[str]:
+    instructions = _instructions(function.__code__)
+    return {each.argval for each in instructions if each.opname in ("LOAD_ATTR", "LOAD_METHOD")}
 
 
 def _instructions(code: CodeType) -> Iterator[dis.Instruction]:

@@ -37,6 +37,7 @@ MAY_KEEP_STATE = [
     "def f(): alias = math; alias.pi = 3",
     "def f(): del math.pi",
     "def f(): statistics.sys.path.append('x')",
+    "def g(module): module.sys.path.append('x')\ndef f(): g(statistics)",
     "def f(): (x for x in 'a').gi_frame.f_globals['n'] = 1",
     "def f(): os.environ['N'] = '1'",
     "def f():\n import os\n os.chdir('..')",
