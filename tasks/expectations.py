@@ -20,6 +20,7 @@ from quorumlab.sim_core.ledger.validation import (
     Broken,
     Failure,
     ValidationReport,
+    ask_database,
     validate_runs,
 )
 from quorumlab.sim_core.messages import shortened
@@ -41,7 +42,7 @@ def validate_with_great_expectations(
     if not runs:
         return validate_runs(ledger, runs)
     with _source(reading_url(ledger.engine)) as source:
-        return validate_runs(ledger, runs, partial(_ask, source, ledger.engine.url), on_progress)
+        return validate_runs(ledger, runs, partial(_ask, source, ledger), on_progress)
 
 
 def own_expectations(expectations: Sequence[OwnExpectation]) -> list[Any]:
@@ -162,8 +163,12 @@ def _source(url: URL) -> Iterator[Any]:
             engine.dispose()
 
 
-def _ask(source: Any, url: URL, rules: Rules, runs: Sequence[Run]) -> Iterator[Broken]:
-    """Run the validation queries on these runs and yield the violations."""
+def _ask(source: Any, ledger: Ledger, rules: Rules, runs: Sequence[Run]) -> Iterator[Broken]:
+    """Run the validation queries on these runs and yield the violations.
+
+    Great Expectations returns only the first rows of a query. So it decides whether the runs
+    pass, and if they do not, the database names them all.
+    """
     import great_expectations
 
     asset = source.add_query_asset(f"runs from {runs[0]['id']}", rules.batch(runs).strip())
@@ -173,14 +178,19 @@ def _ask(source: Any, url: URL, rules: Rules, runs: Sequence[Run]) -> Iterator[B
         for query in rules.queries
     ]
     suite = great_expectations.ExpectationSuite("ledger", expectations=expectations)
+    broken: dict[tuple[str, str], Broken] = {}
     for outcome in batch.validate(suite, result_format="COMPLETE").results:
         name = outcome.expectation_config.meta["name"]
         if outcome.success:
             continue
         if not outcome.result:
-            raise ValidationFailed(place=repr(url), reason=f"{name!r}: {outcome.exception_info}")
+            reason = f"{name!r}: {outcome.exception_info}"
+            raise ValidationFailed(place=repr(ledger.engine.url), reason=reason)
         for row in outcome.result["details"]["unexpected_rows"]:
-            yield name, row["run_id"], row["places"], row["detail"]
+            broken[name, row["run_id"]] = name, row["run_id"], row["places"], row["detail"]
+    if broken:
+        broken |= {each[:2]: each for each in ask_database(ledger, rules, runs)}
+    yield from broken.values()
 
 
 @cache
