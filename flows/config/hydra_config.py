@@ -37,6 +37,8 @@ from quorumlab.sim_core.versions.moment import current_moment, one_moment
 Values = dict[str, Any]
 PLAIN = re.compile(r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+)=[\w.-]+")
 """An override of one number or word in a section."""
+DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
+"""A number that Hydra and Python read alike."""
 OPEN_SECTION = re.compile(r"\+*(parameters|classes|metrics|comparison\.cost)(\.|=\{)")
 _times: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""
@@ -185,6 +187,8 @@ def _set(values: Values, override: str) -> bool:
 @lru_cache(maxsize=256)
 def _plain_value_of(override: str) -> Any:
     """Return a number or word. Hydra's parser is slow, and most overrides are those of every point."""
+    if number := DECIMAL.fullmatch(override.partition("=")[2]):
+        return float(number[0]) if number[2] else int(number[0])
     return _value_of(override)
 
 
