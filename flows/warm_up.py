@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import importlib
+import threading
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.runs.plan import Plan
@@ -12,8 +13,22 @@ from quorumlab.tasks.mlflow_database import revisions
 from quorumlab.tasks.report.page import template
 from quorumlab.tasks.side_process import DRAWING, has_second_core
 
+_threads: list[threading.Thread] = []
 
-def warm_up(config: ExperimentConfig, plan: Plan) -> None:
+
+def begin_warm_up(config: ExperimentConfig, plan: Plan) -> None:
+    """Warm up in the background."""
+    _threads.append(threading.Thread(target=_warm_up, args=(config, plan), daemon=True))
+    _threads[-1].start()
+
+
+def finish_warm_up() -> None:
+    """Wait for the imports. Two threads that import one package may each find half of it."""
+    while _threads:
+        _threads.pop().join()
+
+
+def _warm_up(config: ExperimentConfig, plan: Plan) -> None:
     """Import the libraries of later stages, and start what draws the charts."""
     draws_apart = has_second_core(config)
     if config.output.plots and draws_apart:

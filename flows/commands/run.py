@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import tempfile
-import threading
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
@@ -18,7 +17,7 @@ from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_p
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.flows.warm_up import warm_up
+from quorumlab.flows.warm_up import begin_warm_up
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.ledger.access import find_experiment, opened
@@ -76,8 +75,6 @@ def launch_experiment(
         needs_server = is_flow and not is_in_flow()
         if needs_server:
             begin_server(workspace)
-        if not is_complete:
-            threading.Thread(target=warm_up, args=(config, plan), daemon=True).start()
         terminal = Terminal(console)
         if is_flow:
             with console.status("starting Prefect"):
@@ -87,6 +84,8 @@ def launch_experiment(
 
                 if needs_server:
                     quiet_prefect_console()
+        if not is_complete:
+            begin_warm_up(config, plan)  # not before: Prefect imports some of the same packages
         with cleaning_afterwards(config, console), terminal.display:
             token = LISTENER.set(terminal)
             try:
