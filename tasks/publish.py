@@ -8,7 +8,7 @@ from dataclasses import replace
 
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.fault_points import fault_point
-from quorumlab.sim_core.run_row import ENDED
+from quorumlab.sim_core.run_row import ENDED, State
 from quorumlab.tasks.outcome import Effort, Outcome, Publication
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.side_process import PUBLISHING, has_second_core
@@ -46,8 +46,9 @@ def publish(
         made.note()
         return outcome
     ended = [r for r in outcome.findings.records if r.state in ENDED]
-    if not ended or outcome.state not in ENDED:  # another command is extending it, and will publish
-        return outcome
+    is_running = any(r.state == State.RUNNING for r in outcome.findings.records)
+    if not ended or is_running or outcome.state not in ENDED:
+        return outcome  # another command is extending it or repeating a run, and will publish
     if not again and made.are_current() and all(r.published for r in ended):
         known = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}
         return replace(outcome, publication=Publication(known))

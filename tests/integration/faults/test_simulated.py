@@ -37,6 +37,10 @@ def test_reconcile_publishes_while_another_command_extends_the_experiment(simula
     assert simulated.try_schedule(7701136) == simulated.expected
 
 
+def test_nothing_is_published_while_another_command_repeats_a_failed_run(simulated) -> None:
+    assert simulated.try_schedule(20263688) == simulated.expected
+
+
 @pytest.mark.parametrize("fault", ["kill", "power"])
 def test_a_crash_before_each_effect_loses_nothing(simulated: Simulator, fault: str) -> None:
     simulated.try_schedule(None)
