@@ -153,8 +153,8 @@ class ComparisonConfig(Frozen):
     alpha: float = Field(0.05, gt=0, lt=1)
     """Significance level of all comparisons together."""
     smallest_effect: Positive = 0.05
-    """Smallest difference of interest, as a fraction of the baseline's mean. For metrics between 0
-    and 1, the mean counts as at least 0.2."""
+    """Smallest difference of interest, as a fraction of the baseline's mean. For a share, the
+    nearer distance from 0 or 1 counts, at least 0.2."""
 
 
 class UntilConfig(Frozen):
