@@ -26,7 +26,7 @@ BATCHED_POINTS, BATCH_RUNS, BATCH_SECONDS = 4, 25, 0.5
 def try_points(
     runs: Mapping[int, Sequence[RunSpec]], announce: Callable[[str], None]
 ) -> dict[int, Trial]:
-    """Return trials of some points, given the runs of all. `announce` is told the label of each.
+    """Return trials of some points, given the runs of all. `announce` gets the label of each.
 
     Raises:
         QuorumlabError: a run fails.

@@ -1,4 +1,4 @@
-"""What a model's process is told about a run."""
+"""The description of a run that a model's process gets."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The servers of compose.yaml, with its settings but without containers, let nobody unknown in."""
+"""The servers of compose.yaml, with its settings but without containers, refuse unknown clients."""
 
 from __future__ import annotations
 
