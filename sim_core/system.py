@@ -29,6 +29,7 @@ MAX_SOCKET_PATH = 103
 """Bytes in the path of a socket on macOS. Linux allows four more."""
 MIB = 1 << 20
 CGROUP = Path("/sys/fs/cgroup")
+STATUS = Path("/proc/self/status")
 QUOTA_FILES = (("cpu.max",), ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"))
 """Microseconds of processor time per period, in versions 2 and 1 of control groups."""
 
@@ -79,9 +80,14 @@ def resident_mb() -> float:
 
 
 def peak_rss_mb() -> float:
-    """Return the largest resident memory of this process so far, in MiB."""
+    """Return the largest resident memory of this process so far, in MiB.
+
+    On Linux, `ru_maxrss` starts at the memory of the parent, so a worker would report the driver's.
+    """
     import resource
 
+    if found := re.search(r"VmHWM:\s*(\d+) kB", _kernel_file(STATUS)):
+        return int(found[1]) / 1024
     return maxrss_mb(resource.getrusage(resource.RUSAGE_SELF).ru_maxrss)
 
 

@@ -42,6 +42,17 @@ WITHOUT_BLOCKS = {
     "PREFECT_SERVER_MEMOIZE_BLOCK_AUTO_REGISTRATION": "false",  # or `up` would skip it too
 }
 """Only Prefect's UI needs the types of blocks, and registering them takes a second."""
+WITHOUT_UPKEEP = {
+    f"PREFECT_SERVER_SERVICES_{service}_ENABLED": "false"
+    for service in (
+        "CANCELLATION_CLEANUP",
+        "CLEANUP_RECONCILER",
+        "FOREMAN",
+        "PAUSE_EXPIRATIONS",
+        "REPOSSESSOR",
+    )
+}
+"""These services poll for workers and deployed runs. Prefect's own temporary server omits them too."""
 
 
 class TemporaryServer:
@@ -58,7 +69,7 @@ class TemporaryServer:
         self._output: IO[bytes] = tempfile.TemporaryFile()  # noqa: SIM115 - lives as long as it
         self._process = subprocess.Popen(  # noqa: S603 - our own program
             [sys.executable, "-P", "-m", "quorumlab.flows.services.prefect_server", str(port)],
-            env=SETTINGS | WITHOUT_BLOCKS | os.environ,
+            env=SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP | os.environ,
             stdin=subprocess.PIPE,  # closed by the system when this process ends
             stdout=self._output,
             stderr=self._output,

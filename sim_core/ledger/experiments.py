@@ -4,13 +4,25 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterable, Mapping, Sequence
+from functools import cache
 from typing import Any
 
-from sqlalchemy import ColumnElement, Connection, Table, func, literal_column, select, text, update
+from sqlalchemy import (
+    ColumnElement,
+    Connection,
+    Table,
+    Text,
+    cast,
+    func,
+    literal_column,
+    select,
+    text,
+    update,
+)
 from sqlalchemy.dialects import postgresql, sqlite
 
 from quorumlab.sim_core.ledger.engine import as_json
-from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs
+from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs, read_json
 from quorumlab.sim_core.ledger.tables import (
     CHECKPOINTS,
     EXPERIMENT_RUNS,
@@ -157,7 +169,8 @@ class ExperimentTables(Database):
         """
         statement = (
             select(
-                RUNS,
+                *(column for column in RUNS.c if column.name != "config"),
+                cast(RUNS.c.config, Text).label("config"),
                 EXPERIMENT_RUNS.c.point,
                 EXPERIMENT_RUNS.c.horizon,
                 EXPERIMENT_RUNS.c.mlflow_run_id,
@@ -182,7 +195,10 @@ class ExperimentTables(Database):
         with self.reading() as connection:
             found = connection.execute(statement)
             names, rows = list(found.keys()), found.all()
-        return checked_runs(name, [dict(zip(names, row, strict=True)) for row in rows])
+        runs, read_once = [dict(zip(names, row, strict=True)) for row in rows], cache(read_json)
+        for run in runs:  # the replicates of a point have the same text
+            run["config"] = read_once(run["config"])
+        return checked_runs(name, runs)
 
     def has_steps(self, name: str) -> bool:
         """Return whether any run of an experiment has committed a step."""
@@ -196,6 +212,8 @@ class ExperimentTables(Database):
         counts: dict[int, int] = dict.fromkeys(runs, 0)
         with self.reading() as connection:
             for table in row_tables():
+                if connection.scalar(select(table.c.run).limit(1)) is None:
+                    continue  # most tables are the network's
                 n_rows = func.sum(SERIES.c.n_values) if table is SERIES else func.count()
                 grouped = select(table.c.run, n_rows).group_by(table.c.run)
                 for part in in_parts(runs):

@@ -27,6 +27,7 @@ Row = Sequence[Any]
 NAN = float("nan")
 CODES = {"u1": "B", "u4": "I", "i2": "h", "i8": "q", "f4": "f", "f8": "d"}
 """`struct` format code of each NumPy field type."""
+ROWS_PER_INSERT = 50
 
 
 def entry_rows(run: int, entries: Entries) -> Iterator[tuple[Any, ...]]:
@@ -58,14 +59,24 @@ def insert_rows(connection: Connection, table: Table, rows: Sequence[Row]) -> No
         return
     names = table.columns.keys()
     if connection.dialect.name == "sqlite":
-        placeholders = ", ".join("?" * len(names))
-        connection.exec_driver_sql(f"INSERT INTO {table.name} VALUES ({placeholders})", list(rows))  # noqa: S608 - names come from the schema
+        _insert_into_sqlite(connection, table, rows)
         return
     driver: Any = connection.connection.driver_connection
     statement = f"COPY {table.name} ({', '.join(names)}) FROM STDIN"
     with driver.cursor() as cursor, cursor.copy(statement) as copy:
         for row in rows:
             copy.write_row(row)
+
+
+def _insert_into_sqlite(connection: Connection, table: Table, rows: Sequence[Row]) -> None:
+    """Insert many rows with each statement, since executing one costs more than storing a row."""
+    one = f"({', '.join('?' * len(table.columns))})"
+    n_grouped = len(rows) - len(rows) % ROWS_PER_INSERT
+    for size, part in (ROWS_PER_INSERT, rows[:n_grouped]), (1, rows[n_grouped:]):
+        groups = [tuple(chain(*part[at : at + size])) for at in range(0, len(part), size)]
+        if groups:
+            statement = f"INSERT INTO {table.name} VALUES {', '.join([one] * size)}"  # noqa: S608 - names come from the schema
+            connection.exec_driver_sql(statement, groups)
 
 
 def pack_records(kind: EntryKind, rows: Sequence[Row]) -> bytes:

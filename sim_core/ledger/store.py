@@ -392,7 +392,7 @@ def _add_rows(connection: Connection, written: Sequence[tuple[Claim, Segment, in
     """Write the rows of steps from the first new one on, all runs' rows of a table at once."""
     for table in row_tables():
         parts = [
-            (claim.run, rows[rows["step"] >= first_new])
+            (claim.run, rows[rows["step"] >= first_new] if first_new > segment.first_step else rows)
             for claim, segment, first_new in written
             if (rows := segment.rows.get(table.name)) is not None
         ]

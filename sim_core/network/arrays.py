@@ -1,4 +1,4 @@
-"""Array type aliases."""
+"""Array type aliases, and the unit in which arrays of nodes are divided."""
 
 from __future__ import annotations
 
@@ -13,3 +13,6 @@ Ints = NDArray[np.int64]
 Floats = NDArray[np.float32]
 Doubles = NDArray[np.float64]
 Words = NDArray[np.uint64]
+
+BLOCK_NODES = 64
+"""Size of a node block, the unit of alert hashing and partitioning."""

@@ -16,7 +16,7 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.network import kernels
 from quorumlab.sim_core.network.adversaries import Ballot, make_adversary
-from quorumlab.sim_core.network.arrays import Array, Floats, Ints, Mask
+from quorumlab.sim_core.network.arrays import BLOCK_NODES, Array, Floats, Ints, Mask
 from quorumlab.sim_core.network.detectors import make_detector
 from quorumlab.sim_core.network.detectors.base import (
     Detector,
@@ -27,7 +27,7 @@ from quorumlab.sim_core.network.detectors.base import (
     upper_quantile,
 )
 from quorumlab.sim_core.network.entries import ALERT, alert_parts, make_entries
-from quorumlab.sim_core.network.random_streams import BLOCK_NODES, Streams
+from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.state import (
     RECENT_FLOWS,

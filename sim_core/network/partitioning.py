@@ -14,10 +14,10 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.network.arrays import Array, Floats, Ints, Mask
+from quorumlab.sim_core.network.arrays import BLOCK_NODES, Array, Floats, Ints, Mask
 from quorumlab.sim_core.network.entries import KEPT
 from quorumlab.sim_core.network.node_partition import NodePartition, StepDetections, StepInputs
-from quorumlab.sim_core.network.random_streams import BLOCK_NODES, Streams
+from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.state import Nodes, State
 from quorumlab.sim_core.network.traffic.base import Traffic

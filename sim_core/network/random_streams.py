@@ -16,11 +16,8 @@ from typing import Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.network.arrays import Doubles, Floats
+from quorumlab.sim_core.network.arrays import BLOCK_NODES, Doubles, Floats
 from quorumlab.sim_core.network.philox import UNIT, WORDS, fill_normals, fill_words
-
-BLOCK_NODES = 64
-"""Size of a node block, the unit of alert hashing and partitioning."""
 
 Purpose = Literal[
     "mixture",

@@ -14,7 +14,7 @@ files:
 
   adversaries.py: 4bd70aaff5ca156624d16e3326e60e1d
 
-  arrays.py: b4bf6821faecae9ed0604521ff1e6da0
+  arrays.py: 6a66209aeabae4412ca4314ec1c24f2d
 
   consensus.py: 72c4b30d2d93eb2311c3c50c3abd022b
 
@@ -42,7 +42,7 @@ files:
 
   dissemination/gossip.py: 6aae77b92d01aaa7115c58c54e70919d
 
-  entries.py: 3163b38c5cf40f5807ae4bf5b8f1c9be
+  entries.py: b6c5700a0634bc34ed5e3fc062c775d8
 
   kernels.py: 535c32c41cde72b84def751f4d773eef
 
@@ -50,9 +50,9 @@ files:
 
   network.py: 98ee438a21795c25512b88432b75e74f
 
-  node_partition.py: a8329f67c0ffc819272cabdb812a9416
+  node_partition.py: be158295db4bd093e1f6b584da2c4762
 
-  partitioning.py: 711ca62f1a7ade1523f79d95446272c0
+  partitioning.py: afa10196afa082efc1f74312ab1c4515
 
   phases.py: cc051144c7ea183aa83e1a4e9df31ed1
 
@@ -60,7 +60,7 @@ files:
 
   proposing.py: 2f1d5ff1fdf46fac98627f8207128ee5
 
-  random_streams.py: 7b18ada4ccda73ccb706caaabfa79e41
+  random_streams.py: 2760386b273e9ee9b6139bf71b47655e
 
   settings/__init__.py: bac563553b6d35d9cdf06fba4bc06d48
 

@@ -205,3 +205,20 @@ print(*sys.modules)
     )
     unneeded = {"mesa", "pandas", "pyarrow", "networkx", "scipy.linalg", "sqlalchemy", "prefect"}
     assert not set(done.stdout.split()) & (unneeded | {"ray", "mlflow"})
+
+
+def test_peak_memory_of_a_worker_is_not_that_of_its_driver() -> None:
+    held = b"x" * (300 * 2**20)
+    script = """
+from quorumlab.sim_core.system import peak_rss_mb
+len(b"x" * int(input()) * 2**20)
+print(peak_rss_mb())
+"""
+    peak = float(subprocess.check_output([sys.executable, "-c", script], input=b"60"))
+    assert 60 < peak < len(held) / 2**20 / 2
+
+
+def test_ledger_loads_no_numba() -> None:
+    """It has the network's tables for every model, and Numba would slow down every command."""
+    script = "import sys; from quorumlab.sim_core.ledger.tables import all_tables; all_tables(); print(*sys.modules)"
+    assert b"numba" not in subprocess.check_output([sys.executable, "-c", script]).split()

@@ -14,8 +14,9 @@ from quorumlab.sim_core.system import peak_rss_mb, usable_processors
 
 
 @pytest.mark.parametrize(("system", "maxrss"), [("linux", 51_200), ("darwin", 52_428_800)])
-def test_peak_memory_is_in_mebibytes(system: str, maxrss: int) -> None:
+def test_peak_memory_is_in_mebibytes(system: str, maxrss: int, tmp_path: Path) -> None:
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("quorumlab.sim_core.system.STATUS", tmp_path / "none")
         patch.setattr(sys, "platform", system)
         patch.setattr(resource, "getrusage", lambda _: SimpleNamespace(ru_maxrss=maxrss))
         assert peak_rss_mb() == 50
