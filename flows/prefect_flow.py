@@ -13,7 +13,11 @@ import httpx
 from prefect import flow, get_run_logger
 from prefect.context import FlowRunContext
 from prefect.runtime import flow_run
-from prefect.settings import get_current_settings
+from prefect.settings import (
+    PREFECT_FLOWS_HEARTBEAT_FREQUENCY,
+    get_current_settings,
+    temporary_settings,
+)
 from prefect.utilities.annotations import opaque
 from pydantic import BeforeValidator, GetJsonSchemaHandler
 
@@ -21,7 +25,7 @@ from quorumlab.flows.config.registered import refuse_untrusted
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment, workspace_folder
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.services.heartbeats import heartbeats
-from quorumlab.flows.services.prefect_server import expect_server
+from quorumlab.flows.services.prefect_server import expect_server, is_temporary
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
@@ -204,8 +208,11 @@ def run_as_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: b
     expect_server()
     outcome = FlowOutcome()
     OUTCOME.set(outcome)
+    # A temporary server ends with this process, and stopping Prefect's heartbeat takes up to a second.
+    quiet = {PREFECT_FLOWS_HEARTBEAT_FREQUENCY: None} if is_temporary() else {}
     try:
-        call_flow(config, points, execute=execute)
+        with temporary_settings(quiet):
+            call_flow(config, points, execute=execute)
     except httpx.HTTPError as error:
         UNDELIVERABLE.set()
         if not outcome.has_begun or isinstance(outcome.error, httpx.HTTPError):

@@ -128,7 +128,7 @@ class External(Model):
 
     def digest(self, kind: str, n: int, records: bytes) -> bytes:
         """Return the digest of a step's values. Which gaps are stored depends on the checkpoints."""
-        if UNDEFINED not in records:
+        if UNDEFINED[-1] not in records or UNDEFINED not in records:  # one byte is found faster
             return digest_records(kind, n, records)
         entries = np.frombuffer(records, dtype=STEP_METRIC.record, count=n)
         values = entries[~np.isnan(entries["value"])]
