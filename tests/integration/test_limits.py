@@ -3,17 +3,22 @@
 from __future__ import annotations
 
 import gzip
+import io
 import json
 import sys
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from multiprocessing import get_context
 from pathlib import Path
+from zipfile import ZipFile
 
+import pyarrow as pa
+import pyarrow.parquet as pq
 import pytest
 
 from tests.capped import call_capped
 from tests.inline import QUICK, Done
+from tests.pages import ROOT
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the caps")
 Call = Callable[..., Done]
@@ -72,8 +77,31 @@ def loud(seed):
     raise ValueError("too loud")
 """
 N = 20_000
+
+
+def equal_values() -> bytes:
+    """Return a Parquet file of some kilobytes with 150 million values."""
+    table, file = pa.table({"wait": pa.repeat(1.0, 5_000_000)}), io.BytesIO()
+    with pq.ParquetWriter(file, table.schema) as writer:
+        for _ in range(30):
+            writer.write_table(table)
+    return file.getvalue()
+
+
+def stray_cell() -> bytes:
+    """Return a small table with a value in the last cell of its sheet."""
+    stray = b'<row r="1048576"><c r="XFD1048576"><v>1</v></c></row></sheetData>'
+    file, source = io.BytesIO(), ROOT / "tests/unit/sim_core/analysis/tables/files/results.xlsx"
+    with ZipFile(source) as old, ZipFile(file, "w") as new:
+        for name in old.namelist():
+            new.writestr(name, old.read(name).replace(b"</sheetData>", stray))
+    return file.getvalue()
+
+
 TABLES = {
     "packed": (lambda: gzip.compress(b"0" * 2**20) * 5_000, "unpacks to more than 1 GiB"),
+    "Parquet": (equal_values, "unpacks to more than 1 GiB"),
+    "workbook": (stray_cell, "reaches to cell XFD1048576"),
     "nested": (lambda: b"[" * N + b"]" * N, "nested more than 50 deep"),
     "short rows": (lambda: b"a," * N + b"a\n" + b"1,2\n" * N, "more than 100,000,000 cells"),
     "own columns": (
@@ -122,6 +150,14 @@ def test_small_file_of_a_huge_table_is_refused(capped: Call, tmp_path: Path, kin
     content, reason = TABLES[kind]
     (tmp_path / "results.csv").write_bytes(content())
     expect_refusal(capped("compare", "results.csv"), "results.csv", reason)
+
+
+def test_records_with_names_of_their_own_are_dropped(capped: Call, tmp_path: Path) -> None:
+    result = "{'wait': 2.5, 'events': [{f'agent {n}': n} for n in range(100_000)]}"
+    (tmp_path / "m.py").write_text(f"def log(seed):\n    return {result}\n")
+    done = capped(*RUN, "--model", "m.py:log", "limits.memory_mb=500")
+    assert done.code == 0, done.err
+    assert "too many: events" in " ".join((done.out + done.err).split())
 
 
 def test_error_of_a_model_that_prints_400_mb_is_shown(capped: Call, tmp_path: Path) -> None:

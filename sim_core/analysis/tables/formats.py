@@ -26,6 +26,7 @@ from quorumlab.sim_core.analysis.tables.cells import (
     refuse_sparse,
 )
 from quorumlab.sim_core.analysis.tables.numbers import canonical, is_number
+from quorumlab.sim_core.analysis.tables.sizes import check_gzip, check_parquet, check_workbook
 from quorumlab.sim_core.delimited import FALLBACK_ENCODING, SEPARATORS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.messages import expect_known, listed
@@ -33,7 +34,6 @@ from quorumlab.sim_core.messages import expect_known, listed
 SEPARATOR_NAMES = {"\t": "tabs", ";": "semicolons", "|": "bars", " ": "spaces"}
 WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 HEAD_CHARACTERS = 200_000
-MAX_UNPACKED_BYTES = 2**30
 MAX_DEPTH = 50
 TOO_DEEP = f"it is nested more than {MAX_DEPTH} deep. Save a list with an object for each run"
 
@@ -49,31 +49,19 @@ def read_cells(content: bytes, keys: Sequence[str] = (), sheet: str | None = Non
         ValueError: it is damaged.
     """
     if content.startswith(b"\x1f\x8b"):
-        content = _unpacked(content)
+        check_gzip(content)
+        content = gzip.decompress(content)
     if content.startswith(WORKBOOKS):
         return _workbook(content, keys, sheet)
     if sheet is not None:
         raise UserError("it is not a workbook. Leave out --sheet")
     if content.startswith(b"PAR1"):
+        check_parquet(content)
         return cells_of_frame(pd.read_parquet(io.BytesIO(content)))
     text, notes = _decoded(content)
     is_json = re.match(r"\s*(\{|\[\s*[\[\]{])", text)
     cells = _json(text, keys) if is_json else _delimited(text, keys)
     return replace(cells, notes=(*notes, *cells.notes))
-
-
-def _unpacked(content: bytes) -> bytes:
-    with gzip.open(io.BytesIO(content)) as file:
-        while file.read(2**20):  # only to measure it
-            _check_unpacked(file.tell())
-    return gzip.decompress(content)
-
-
-def _check_unpacked(n_bytes: int) -> None:
-    if n_bytes > MAX_UNPACKED_BYTES:
-        raise UserError(
-            f"it unpacks to more than {MAX_UNPACKED_BYTES >> 30} GiB. Save fewer rows, or a plain CSV file"
-        )
 
 
 def _decoded(content: bytes) -> tuple[str, list[str]]:
@@ -130,8 +118,7 @@ def _workbook(content: bytes, keys: Sequence[str], sheet: str | None) -> Cells:
 
     try:
         if content.startswith(b"PK"):
-            parts = zipfile.ZipFile(io.BytesIO(content)).infolist()
-            _check_unpacked(sum(part.file_size for part in parts))
+            check_workbook(content)
         book = CalamineWorkbook.from_filelike(io.BytesIO(content))
         expect_known("sheet", [sheet] if sheet else [], book.sheet_names)
         sheets = {

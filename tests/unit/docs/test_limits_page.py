@@ -8,7 +8,7 @@ from typing import Any
 from quorumlab.flows.config import overrides, sweeps
 from quorumlab.sim_core import run_row, yaml_limits
 from quorumlab.sim_core.analysis import designs
-from quorumlab.sim_core.analysis.tables import cells, formats
+from quorumlab.sim_core.analysis.tables import cells, formats, sizes
 from quorumlab.sim_core.config.experiment import LimitsConfig
 from quorumlab.sim_core.models.external import outputs
 from quorumlab.sim_core.models.external.worker import protocol, report, snapshots, text
@@ -57,7 +57,7 @@ def test_page_has_the_limits_of_the_code() -> None:
             freeze.MAX_COPIED_IN_ALL,
         ],
         "Table for `compare`": [
-            formats.MAX_UNPACKED_BYTES,
+            sizes.MAX_UNPACKED_BYTES,
             formats.MAX_DEPTH,
             cells.MAX_ABSENT_CELLS,
         ],

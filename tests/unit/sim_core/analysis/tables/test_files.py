@@ -209,5 +209,5 @@ def test_ambiguous_file_gets_its_cause(rows, options, reason):
 
 def test_workbook_is_measured_unpacked(monkeypatch):
     book = FILES / "results.xlsx"
-    monkeypatch.setattr("quorumlab.sim_core.analysis.tables.formats.MAX_UNPACKED_BYTES", 1_000)
+    monkeypatch.setattr("quorumlab.sim_core.analysis.tables.sizes.MAX_UNPACKED_BYTES", 1_000)
     assert "results.xlsx: it unpacks to more than" in call("compare", str(book)).err
