@@ -164,10 +164,7 @@ def read_table(ledger: LedgerReader, table: Table, runs: Sequence[int]) -> pd.Da
     with ledger.reading() as connection:
         for part in in_parts(runs):
             ordered = select(table).where(among(table.c.run, part)).order_by(*table.primary_key)
-            with connection.execute(ordered) as found:
-                rows += (
-                    found.cursor.fetchall()
-                )  # plain tuples, which are quicker to make and to split
+            rows += connection.execute(ordered).all()
     names = table.columns.keys()
     if not rows:
         return pd.DataFrame(columns=names)
