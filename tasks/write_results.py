@@ -32,7 +32,7 @@ if TYPE_CHECKING:  # they are slow to import
 
     from quorumlab.tasks.charts.theme import Picture
 
-HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "meanings"}
+HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "meanings", "further_steps"}
 OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3

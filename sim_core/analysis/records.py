@@ -41,6 +41,8 @@ class RunRecord:
     """What the model said about the run, see `Progress.details`."""
     meanings: Meanings = field(default_factory=Meanings, repr=False)
     """What its metrics mean. The runs of an experiment share it."""
+    further_steps: int = 0
+    """Steps beyond the horizon that another experiment has asked for. Its times include them."""
 
     def with_warnings(self, warnings: Sequence[str]) -> RunRecord:
         """Return the run with more sentences to show beside its results."""

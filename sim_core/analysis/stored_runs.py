@@ -98,6 +98,7 @@ def run_records(
                 error=row.error,
                 details=row.details,
                 meanings=meanings,
+                further_steps=row.steps - row.steps_done,
             )
         )
     records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])

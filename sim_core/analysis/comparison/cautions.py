@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -23,6 +23,7 @@ from quorumlab.sim_core.analysis.events import (
     scale_of,
     unseen_share,
 )
+from quorumlab.sim_core.analysis.records import RunRecord
 
 MANY_MISSING = 0.2
 """With this share of runs missing, no finding stands, whatever the other runs show."""
@@ -203,3 +204,17 @@ def fold_caution(found: Difference, n_folds: int) -> str:
     error = found.sd * (1 / found.n + 1 / (n_folds - 1)) ** 0.5
     p = 2 * float(stats.t.sf(abs(found.difference) / error, found.n - 1))
     return f"{text} (corrected for overlap alone, {probability(p)})"
+
+
+def resource_caution(records: Sequence[RunRecord], metric: str) -> str:
+    """Say why a measure of time or memory is not that of the compared runs alone."""
+    if metric == "peak_rss_mb" and any(record.ledger_head for record in records):
+        return "the peak of a worker includes its earlier runs, also those of other points"
+    if metric in ("cpu_seconds", "wall_seconds") and (
+        n := sum(r.further_steps > 0 for r in records)
+    ):
+        return (
+            f"{n} of {len(records)} runs are shared with a longer experiment, and their time includes "
+            "its steps. Measure in a new workspace"
+        )
+    return ""

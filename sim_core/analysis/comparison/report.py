@@ -12,6 +12,7 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
     could_be_turned,
     fold_caution,
     missing_runs,
+    resource_caution,
     shape_caution,
     unseen_outcome,
 )
@@ -216,6 +217,7 @@ class _Column(NamedTuple):
     meaning: Metric
     points: dict[str, Outcomes]
     is_binary: bool
+    caution: str
 
 
 def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Question) -> Report:
@@ -265,7 +267,7 @@ def _columns(
         points = outcomes_of(records, labels, metric)
         differs = len({value for own in points.values() for value in own.values()}) > 1
         is_binary = is_binary_metric(records, metric) and not (differs and are_copies(records))
-        yield _Column(metric, meaning, points, is_binary)
+        yield _Column(metric, meaning, points, is_binary, resource_caution(records, metric))
 
 
 def _judged(
@@ -279,7 +281,7 @@ def _judged(
         is_bounded=all(((v >= 0) & (v <= 1)).all() for v in (part.values, part.baseline)),
     )
     verdict = verdict_of(found, p, least, meaning.better, question.alpha)
-    cautions = [missing_runs(evidence)]
+    cautions = [missing_runs(evidence), column.caution]
     if verdict in (*FINDINGS, Verdict.NO_DIFFERENCE, Verdict.EQUAL):
         claim = evidence if verdict in FINDINGS else replace(evidence, margin=least or 0.0)
         if could_be_turned(claim):
@@ -329,6 +331,6 @@ def _ranking(column: _Column, factors: Sequence[Factor], question: Question) -> 
     overlap = "folds overlap, so this is too certain" if question.n_folds else ""
     return replace(
         ranking,
-        caution="; ".join(filter(None, [overlap, ranking.caution])),
+        caution="; ".join(filter(None, [overlap, column.caution, ranking.caution])),
         effects=factor_effects(factors, list(column.points.values()), question.alpha),
     )

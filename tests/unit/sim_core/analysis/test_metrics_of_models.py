@@ -140,3 +140,21 @@ def test_a_run_of_one_step_keeps_series_of_any_length_under_its_hash(tmp_path, m
         shortened = "UPDATE series SET array_json = '[0,1,2,3]', n_values = 4 WHERE n_values = 5"
         ledger.write(lambda db: db.exec_driver_sql(shortened))
         assert list(verify_runs(ledger, ledger.runs_of("e"))) == [3]
+
+
+def test_times_that_include_other_steps_are_compared_with_a_caution(tmp_path, monkeypatch):
+    def cautions():
+        metrics = ["wait", "cpu_seconds", "wall_seconds", "peak_rss_mb"]
+        table = load("e", workspace=tmp_path).compare(metrics=metrics)
+        return dict(zip(table["metric"], table["caution"].fillna(""), strict=True))
+
+    install(monkeypatch, rising("wait"))
+    run_inline(tmp_path, *scripted(0, 1, steps=4))
+    assert "earlier runs" in cautions()["peak_rss_mb"]
+    assert "longer experiment" not in cautions()["cpu_seconds"]
+    run_inline(tmp_path, *scripted(0, steps=8), "experiment.name=longer")
+    shared = "3 of 6 runs are shared with a longer experiment"
+    assert [name for name, text in cautions().items() if shared in text] == [
+        "cpu_seconds",
+        "wall_seconds",
+    ]
