@@ -78,6 +78,7 @@ class Database:
         watch_queries(engine, operations)
         self.engine, self.operations = engine, operations or Operations()
         self._writing = threading.Lock()
+        self._is_disposed = False
         self._retrying = Retrying(
             retry=retry_if_exception(lambda error: kind_of(error).handling is Handling.RETRIED),
             stop=stop_after_attempt(attempts),
@@ -113,11 +114,16 @@ class Database:
         Raises:
             LedgerFailed: the database does not answer, or a query takes too long.
         """
-        with explained(), self.engine.execution_options(readonly=True).connect() as connection:
-            yield connection
+        try:
+            with explained(), self.engine.execution_options(readonly=True).connect() as connection:
+                yield connection
+        finally:
+            if self._is_disposed:
+                self.engine.dispose()
 
     def dispose(self) -> None:
-        """Close all connections."""
+        """Close all connections. Results may read their steps later, and leave none open then."""
+        self._is_disposed = True
         self.engine.dispose()
 
 

@@ -111,3 +111,11 @@ def test_ledger_in_postgresql_needs_an_address(monkeypatch: pytest.MonkeyPatch):
 def test_address_that_is_none_or_holds_a_password_is_refused(url: str):
     with pytest.raises(ValueError, match=r"postgresql|password"):
         PostgresLedger(url=url)
+
+
+def test_reading_after_dispose_leaves_no_connection_open(tmp_path) -> None:
+    database = Database(open_engine(tmp_path / "ledger.db"))
+    database.dispose()
+    with database.reading() as connection:
+        assert connection.exec_driver_sql("SELECT count(*) FROM run").scalar() == 0
+    assert not (tmp_path / "ledger.db-wal").exists()  # SQLite removes it with the last connection
