@@ -185,7 +185,8 @@ def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
             return None
         rows.append(dict(fields))
     names = dict.fromkeys(name for row in rows for name in row)
-    if len(names) > MAX_NESTED and len(names) * len(rows) > MAX_SERIES:
+    n_absent = len(names) * len(rows) - sum(map(len, rows))
+    if len(names) > MAX_NESTED and n_absent > MAX_SERIES:
         return None  # records with names of their own would fill a huge table
     return [(name, [row.get(name) for row in rows]) for name in names]
 

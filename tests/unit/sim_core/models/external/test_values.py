@@ -114,3 +114,10 @@ def test_tables_of_common_writers_are_read(content):
 def test_incomplete_table_is_refused(content):
     with pytest.raises(ValueError, match="rows"):
         parse_file(content, ".csv", Report())
+
+
+def test_long_list_of_wide_records_is_kept():
+    row = {f"town {n}": n for n in range(250)}
+    report = Report()
+    assert report.flatten([row] * 4_001, has_series=True) == row
+    assert report.series["town 7"] == [7] * 4_001
