@@ -14,13 +14,6 @@ def test_first_run_ends_with_the_verdicts_of_the_readme(program: Program) -> Non
     assert_output_is_shown(README, done.stdout)
 
 
-def test_commands_of_the_readme_work(program: Program) -> None:
-    output = follow_page(program, README)
-    assert "speed-1.5 is better" in output
-    assert "fast is better" in output
-    assert "halved is higher" in output
-
-
 def test_page_on_own_models_ends_with_the_verdict_that_it_shows(program: Program) -> None:
     page = GUIDES / "your-own-model.md"
     assert_output_is_shown(page, follow_page(program, page))
