@@ -67,7 +67,9 @@ def run_records(
     parts = settings.pop("comparison.cost")
     has_stopped = any(row.details.get(LENGTH, row.horizon) < row.horizon for row in rows)
     named = tuple(directed(chain(*settings.values(), metrics, [LENGTH] if has_stopped else [])))
-    meanings = Meanings(_declared(experiment, rows[0]), named, has_cost=bool(weights))
+    priced = tuple(metric for metric, price in weights.items() if price)
+    declared = _declared(experiment, rows[0])
+    meanings = Meanings(declared, named, has_cost=bool(weights), cost_parts=priced)
     counts = ledger.row_counts([row.id for row in rows])
     records, known, reused = [], executions or {}, Execution()
     for row in rows:

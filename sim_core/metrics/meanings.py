@@ -58,6 +58,8 @@ class Meanings:
     named: tuple[str, ...] = ()
     """Metrics that the user has asked about."""
     has_cost: bool = False
+    cost_parts: tuple[str, ...] = ()
+    """The metrics that have a price in `cost`."""
 
     def of(self, name: str) -> Metric:
         """Return a metric's description. An undeclared one has no preferred direction.
@@ -135,7 +137,8 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
     for each in distinct:
         declared |= {name: m for name, m in each.declared.items() if name not in declared}
     named = dict.fromkeys(name for each in distinct for name in each.named)
-    return Meanings(declared, tuple(named), any(each.has_cost for each in distinct))
+    parts = dict.fromkeys(name for each in distinct for name in each.cost_parts)
+    return Meanings(declared, tuple(named), any(each.has_cost for each in distinct), tuple(parts))
 
 
 def as_json(metrics: Mapping[str, Metric]) -> dict[str, dict[str, Any]]:

@@ -23,7 +23,8 @@ from quorumlab.sim_core.analysis.events import (
     scale_of,
     unseen_share,
 )
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.metrics.names import COST
 
 MANY_MISSING = 0.2
 """With this share of runs missing, no finding stands, whatever the other runs show."""
@@ -207,14 +208,19 @@ def fold_caution(found: Difference, n_folds: int) -> str:
 
 
 def resource_caution(records: Sequence[RunRecord], metric: str) -> str:
-    """Say why a measure of time or memory is not that of the compared runs alone."""
-    if metric == "peak_rss_mb" and any(record.ledger_head for record in records):
-        return "the peak of a worker includes its earlier runs, also those of other points"
-    if metric in ("cpu_seconds", "wall_seconds") and (
-        n := sum(r.further_steps > 0 for r in records)
-    ):
-        return (
-            f"{n} of {len(records)} runs are shared with a longer experiment, and their time includes "
-            "its steps. Measure in a new workspace"
-        )
-    return ""
+    """Say why a measure of time or memory, or a cost with one, is not that of the runs alone."""
+    parts = {metric, *(meanings_of(records).cost_parts if metric == COST else ())}
+    reasons = []
+    if "peak_rss_mb" in parts and any(record.ledger_head for record in records):
+        reasons.append("the peak of a worker includes its earlier runs, also those of other points")
+    if parts & {"cpu_seconds", "wall_seconds"}:
+        if n := sum(record.further_steps > 0 for record in records):
+            reasons.append(
+                f"{n} of {len(records)} runs are shared with a longer experiment, and their time "
+                "includes its steps. Measure in a new workspace"
+            )
+        if any(record.config.get("intervention", {}).get("step") for record in records):
+            reasons.append(
+                "points may share the steps before an intervention, and only one is timed"
+            )
+    return "; ".join(reasons)

@@ -158,3 +158,29 @@ def test_times_that_include_other_steps_are_compared_with_a_caution(tmp_path, mo
         "cpu_seconds",
         "wall_seconds",
     ]
+
+
+@pytest.mark.parametrize(("price", "has_caution"), [(1, True), (0, False)])
+def test_cost_has_the_cautions_of_its_times(tmp_path, monkeypatch, price, has_caution):
+    install(monkeypatch, rising("wait"))
+    cost = f"comparison.cost={{wait: 1, cpu_seconds: {price}}}"
+    run_inline(tmp_path, *scripted(0, 1, steps=4), cost)
+    run_inline(tmp_path, *scripted(0, steps=8), "experiment.name=longer")
+    (caution,) = load("e", workspace=tmp_path).compare(metrics=["cost"])["caution"].fillna("")
+    assert ("shared with a longer experiment" in caution) == has_caution
+
+
+def test_times_of_points_with_common_first_steps_are_compared_with_a_caution(tmp_path):
+    size = "experiment.name=e", "simulation={nodes: 8, steps: 6}", "experiment.replicates=3"
+    run_inline(
+        tmp_path,
+        *size,
+        "intervention.step=2",
+        *(
+            f"+points.{kind}=['adversary@intervention.adversary={kind}']"
+            for kind in ("none", "silent")
+        ),
+    )
+    table = load("e", workspace=tmp_path).compare(metrics=["cpu_seconds", "recall"])
+    has_caution = table["caution"].fillna("").str.contains("before an intervention")
+    assert list(table["metric"][has_caution]) == ["cpu_seconds"]
