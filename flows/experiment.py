@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 
 from quorumlab.flows.config.search import Search, is_optimisation
 from quorumlab.flows.warm_up import finish_warm_up
@@ -24,6 +24,7 @@ from quorumlab.tasks.publish import preparing_publication, publish
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
+from quorumlab.tasks.side_process import READING
 from quorumlab.tasks.simulate import simulate
 from quorumlab.tasks.start_over import make_way
 from quorumlab.tasks.validate import validate
@@ -60,7 +61,7 @@ def run_experiment(
         if kept is not None:
             session.warn(str(kept))
         plan = stages.run(register, session, plan)
-        with _running(session, plan):
+        with _running(session, plan), closing(READING):
             with session.telemetry.sampling():
                 effort = stages.run(simulate, session, plan, stages, _search(config))
             finish_warm_up()

@@ -5,16 +5,17 @@ from __future__ import annotations
 import threading
 from collections.abc import Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from functools import partial
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import runs_at_once
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.system import usable_processors
 from quorumlab.tasks import validation_process
 from quorumlab.tasks.execution.process_executor import WorkerPool
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.validation_process import Valid, validate_changed
+from quorumlab.tasks.side_process import READING
+from quorumlab.tasks.validation_process import LedgerJob, Valid, valid_among
 
 LAST_RUNS_AT_ONCE = 25
 """Minimum batch size. Batches shrink near the end to shorten the final validation."""
@@ -48,6 +49,7 @@ class EarlyValidation:
         self._batches: list[tuple[Future[None], int]] = []
         self._lock = threading.Lock()
         self._is_closed = False
+        self._has_table_of_steps = session.config.output.tables and specs[0].steps > 1
         n_threads, self._processes = 1, None
         if needs_processes(specs):
             n_threads = max(1, usable_processors() // PROCESSORS_PER_PROCESS)
@@ -69,7 +71,10 @@ class EarlyValidation:
                 self._submit()
 
     def finish(self) -> None:
-        """Let the processes validate all runs that have ended. They have loaded the libraries."""
+        """Let the processes validate all runs that have ended. They have loaded the libraries.
+
+        For the same reason, one of them stays as the side process that reads the steps.
+        """
         if self._processes is None:
             return
         with self._lock:
@@ -82,6 +87,8 @@ class EarlyValidation:
                 )
             batch.result()
             n_done += size
+        if self._has_table_of_steps and (worker := self._processes.release()):
+            READING.keep(worker)
 
     def close(self) -> None:
         """End the processes, or stop the thread after its current batch."""
@@ -105,9 +112,10 @@ class EarlyValidation:
                 self._session.log.warning("validation waits until all runs have ended: %s", error)
 
     def _valid_among(self, keys: Sequence[str]) -> list[Valid]:
-        session, how = self._session, uses_great_expectations(self._session.config)
+        session = self._session
+        how = uses_great_expectations(session.config)
+        work = partial(valid_among, experiment=session.name, keys=keys, with_great_expectations=how)
         if self._processes is None:
-            runs = finished_runs(session.ledger, session.name, keys)
-            return validate_changed(session.ledger, runs, {}, with_great_expectations=how)[1]
-        request = session.workspace, session.config.ledger, session.name, keys, how
-        return [run for valid in self._processes.execute([request]) for run in valid]
+            return work(session.ledger)
+        job = LedgerJob(session.workspace, session.config.ledger, work)
+        return [run for valid in self._processes.execute([job]) for run in valid]

@@ -43,6 +43,13 @@ class SideProcess:
             except ExecutorStartError as error:
                 LOG.info("the driver does the work of %s: %s", self._module, error)
 
+    def keep(self, worker: Worker) -> None:
+        """Take over a running process of the module, in place of starting one."""
+        with self._lock:
+            earlier, self._waiting = self._waiting, worker
+        if earlier is not None:
+            earlier.close()
+
     @contextmanager
     def serving(self) -> Iterator[Submit | None]:
         """Yield the way to hand over jobs, or None if no process is waiting. Then end it."""
@@ -73,3 +80,4 @@ class SideProcess:
 
 DRAWING = SideProcess("quorumlab.tasks.charts.drawing")
 PUBLISHING = SideProcess("quorumlab.tasks.mlflow_creation")
+READING = SideProcess("quorumlab.tasks.validation_process")

@@ -2,7 +2,8 @@
 
     python -P -m quorumlab.tasks.validation_process DESCRIPTOR NICE
 
-That process is served like a worker of `executor=processes`, and only reads the ledger.
+That process is served like a worker of `executor=processes`, and only reads the ledger. It does any
+`LedgerJob`, so it also writes the table of steps once the runs are valid.
 """
 
 from __future__ import annotations
@@ -10,6 +11,7 @@ from __future__ import annotations
 import gc
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.config import LedgerConfig
 from quorumlab.sim_core.ledger.engine import open_engine
@@ -63,18 +65,29 @@ def validate_changed(
     return report, [(r.id, r.horizon, changed[r.id]) for r in rows if r.run_key not in broken]
 
 
-def answer(
-    requests: Sequence[tuple[Workspace, LedgerConfig, str, Sequence[str], bool]],
-) -> Iterator[list[Valid]]:
-    """Yield the valid runs of each request: a ledger, an experiment, keys of runs, and how."""
-    for workspace, settings, experiment, keys, with_great_expectations in requests:
+def valid_among(
+    ledger: Ledger, experiment: str, keys: Sequence[str], *, with_great_expectations: bool
+) -> list[Valid]:
+    """Validate an experiment's runs with these keys, and return those that have passed."""
+    runs = finished_runs(ledger, experiment, keys)
+    return validate_changed(ledger, runs, {}, with_great_expectations=with_great_expectations)[1]
+
+
+class LedgerJob(NamedTuple):
+    """A function that reads a ledger, and where that ledger is."""
+
+    workspace: Workspace
+    settings: LedgerConfig
+    work: Callable[[Ledger], Any]
+
+
+def answer(jobs: Sequence[LedgerJob]) -> Iterator[Any]:
+    """Yield the result of each job."""
+    for workspace, settings, work in jobs:
         engine = open_engine(workspace.database, settings, as_it_is=True)
         ledger = Ledger(engine, CheckpointFolder(workspace.checkpoints))
         try:
-            runs = finished_runs(ledger, experiment, keys)
-            yield validate_changed(
-                ledger, runs, {}, with_great_expectations=with_great_expectations
-            )[1]
+            yield work(ledger)
         finally:
             ledger.dispose()
 

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import asdict, dataclass, fields, replace
 from functools import cache, partial
 from itertools import chain
@@ -26,6 +27,7 @@ from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.page import Origin, ReportData, write_report
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.steps_table import STEPS, writing_steps
 
 if TYPE_CHECKING:  # they are slow to import
     import pandas as pd
@@ -33,7 +35,7 @@ if TYPE_CHECKING:  # they are slow to import
     from quorumlab.tasks.charts.theme import Picture
 
 HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "meanings", "further_steps"}
-OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"
+OPTIMISATION, RECORD = "optimisation.json", "made.json"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
 
@@ -46,20 +48,8 @@ def write_results(
     Tables, plots and the report are skipped if they are up to date. Call `note` on the result
     after publishing the new files.
     """
-    with session.stage("write", "writing results"):
+    with session.stage("write", "writing results"), ExitStack() as stack:
         fault_point("write.begin")
-        write_summary(session, outcome)
-        if session.config.output.tables and outcome.effort.batches:
-            write_whole(session.folder / "timeline.json", trace(outcome.effort.batches))
-            if len(samples := read_resources(session.folder)):
-                write_whole(session.folder / "resources.parquet", samples.to_parquet(index=False))
-        if outcome.optimisation is not None:
-            found = outcome.optimisation
-            keep_first_optimisation(session.folder / OPTIMISATION)
-            write_json(session.folder / OPTIMISATION, document(found, outcome.name))
-        if report is not None:
-            write_json(session.folder / "validation.json", report.to_json())
-            write_whole(session.folder / "validation.html", render_html(report, outcome.name))
         config, points = session.config.model_dump(mode="json"), outcome.findings.point_descriptions
         runs = [  # the ledger head covers the steps
             [r.run_id, r.state, r.horizon, r.ledger_head, r.ledger_rows, r.metrics, r.error]
@@ -67,9 +57,28 @@ def write_results(
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         made = GeneratedFiles(session.folder, _hash(origin))
-        if not made.are_current():
-            return replace(made, new=tuple(make_files(session, outcome)))
-    return made
+        are_current, steps = made.are_current(), None
+        if session.config.output.tables and not are_current:
+            steps = stack.enter_context(writing_steps(session, outcome.findings.records))
+        write_summary(session, outcome)
+        _write_details(session, outcome, report)
+        return (
+            made if are_current else replace(made, new=tuple(make_files(session, outcome, steps)))
+        )
+
+
+def _write_details(session: Session, outcome: Outcome, report: ValidationReport | None) -> None:
+    """Write what is known of the execution, the optimisation and the validation."""
+    if session.config.output.tables and outcome.effort.batches:
+        write_whole(session.folder / "timeline.json", trace(outcome.effort.batches))
+        if len(samples := read_resources(session.folder)):
+            write_whole(session.folder / "resources.parquet", samples.to_parquet(index=False))
+    if outcome.optimisation is not None:
+        keep_first_optimisation(session.folder / OPTIMISATION)
+        write_json(session.folder / OPTIMISATION, document(outcome.optimisation, outcome.name))
+    if report is not None:
+        write_json(session.folder / "validation.json", report.to_json())
+        write_whole(session.folder / "validation.html", render_html(report, outcome.name))
 
 
 def _hash(origin: object) -> str:
@@ -95,10 +104,10 @@ def steps_source(session: Session) -> StepsOf:
     return partial(steps_in_parts, session.ledger)
 
 
-def make_files(session: Session, outcome: Outcome) -> list[Path]:
-    """Write the tables, charts and report, and return their paths."""
+def make_files(session: Session, outcome: Outcome, steps: Callable[[], Path] | None) -> list[Path]:
+    """Write the tables, charts and report, and return their paths. For `steps`, see `writing_steps`."""
     findings, counts, environment = outcome.findings, outcome.counts, outcome.environment
-    tables = cache(partial(_write_tables, session, outcome))
+    tables = cache(partial(_write_tables, session, outcome, steps))
     page = report_page(session, outcome)
     if page is None and not session.config.output.plots:
         return tables()
@@ -130,15 +139,14 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
     return files
 
 
-def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
-    if not session.config.output.tables:
+def _write_tables(
+    session: Session, outcome: Outcome, steps: Callable[[], Path] | None
+) -> list[Path]:
+    if steps is None:
         return []
-    from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
-
-    runs, steps = session.folder / "runs.parquet", session.folder / STEPS
+    runs = session.folder / "runs.parquet"
     write_whole(runs, outcome.findings.runs.to_parquet(index=False))
-    write_steps(steps, partial(steps_in_parts, session.ledger, outcome.findings.records))
-    return [runs, steps]
+    return [runs, steps()]
 
 
 def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[str, list[Picture]]:

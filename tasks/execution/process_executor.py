@@ -155,6 +155,12 @@ class WorkerPool:
                     worker.close()
                 self._free.put(worker if is_ready else None)
 
+    def release(self) -> Worker | None:
+        """Give away the worker that was used last, unless it has died. The caller must close it."""
+        worker = self._free.get()
+        self._free.put(None)
+        return worker
+
     def close(self) -> None:
         """End all workers, and interrupt the threads that still wait for one."""
         with self._lock:

@@ -1,24 +1,38 @@
-"""What a side process draws and publishes is what the driver would, and it leaves nothing behind."""
+"""What a side process draws, writes and publishes is what the driver would, and it leaves nothing behind."""
 
 from __future__ import annotations
 
 import shutil
+from contextlib import suppress
 from pathlib import Path
 
+import pandas as pd
 import psutil
 import pytest
 
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import fault_points
+from quorumlab.sim_core.analysis import steps_file
+from quorumlab.sim_core.ledger import verify
 from quorumlab.tasks import publish
 from quorumlab.tasks.side_process import DRAWING
 from tests.integration.tasks.test_tracking import content, run
 from tests.unit.tasks.test_report import GRID, make_subject, pictures_of
 
 
+def command_of(process: psutil.Process) -> list[str]:
+    """Return the command line of a live process, which is empty for a moment after its start."""
+    with suppress(psutil.NoSuchProcess):
+        while process.status() != psutil.STATUS_ZOMBIE:
+            if words := process.cmdline():
+                return words
+    return []
+
+
 def running(module: str) -> list[psutil.Process]:
     children = psutil.Process().children()
-    alive = [child for child in children if child.status() != psutil.STATUS_ZOMBIE]
-    return [child for child in alive if f"quorumlab.tasks.{module}" in child.cmdline()]
+    return [child for child in children if f"quorumlab.tasks.{module}" in command_of(child)]
 
 
 def saved_charts(folder: Path) -> tuple[dict[str, bytes], set[bool]]:
@@ -78,3 +92,35 @@ def test_next_command_publishes_what_a_killed_side_process_left(
     assert content(folder) == {}
     run(folder)
     assert content(folder).keys() == {"mine", "none", "flipper"}
+
+
+def table_of_steps(workspace: Path, executor: str) -> pd.DataFrame:
+    size = "simulation={nodes: 8, steps: 6}", "experiment.replicates=5", "experiment.name=e"
+    alone = "orchestrator=none", "tracking=off", "output.plots=false", f"executor={executor}"
+    run_experiment(*compose_experiment([*size, *alone, f"workspace={workspace}"]))
+    assert not list(workspace.glob("experiments/e/.*"))
+    return pd.read_parquet(workspace / "experiments/e/steps.parquet")
+
+
+@pytest.mark.parametrize("is_killed", [False, True])
+def test_table_of_steps_is_the_same_whoever_writes_it(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, is_killed: bool
+) -> None:
+    def kill(place: str) -> None:
+        if place == "write.begin" and is_killed:
+            (process,) = running("validation_process")
+            process.kill()
+
+    def write_steps(path, read):
+        by_driver.append(path.name)
+        real(path, read)
+
+    expected = table_of_steps(tmp_path / "inline", "inline")
+    by_driver, real = [], steps_file.write_steps
+    monkeypatch.setattr(verify, "MAX_RUNS", 1)  # five runs are then a large experiment
+    monkeypatch.setattr(steps_file, "write_steps", write_steps)
+    monkeypatch.setattr(fault_points, "actions", [kill])
+    pd.testing.assert_frame_equal(table_of_steps(tmp_path / "large", "processes"), expected)
+    assert len(expected) == 5 * 6
+    assert by_driver == ["steps.parquet"] * is_killed
+    assert not running("validation_process")

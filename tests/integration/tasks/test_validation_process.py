@@ -12,6 +12,7 @@ from quorumlab.tasks import validation_process
 from quorumlab.tasks.early_validation import EarlyValidation
 from quorumlab.tasks.outcome import Effort
 from quorumlab.tasks.session import open_session
+from quorumlab.tasks.side_process import READING
 from quorumlab.tasks.validate import validate
 from tests.inline import run_inline
 
@@ -34,6 +35,7 @@ def validate_early(session):
         for spec in specs:
             early.ended(spec.run_key)
         early.finish()
+    READING.close()
     return Effort(validated=early.validated)
 
 
