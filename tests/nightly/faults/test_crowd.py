@@ -35,8 +35,8 @@ def test_many_experiments_at_once_share_a_workspace(tmp_path: Path) -> None:
     assert program.run("verify").returncode == 0
 
 
-def test_other_code_or_configuration_is_refused(tmp_path: Path) -> None:
-    """Docstrings of the model may change, its code may not."""
+def test_other_configuration_is_refused_and_other_code_starts_over(tmp_path: Path) -> None:
+    """Docstrings of the model may change. No run of other code is reused."""
     code = tmp_path / "code"
     shutil.copytree(ROOT / "deployments" / "package", code)  # with the content of its links
     program = Program(tmp_path, {"PYTHONPATH": str(code)})
@@ -50,6 +50,11 @@ def test_other_code_or_configuration_is_refused(tmp_path: Path) -> None:
     assert again.returncode == 0, again.stderr
     assert program.summary()["counts"]["reused"] == 2
     metrics.write_text(metrics.read_text() + "\nUNUSED = 1\n")
-    for argv in (plain, ["resume", "matrix"]):
-        refused = program.run(*argv)
-        assert refused.returncode == 2, refused.stdout
+    assert program.run("resume", "matrix").returncode == 0
+    assert program.query("SELECT count(*) FROM run") == [(2,)], "a finished one is only reported"
+    anew = program.run(*plain)
+    assert anew.returncode == 0, anew.stderr
+    assert "the code that simulates matrix has changed" in anew.stdout
+    assert "2 of 2 runs finished (0 reused)" in anew.stdout
+    assert program.query("SELECT count(*) FROM experiment") == [(2,)]
+    assert program.query("SELECT count(*) FROM run") == [(4,)]
