@@ -121,7 +121,7 @@ class Dissemination:
         if proposal.decided is None:
             return True
         ignorant = [n for n in self.audience(proposal) if proposal not in n.informed]
-        return bool(ignorant) and self.model.now - proposal.decided < 100
+        return bool(ignorant) and self.model.now - proposal.decided < self.config.lifetime
 
     def audience(self, _: Proposal) -> list[Node]:
         """Return the nodes that its decision is to reach."""

@@ -119,7 +119,7 @@ def topologies(nodes: int) -> Strategy:
 
 
 def disseminations(kind: str) -> Strategy:
-    own: Groups = {}
+    own: Groups = {"lifetime": sometimes(100, st.integers(1, 4))}
     if kind in ("push", "pull", "push_pull", "flood"):
         own["latency"] = sometimes(0, st.integers(1, 3))
         own["loss"] = sometimes(0.0, shares(0.1, 0.8))

@@ -45,3 +45,14 @@ def test_flows_are_forgotten_by_the_radius_of_their_step(seed, tmp_path_factory)
     groups["voting"] = {"mode": "competence", "competence": 0.3}
     groups["intervention"] = {"step": 2, "signature": signature}
     compare(groups, seed, tmp_path_factory.getbasetemp())
+
+
+@given(seed=st.just(0))
+def test_decision_that_arrives_after_its_lifetime_is_ignored(seed, tmp_path_factory):
+    attack = {"family": "ddos", "start": 0, "duration": 12, "intensity": 6.0, "node_share": 0.5}
+    groups = {"simulation": {"nodes": 6, "steps": 12}, "topology": {"kind": "complete"}}
+    groups["traffic"] = {"kind": "gaussian", "features": 3, "campaigns": [attack]}
+    groups["detector"] = {"kind": "zscore", "threshold": {"mode": "fixed", "value": 4.0}}
+    groups["voting"] = {"mode": "competence", "competence": 1.0}
+    groups["dissemination"] = {"kind": "flood", "latency": 2, "lifetime": 2}
+    assert "decision comes too late" in compare(groups, seed, tmp_path_factory.getbasetemp())
