@@ -78,15 +78,15 @@ def test_broken_run_is_quarantined_whether_it_broke_before_or_after(run: Session
 def test_failure_beside_the_simulation_costs_nothing(
     run: Session, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    real, failed = early_validation.finished_runs, threading.Event()
+    real, failed = early_validation.valid_among, threading.Event()
 
-    def away(*arguments: Any) -> Any:
+    def away(*arguments: Any, **options: Any) -> Any:
         if threading.current_thread().name.startswith("validation"):
             failed.set()
             raise LedgerFailed("the database is away")
-        return real(*arguments)
+        return real(*arguments, **options)
 
-    monkeypatch.setattr(early_validation, "finished_runs", away)
+    monkeypatch.setattr(early_validation, "valid_among", away)
     with closing(in_thread(run)) as early:
         for key in keys_of(run):
             early.ended(key)
