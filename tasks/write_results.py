@@ -57,14 +57,14 @@ def write_results(
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         made = GeneratedFiles(session.folder, _hash(origin))
-        are_current, steps = made.are_current(), None
+        are_current, await_steps = made.are_current(), None
         if session.config.output.tables and not are_current:
-            steps = stack.enter_context(writing_steps(session, outcome.findings.records))
+            await_steps = stack.enter_context(writing_steps(session, outcome.findings.records))
         write_summary(session, outcome)
         _write_details(session, outcome, report)
-        return (
-            made if are_current else replace(made, new=tuple(make_files(session, outcome, steps)))
-        )
+        if are_current:
+            return made
+        return replace(made, new=tuple(make_files(session, outcome, await_steps)))
 
 
 def _write_details(session: Session, outcome: Outcome, report: ValidationReport | None) -> None:
@@ -104,10 +104,12 @@ def steps_source(session: Session) -> StepsOf:
     return partial(steps_in_parts, session.ledger)
 
 
-def make_files(session: Session, outcome: Outcome, steps: Callable[[], Path] | None) -> list[Path]:
-    """Write the tables, charts and report, and return their paths. For `steps`, see `writing_steps`."""
+def make_files(
+    session: Session, outcome: Outcome, await_steps: Callable[[], Path] | None
+) -> list[Path]:
+    """Write the tables, charts and report, and return their paths."""
     findings, counts, environment = outcome.findings, outcome.counts, outcome.environment
-    tables = cache(partial(_write_tables, session, outcome, steps))
+    tables = cache(partial(_write_tables, session, outcome, await_steps))
     page = report_page(session, outcome)
     if page is None and not session.config.output.plots:
         return tables()
@@ -140,13 +142,13 @@ def make_files(session: Session, outcome: Outcome, steps: Callable[[], Path] | N
 
 
 def _write_tables(
-    session: Session, outcome: Outcome, steps: Callable[[], Path] | None
+    session: Session, outcome: Outcome, await_steps: Callable[[], Path] | None
 ) -> list[Path]:
-    if steps is None:
+    if await_steps is None:
         return []
     runs = session.folder / "runs.parquet"
     write_whole(runs, outcome.findings.runs.to_parquet(index=False))
-    return [runs, steps()]
+    return [runs, await_steps()]
 
 
 def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[str, list[Picture]]:

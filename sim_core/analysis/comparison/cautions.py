@@ -219,8 +219,13 @@ def resource_caution(records: Sequence[RunRecord], metric: str) -> str:
                 f"{n} of {len(records)} runs are shared with a longer experiment, and their time "
                 "includes its steps. Measure in a new workspace"
             )
-        if any(record.config.get("intervention", {}).get("step") for record in records):
+        if any(map(_has_intervention, records)):
             reasons.append(
                 "points may share the steps before an intervention, and only one is timed"
             )
     return "; ".join(reasons)
+
+
+def _has_intervention(record: RunRecord) -> bool:
+    section = record.config.get("intervention")  # another model may use the name in its own way
+    return isinstance(section, Mapping) and bool(section.get("step"))

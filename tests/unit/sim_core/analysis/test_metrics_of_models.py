@@ -1,5 +1,6 @@
 """Results carry the metrics of their own model, and what settings derive from them."""
 
+from dataclasses import replace
 from math import inf, nan
 
 import numpy as np
@@ -7,6 +8,7 @@ import pytest
 
 from quorumlab.flows.api import load
 from quorumlab.sim_core import model_registry
+from quorumlab.sim_core.analysis.comparison.cautions import resource_caution
 from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
@@ -184,3 +186,11 @@ def test_times_of_points_with_common_first_steps_are_compared_with_a_caution(tmp
     table = load("e", workspace=tmp_path).compare(metrics=["cpu_seconds", "recall"])
     has_caution = table["caution"].fillna("").str.contains("before an intervention")
     assert list(table["metric"][has_caution]) == ["cpu_seconds"]
+
+
+@pytest.mark.parametrize("value", [None, "lockdown", {"step": None}])
+def test_other_setting_named_intervention_brings_no_caution(tmp_path, monkeypatch, value):
+    install(monkeypatch, rising("wait"))
+    records = run_inline(tmp_path, *scripted(0, 1)).findings.records
+    changed = [replace(record, config={"intervention": value}) for record in records]
+    assert resource_caution(changed, "cpu_seconds") == ""
