@@ -1,6 +1,6 @@
 # quorumlab's image with your project and its requirements.txt, if it has one. From the checkout:
-#   docker build --file deployments/project.Dockerfile --tag fishery:0.2.0 PATH/TO/PROJECT
-ARG QUORUMLAB=quorumlab:0.2.0
+#   docker build --file deployments/project.Dockerfile --tag fishery:0.3.0 PATH/TO/PROJECT
+ARG QUORUMLAB=quorumlab:0.3.0
 FROM ${QUORUMLAB}
 USER root
 COPY --chown=10001:10001 . /project

@@ -80,7 +80,8 @@ def taught_names(root):
     names = set(re.findall(rf"^::: ({OURS})", text, re.MULTILINE))
     names |= set(re.findall(rf"`({OURS}\.[A-Z][a-z]\w+)`", text))
     for module, listed in re.findall(rf"^ *from ({OURS}) import (\([^)]*|.*)", text, re.MULTILINE):
-        names |= {f"{module}.{name}" for name in re.findall(r"\w+", listed)}
+        imported = re.findall(r"\w+", re.sub(r" as \w+", "", listed))
+        names |= {f"{module}.{name}" for name in imported}
     return sorted(names)
 
 
@@ -89,6 +90,8 @@ def members(name):
     value = pkgutil.resolve_name(name)
     if isinstance(value, dict):
         return sorted(value)
+    if inspect.ismodule(value):  # of Prefect tasks
+        return sorted(member for member, each in vars(value).items() if hasattr(each, "fn"))
     if not inspect.isclass(value):
         return parameters(value) if inspect.isfunction(value) else []
     found = set()

@@ -21,7 +21,8 @@ from tests.integration.releases.write_workspaces import ORIGIN
 from tests.projects import write
 
 MEASURED = {"steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds"}
-ALL = [f"{commit}-{db}" for commit in ("ab4ed16", "5c4aa13") for db in ("sqlite", "postgresql")]
+RELEASES = ("ab4ed16", "5c4aa13", "9c10224")
+ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
 
 
 def expect_numbers(table: pd.DataFrame, expected: list[dict]) -> None:
@@ -47,11 +48,11 @@ def test_finished_experiments_pass_every_command(unpack, archive):
     for name, runs in old.expected.items():
         if "halted" in name:
             continue
-        metric, label = "wait" if name == "shop" else "f1", runs[0]["label"]
+        metric, label = "f1" if "f1" in runs[0]["metrics"] else "wait", runs[0]["label"]
         average = mean(run["metrics"][metric] for run in runs if run["label"] == label)
         assert f"{name}: finished" in old.call("status", name)
         old.call("compare", name, "--json", "comparison.json")
-        assert f"{average:.9f}"[:-4] in Path("comparison.json").read_text()
+        assert repr(float(average))[:7] in Path("comparison.json").read_text()
         assert "ledger verified" in old.call("verify", name)
         old.call("export", name, f"exported-{name}")
         expect_numbers(pd.read_parquet(f"exported-{name}/runs.parquet"), runs)
@@ -73,7 +74,7 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
     assert any(0 < steps < 24 for _, steps, _ in before)
     said = old.call("resume", "halted")
     expect_numbers(quorumlab.load("halted", workspace=old.folder).runs, runs)
-    if archive.startswith("5c4aa13"):  # needs the NumPy and Numba that wrote the archive
+    if not archive.startswith("ab4ed16"):  # needs the NumPy and Numba that wrote the archive
         assert [head for *_, head in stored(old, "halted")] == [r["ledger_head"] for r in runs]
         assert any(run["resumed_from_step"] for run in summary(old, "halted")["runs"])
     else:
@@ -105,7 +106,7 @@ def test_abandoned_model_of_a_user_is_resumed_by_reconcile(unpack):
     expect_numbers(results.runs, old.expected["shop-halted"])
 
 
-@pytest.mark.parametrize("archive", ["ab4ed16-sqlite", "5c4aa13-sqlite"])
+@pytest.mark.parametrize("archive", [f"{commit}-sqlite" for commit in RELEASES])
 def test_notes_and_files_in_the_mlflow_runs_of_a_release_stay(unpack, archive):
     old = unpack(archive)
     with mlflow_client(TrackingConfig(), old.folder) as client:

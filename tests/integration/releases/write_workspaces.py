@@ -32,6 +32,8 @@ COMMON = ("executor=inline", "orchestrator=none", "output.plots=false", "experim
 NETWORK = ("-m", "adversary=none,poisoner", "simulation.nodes=6", "simulation.steps=24")
 HALTED = ("experiment.seed=2", "checkpoint.every=8", "ledger.segments_at_once=1", "tracking=off")
 OWN = ("-m", "--model", "shop.py:simulate", "parameters.speed=1,2")
+CLINIC = ("-m", "--model", "clinic.py:Clinic", "parameters.minutes=0.5,0.8", "simulation.steps=24")
+WALK = ("-m", "--model", "walk.py:Walk", "parameters.drift=0,1", "simulation.steps=24")
 OLD_KEYS = ("detector.robust=true", "cost.missed=2", "cost.blocked=1", "checkpoint.keep=3")
 EXPERIMENTS = {
     "sweep": NETWORK,
@@ -39,13 +41,65 @@ EXPERIMENTS = {
     "tuned": (*NETWORK, *OLD_KEYS, "ledger.detail=all", "tracking=off"),
     "shop": OWN,
     "shop-halted": (*OWN, *HALTED),
+    "clinic": CLINIC,
+    "clinic-halted": (*CLINIC, *HALTED),
+    "walk": WALK,
+    "walk-halted": (*WALK, *HALTED),
 }
+SPECIAL = {
+    "ab4ed16": ["tuned"],
+    "5c4aa13": ["shop", "shop-halted"],
+    "9c10224": ["shop", "shop-halted", "clinic", "clinic-halted", "walk", "walk-halted"],
+}
+"""Experiments on SQLite beyond the two of the built-in model."""
 SHOP = """import random
 
 
 def simulate(seed, speed=1):
     return {"wait": random.Random(seed).expovariate(speed)}
 """
+MODELS = {
+    "clinic.py": """import random
+
+
+class Clinic:
+    def __init__(self, minutes=0.8, seed=None):
+        self.random, self.minutes, self.last, self.waits = random.Random(seed), minutes, 0.0, []
+
+    def step(self):
+        for _ in range(20):
+            gap, treatment = self.random.expovariate(1), random.uniform(0, 2 * self.minutes)
+            self.last = max(0.0, self.last + treatment - gap)
+            self.waits.append(self.last)
+
+    def metrics(self):
+        return {"wait": sum(self.waits) / len(self.waits)}
+""",
+    "walk.py": """import random
+
+
+class Walk:
+    def __init__(self, drift=0):
+        self.drift, self.x = drift, 0.0
+
+    def step(self):
+        self.x += random.gauss(self.drift, 1)
+        with open("walk.log", "a") as log:
+            print(self.x, file=log)
+
+    def metrics(self):
+        return {"wait": self.x}
+""",
+}
+"""One model draws from its own generator and the global one. The other gets no seed, and appends."""
+KEY_FILE = "workspace/checkpoint.key"
+"""Signs the checkpoints in an archive, and nothing else."""
+STARTUP = """import os, runpy
+if os.environ.get("QUORUMLAB_FAULT"):
+    runpy.run_path({faults!r})
+del os.environ["QUORUMLAB_FAULT"], os.environ["PYTHONPATH"]
+"""
+"""Injects the fault into the command alone. In a model's process, its files would count as inputs."""
 
 
 @dataclass(frozen=True)
@@ -54,11 +108,16 @@ class Release:
     checkout: Path
 
     def call(self, *arguments: str, is_killed: bool = False) -> None:
-        environment = dict(os.environ, PYTHONPATH=str(self.checkout / "tests" / "startup"))
-        # Always set, because the modules that it loads enter the hash of a user's model.
-        environment["QUORUMLAB_FAULT"] = f"commit.after:{1 if is_killed else 10**6}:kill"
+        faults = self.checkout / "tests" / "startup" / "sitecustomize.py"
         command = [self.checkout / ".venv" / "bin" / "quorumlab", *arguments]
-        done = subprocess.run(command, cwd=ORIGIN, env=environment, check=False)
+        with tempfile.TemporaryDirectory() as startup:
+            Path(startup, "sitecustomize.py").write_text(STARTUP.format(faults=str(faults)))
+            environment = os.environ | {
+                "PYTHONPATH": startup,
+                "QUORUMLAB_FAULT": "commit.after:1:kill" if is_killed else "",
+                "QUORUMLAB_CHECKPOINT_KEY_FILE": str(ORIGIN / KEY_FILE),
+            }
+            done = subprocess.run(command, cwd=ORIGIN, env=environment, check=False)
         assert done.returncode == (-signal.SIGKILL if is_killed else 0), command
 
 
@@ -66,6 +125,12 @@ def write(release: Release, names: list[str], url: str | None = None) -> None:
     ledger = ("ledger=postgresql", f"ledger.url={url}", "tracking=off") if url else ()
     ORIGIN.mkdir()
     (ORIGIN / "shop.py").write_text(SHOP)
+    if "clinic" in names:
+        for file, code in MODELS.items():
+            (ORIGIN / file).write_text(code)
+        (ORIGIN / KEY_FILE).parent.mkdir()
+        (ORIGIN / KEY_FILE).write_text("0123456789abcdef" * 4)
+        (ORIGIN / KEY_FILE).chmod(0o600)
     for name in names:
         overrides = dict.fromkeys((*EXPERIMENTS[name], *COMMON, *ledger, f"experiment.name={name}"))
         release.call("run", *overrides, is_killed="halted" in name)
@@ -105,8 +170,7 @@ def pack(folder: Path, target: Path) -> None:
 
 def main(commit: str, checkout: str) -> None:
     release = Release(commit, Path(checkout).absolute())
-    special = ["tuned"] if commit == "ab4ed16" else ["shop", "shop-halted"]
-    write(release, ["sweep", "halted", *special])
+    write(release, ["sweep", "halted", *SPECIAL[commit]])
     with postgres_server(find_programs()) as server:
         write(release, ["sweep", "halted"], server.create().replace("+psycopg", ""))
 

@@ -37,7 +37,12 @@ def test_readme_of_the_second_release(program, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("commit", "path"), [("ab4ed16", "docs/how-to/python.md"), ("5c4aa13", "docs/guides/python.md")]
+    ("commit", "path"),
+    [
+        ("ab4ed16", "docs/how-to/python.md"),
+        ("5c4aa13", "docs/guides/python.md"),
+        ("9c10224", "docs/guides/python.md"),
+    ],
 )
 def test_python_examples(program, tmp_path, commit, path):
     assert "p_holm" in follow_page(program, released(commit, path, tmp_path))
