@@ -137,14 +137,18 @@ class Checkout:
                 shutil.rmtree(path)
             elif path not in self._from_import:  # the model may hold it open
                 path.unlink(missing_ok=True)
-            if str(path) in self._entries:
-                path.mkdir()
-                for name in self._entries[str(path)]:
-                    if str(path / name) not in self._stamps:
-                        self._place(path / name)
-            elif path.name in self._entries[str(path.parent)]:
-                self._place(path)
-                self._stamps[str(path)] = _stamp(str(path))
+            if path.name in self._entries[str(path.parent)]:
+                self._restore(path)
+
+    def _restore(self, path: Path) -> None:
+        if str(path) in self._entries:
+            path.mkdir()
+            for name in self._entries[str(path)]:
+                self._restore(path / name)
+            self._mark_unchanged(str(path))
+        else:
+            self._place(path)
+            self._stamps[str(path)] = _stamp(str(path))
 
     def _fill(self) -> None:
         version = self.version
@@ -211,7 +215,9 @@ class Checkout:
     def _touched(self) -> Iterator[Path]:
         """Yield what is new, changed or gone. Only folders whose time has changed are listed."""
         for path in [path for path, was in self._stamps.items() if _stamp(path) != was]:
-            if path not in self._entries or not os.path.isdir(path):
+            if os.path.realpath(os.path.dirname(path)) != os.path.dirname(path):
+                continue  # a folder above it has become a link, and leads to the user's files
+            if path not in self._entries or os.path.islink(path) or not os.path.isdir(path):
                 yield Path(path)
                 continue
             entries = [entry for entry in os.scandir(path) if entry.name not in CACHES]

@@ -116,7 +116,8 @@ class RunInputs:
         checkout, version = self._checkout, self._checkout.version
         written = {*map(Path, opened.written), *changes}
         misread = {path for path in checkout.differing if str(path) in opened.read}
-        if names := outdated(version, checkout.root, written - misread):
+        names = outdated(version, checkout.root, written - misread)
+        if names := [name for name in outdated(version, checkout.project) if name in names]:
             raise ModelFailed(no_copy_of(names))
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
         patterns: set[str] = set()
