@@ -19,7 +19,7 @@ from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.orchestrator import Orchestrator
 from quorumlab.tasks.outcome import Effort, Outcome
-from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.publish import preparing_publication, publish
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
@@ -55,6 +55,7 @@ def run_experiment(
     if not execute:
         name = config.experiment.name or plan_experiment(config, points).name
         return expect_finished(report_experiment(name, config, stages))
+    config, points = renewed(config, points)  # Prefect may have stored them with an older release
     plan = stages.run(plan_experiment, config, points)
     kept = make_way(config, plan)
     with open_session(plan.name, config, log=stages.log) as session:

@@ -9,8 +9,8 @@ from pydantic import Field
 from rich.console import Console
 
 from quorumlab.flows.commands.clean import clean_workspace
-from quorumlab.flows.commands.inspect import replay_run
 from quorumlab.flows.commands.reconcile import reconcile_workspace
+from quorumlab.flows.commands.replay import replay_run
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.compat.commands import cases_of_suite

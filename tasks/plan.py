@@ -6,8 +6,10 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.versions.moment import one_moment
 from quorumlab.tasks.machine import refuse_what_does_not_fit
 
 NOTICED_SECONDS = 1.0
@@ -26,6 +28,21 @@ def plan_experiment(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
     limit = config.limits.max_estimated_mb
     refuse_what_does_not_fit(plan.configs, len(plan.runs), config.executor, limit)
     return plan
+
+
+def renewed(
+    config: ExperimentConfig, points: Sequence[Point]
+) -> tuple[ExperimentConfig, Sequence[Point]]:
+    """Return an experiment with the settings that its model needs today, if an older release stored it."""
+    model, stored = load_model(config.model), config.model_dump(mode="json")
+    with one_moment(config.workspace):
+        if (base := model.renewed(stored)) == stored:
+            return config, points
+        each = {point.label: model.renewed(stored | point.settings) for point in points}
+    return config.with_settings(base), [
+        Point(label=label, settings={k: v for k, v in values.items() if v != base[k]})
+        for label, values in each.items()
+    ]
 
 
 def _refuse_certain_timeout(spec: RunSpec) -> None:

@@ -207,7 +207,7 @@ def replay(
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Repeat one run to check or restore its stored results."""
-    from quorumlab.flows.commands.inspect import replay_run
+    from quorumlab.flows.commands.replay import replay_run
 
     if not replay_run(workspace, run, Console(highlight=False)):
         raise typer.Exit(1)

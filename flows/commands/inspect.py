@@ -1,11 +1,10 @@
-"""The commands `status`, `verify` and `replay`, which read a workspace."""
+"""The commands `status` and `verify`, which read a workspace."""
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
 from pathlib import Path
 
 from rich.box import SIMPLE_HEAD
@@ -14,25 +13,23 @@ from rich.markup import escape
 from rich.table import Table
 
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
-from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import CheckpointMismatch, UserError
 from quorumlab.sim_core.escaping import for_terminal
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
-from quorumlab.sim_core.ledger.experiments import planned_run
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
-from quorumlab.sim_core.ledger.verify import verify_run, verify_runs
+from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.messages import once_in_full
 from quorumlab.sim_core.model_registry import ABSENT, stored_model
-from quorumlab.sim_core.run_row import RunRow, State
+from quorumlab.sim_core.run_row import RunRow
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
-from quorumlab.sim_core.runs.signatures import signed, verified
-from quorumlab.sim_core.runs.simulate import RunSpec, simulate
+from quorumlab.sim_core.runs.signatures import verified
+from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.workspace import Workspace
 
 
@@ -164,45 +161,6 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
     else:
         console.print("[green]ledger verified[/]")
     return not broken
-
-
-def replay_run(folder: Path, start: str, console: Console) -> bool:
-    """Execute one run again from its record; return whether its ledger head is the same.
-
-    The rows of a quarantined or broken run are replaced.
-
-    Raises:
-        UserError: no run, or several, begin with `start`.
-    """
-    with opened(folder) as (_, ledger):
-        uses = [(e.name, r) for e in ledger.experiments() for r in ledger.runs_of(e.name)]
-        rows = {r.run_key: (name, r) for name, r in sorted(uses, key=lambda use: use[1].horizon)}
-        matching = [key for key in rows if key.startswith(start)]
-        if len(matching) != 1:
-            raise UserError(
-                f"{len(matching)} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
-            )
-        key, (name, row) = matching[0], rows[matching[0]]  # where it is longest
-        spec = replace(spec_of(ledger, key, [name]), max_seconds=float("inf"))
-        spec.model.check(spec.config)
-        if row.detail in DETAILS:
-            spec = replace(spec, detail=row.detail)
-        broken = row.state == State.QUARANTINED or verify_run(ledger, row) is not None
-        if broken:
-            ledger.erase(key, **planned_run(spec, spec.model.identity(spec.config)))
-            (claim,) = ledger.claim([spec])
-        for segment in simulate(spec):
-            if broken:
-                ledger.commit(claim, signed(segment, spec.model))
-            head = segment.head.hex()
-    if broken:
-        console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
-        console.print("to update the results of its experiment: quorumlab resume EXPERIMENT")
-        return True
-    console.print(
-        f"run {key[:12]}: ledger head {head[:12]}, the record has {(row.head or 'none')[:12]}"
-    )
-    return bool(head == row.head)
 
 
 def stored_plan(ledger: Ledger, experiment: Experiment) -> Plan:

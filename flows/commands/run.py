@@ -41,7 +41,7 @@ from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
 from quorumlab.tasks.monitoring.sampling import append_entry, resource_samples
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.session import LISTENER
 
 
@@ -127,20 +127,7 @@ def resume_experiment(workspace: Path, name: str, console: Console | None = None
     if is_over and all(row.has_result for row in rows):
         expect_finished(show_report(name, config, console))
     else:
-        launch_experiment(*_renewed(*stored_experiment(workspace, name)), console=console)
-
-
-def _renewed(config: ExperimentConfig, points: list[Point]) -> tuple[ExperimentConfig, list[Point]]:
-    """Return a stored experiment with the settings that its model needs today."""
-    model, stored = load_model(config.model), config.model_dump(mode="json")
-    with one_moment(config.workspace):
-        if (base := model.renewed(stored)) == stored:
-            return config, points
-        each = {point.label: model.renewed(stored | point.settings) for point in points}
-    return config.with_settings(base), [
-        Point(label=label, settings={k: v for k, v in values.items() if v != base[k]})
-        for label, values in each.items()
-    ]
+        launch_experiment(*renewed(*stored_experiment(workspace, name)), console=console)
 
 
 def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tuple[Plan, bool]:

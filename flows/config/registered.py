@@ -34,6 +34,7 @@ FROM_FORMS = {
     "code",
     "frozen",
     "extendable",
+    "seeding",
     "workspace",
 }
 """Other settings of a model name code or files. The version and the workspace are checked apart."""

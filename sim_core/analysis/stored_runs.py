@@ -10,6 +10,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_streams
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
@@ -103,6 +104,8 @@ def run_records(
                 further_steps=row.steps - row.steps_done,
             )
         )
+    if may_have_twin_streams(experiment.config):
+        records = [record.with_warnings([TWIN_STREAMS]) for record in records]
     records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
     if not any(metric.is_main for metric in meanings.declared.values()):
         records = with_hidden_peaks(ledger, records)

@@ -39,6 +39,8 @@ def why_start_over(
     for label, now in zip(plan.labels, map(result_relevant, plan.configs), strict=True):
         before = stored.get(label, now)
         keys = {key for key in before | now if before.get(key) != now.get(key)}
+        if keys - {"parameters"} == {"seeding"}:  # further seeds have left the parameters
+            return f"{existing.name} gave all of the model's random generators the same seed"
         if keys and keys <= CODE_IN_SETTINGS.keys():
             return f"{CODE_IN_SETTINGS[min(keys)]} has changed since {existing.name} began"
     if config.experiment.keep_old and (conflicts := _conflicts(existing, plan, config)):

@@ -19,7 +19,7 @@ from quorumlab.sim_core.models.external.frozen import (
     save_versions,
     todays_version,
 )
-from quorumlab.sim_core.models.external.parameters import call_of, missing, recorded
+from quorumlab.sim_core.models.external.parameters import call_of, missing, recorded, seeding_of
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.rehearsal import rehearse
 from quorumlab.sim_core.models.external.request import seed_of
@@ -97,12 +97,17 @@ class External(Model):
             "code": version.code,
             "frozen": version.id,
             "extendable": _is_extendable(version, description, steps, values["checkpoints"]),
+            "seeding": seeding_of(values | {"parameters": parameters}, description),
         }
 
     def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Freeze today's project for an experiment that was stored without a version."""
-        if values["frozen"]:
+        """Give an older experiment today's seeding, and today's project if it has no version."""
+        if values["frozen"] and values["seeding"] != "shared":
             return values
+        if values["frozen"]:
+            source = {key: values[key] for key in (*SOURCE_KEYS, "frozen")}
+            description = described(host_of(validated(ExternalSettings, source)))
+            return values | {"seeding": seeding_of(values, description)}
         if not values["checkpoints"]:  # its interval had no effect, and was stored all the same
             values = values | {"checkpoint": values["checkpoint"] | {"every": None}}
         program = moved_program(values["program"], Path(values["workspace"]))
@@ -145,6 +150,8 @@ class External(Model):
             del identity[key]
         if settings.isolation != "none":  # the others give the same results
             del identity["isolation"]
+        if settings.seeding != "separate":  # the keys of earlier releases
+            del identity["seeding"]
         identity["program"] = name_of(settings.program)
         if not settings.extendable:
             identity["steps"] = settings.simulation.steps

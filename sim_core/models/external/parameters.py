@@ -6,11 +6,12 @@ import difflib
 import json
 import re
 from collections.abc import Iterator
+from functools import reduce
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import expect_known
-from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.settings import ExternalSettings, Seeding
 from quorumlab.sim_core.models.external.worker.arguments import NUMBER_KEYS, REPLACE, key_text
 
 Values = dict[str, Any]
@@ -24,6 +25,8 @@ SEED_NAMES = (
 REPLICATE_NAME = re.compile(r"(rep|replicate|replication|run|trial)(_?(no|num|number|id|index))?")
 """Such a parameter takes the seed if the model's code makes a seed of it."""
 LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
+SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})
+"""Libraries with generators of their own, which quorumlab seeds."""
 SIMILAR = 0.8
 
 
@@ -34,6 +37,8 @@ class Call(NamedTuple):
     seed_parameter: str | None
     seed_type: str
     warnings: list[str]
+    further_seeds: dict[str, str]
+    """Other parameters that take a seed, with its type. Each gets a value of its own."""
 
 
 def names_of(signature: Values) -> list[str]:
@@ -60,10 +65,10 @@ def _paths(signature: Values, given: Any, prefix: str = "") -> Iterator[tuple[st
             yield from _paths(nested, given.get(name), f"{prefix}{name}.")
 
 
-def seed_parameter(description: Values, given: Values) -> str | None:
-    """Return the dotted name of the parameter that takes the seed, if there is a usual one."""
+def seed_parameters(description: Values, given: Values) -> list[str]:
+    """Return the dotted names of the usual parameters for a seed. The first takes the run's own."""
     if description["kind"] == "command":
-        return "seed" if "seed" in description["needed"] else None
+        return ["seed"] if "seed" in description["needed"] else []
     usual = [name.replace("_", "") for name in SEED_NAMES]
     ranked = []
     for path, signature in _paths(description, given):
@@ -74,7 +79,25 @@ def seed_parameter(description: Values, given: Values) -> str | None:
             REPLICATE_NAME.fullmatch(name) and name in description.get("seed_words", ())
         ):
             ranked.append((path.count("."), len(usual), path))
-    return min(ranked)[2] if ranked else None
+    paths = [path for *_, path in sorted(ranked)]
+    return paths[:1] + [path for path in paths[1:] if _is_further_seed(path, paths)]
+
+
+def _is_further_seed(path: str, paths: list[str]) -> bool:
+    """Return whether a parameter needs a seed although another one has the run's."""
+    owner, dot, name = path.rpartition(".")
+    is_alternative = name in ("seed", "random_state") and f"{owner}{dot}rng" in paths  # as in Mesa
+    is_nested = any(path.startswith(f"{other}.") for other in paths)
+    return not (is_alternative or is_nested or REPLICATE_NAME.fullmatch(name))
+
+
+def seeding_of(values: Values, description: Values) -> Seeding:
+    """Return whether a model may have generators that need seeds of their own."""
+    if description["kind"] in ("command", "program"):  # it seeds itself
+        return "single"
+    is_passed = values.get("seed_parameter") or seed_parameters(description, values["parameters"])
+    has_others = not SEEDED_LIBRARIES.isdisjoint(description["libraries"])
+    return "separate" if is_passed or has_others else "single"
 
 
 def recorded(values: Values, description: Values) -> Values:
@@ -88,7 +111,8 @@ def recorded(values: Values, description: Values) -> Values:
         raise ConfigurationError("parameters takes names and values: parameters.NAME=VALUE")
     given = {key_text(name): _with_text_keys(value) for name, value in given.items()}
     named = values.get("seed_parameter")
-    seed = named or seed_parameter(description, given)
+    seeds = [str(named)] if named else seed_parameters(description, given)
+    seed = next(iter(seeds), None)
     if seed in given and (named or seed in RESERVED_SEEDS):
         raise ConfigurationError(
             f"parameters.{seed}: the seed is set per replicate. Use experiment.seed instead"
@@ -99,7 +123,7 @@ def recorded(values: Values, description: Values) -> Values:
             "parameter", [str(named).split(".")[0]], names_of(description), "seed_parameter"
         )
     defaults = dict.fromkeys(description.get("needed", [])) | description.get("parameters", {})
-    return dict(_merged(_without(defaults, str(seed or "")), given))
+    return dict(_merged(reduce(_without, seeds, defaults), given))
 
 
 def _without(values: Values, path: str) -> Values:
@@ -173,17 +197,21 @@ def call_of(settings: ExternalSettings, description: Values) -> Call:
     needed = description.get("objects", {}).keys() & set(description.get("needed", ()))
     given |= {name: {} for name in (*sorted(needed), *settings.classes) if given.get(name) is None}
     paths = dict(_paths(description, given))
-    seed = settings.seed_parameter or seed_parameter(description, given)
+    named = settings.seed_parameter
+    seed, *others = [named] if named else seed_parameters(description, given) or [""]
+    is_shared = settings.seeding == "shared"
+    unset = [p for p in others if not is_shared and _value_at(settings.parameters, p) is None]
+    further = {path: _seed_type(path, paths) for path in unset}
     warnings = list(_doubts(given, description, description.get("words", ()), "parameters."))
     warnings += description.get("warnings", ())
     if seed and not settings.seed_parameter and _value_at(settings.parameters, seed) is not None:
         warnings.append(f"parameters.{seed} is set, so all replicates get the same {seed}.")
-        return Call(given, None, "int", warnings)
+        return Call(given, None, "int", warnings, further)
     for path, signature in paths.items():
         name = path.rpartition(".")[2]
         is_fixed = type(signature.get("parameters", {}).get(name)) is int
         if (
-            path != seed
+            path not in (seed, *further)
             and is_fixed
             and (LIKE_A_SEED.fullmatch(name) or (not seed and REPLICATE_NAME.fullmatch(name)))
             and not settings.seed_parameter
@@ -191,9 +219,12 @@ def call_of(settings: ExternalSettings, description: Values) -> Call:
             warnings.append(
                 f"{path} is the same in all replicates. If it is the model's seed, set seed_parameter={path}."
             )
-    generators = paths.get(seed or "", {}).get("generators", {})
-    kind = settings.seed_type or generators.get(str(seed).rpartition(".")[2], "int")
-    return Call(given, seed, kind, warnings)
+    kind = settings.seed_type or _seed_type(seed, paths)
+    return Call(given, seed or None, kind, warnings, further)
+
+
+def _seed_type(path: str, signatures: dict[str, Values]) -> str:
+    return str(signatures.get(path, {}).get("generators", {}).get(path.rpartition(".")[2], "int"))
 
 
 def _value_at(values: Any, path: str) -> Any:
@@ -229,6 +260,6 @@ def _doubts(given: Values, signature: Values, words: list[str], prefix: str) -> 
 
 def missing(call: Call, description: Values) -> list[str]:
     """Return the parameters that have neither a default nor a value."""
-    seed = str(call.seed_parameter).split(".")[0]
+    seeds = {str(path).split(".")[0] for path in (call.seed_parameter, *call.further_seeds)}
     needed = description.get("needed", ())
-    return [name for name in needed if call.parameters.get(name) is None and name != seed]
+    return [name for name in needed if call.parameters.get(name) is None and name not in seeds]

@@ -37,6 +37,8 @@ def request_for(
         "seed": model_seed(settings, replicate),
         "seed_parameter": call.seed_parameter,
         "seed_type": call.seed_type,
+        "further_seeds": call.further_seeds,
+        "seeding": settings.seeding,
         "replicate": replicate.number,
         "steps": settings.simulation.steps,
         "collect": vars(settings.collect),

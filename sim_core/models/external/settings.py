@@ -14,6 +14,9 @@ from quorumlab.sim_core.schema import Frozen, Texts
 from quorumlab.sim_core.simulation import ModelSettings
 
 DEFAULT_STEPS = 100
+Seeding = Literal["shared", "single", "separate"]
+"""With `shared`, all generators got the same seed, as they did before 0.3.0. With `separate`, each
+has its own. `single` is for a model to which both give the same numbers, so its runs keep their keys."""
 
 
 class CollectSection(Frozen):
@@ -69,6 +72,8 @@ class ExternalSettings(ModelSettings):
     """The stored version of the project that runs use. Filled in automatically."""
     extendable: bool = Field(default=False, json_schema_extra={"readOnly": True})
     """Whether a longer run begins like a shorter one. Filled in automatically."""
+    seeding: Seeding = Field("shared", json_schema_extra={"readOnly": True})
+    """How the run's seed reaches the model's generators. Filled in automatically."""
 
 
 class ResourcesSection(Frozen):

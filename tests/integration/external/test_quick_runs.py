@@ -26,7 +26,7 @@ def run(shift=0, odd="", seed=0):
             time.sleep(600)
         if odd == "is_slow":
             time.sleep(0.3)
-    return {{"x": shift + random.gauss(0, 1)}}
+    return {{"x": shift + random.Random(seed).gauss(0, 1)}}
 """
 
 

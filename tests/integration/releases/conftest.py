@@ -35,7 +35,9 @@ def unpack(tmp_path, request, monkeypatch):
             archive.extractall(tmp_path, filter="data")
         if name.endswith("postgresql"):
             restore(tmp_path, request.getfixturevalue("postgres").create().replace("+psycopg", ""))
-        return Old(tmp_path / "workspace", json.loads((tmp_path / "expected.json").read_text()))
+        expected = json.loads((tmp_path / "expected.json").read_text())
+        (tmp_path / "expected.json").unlink()  # or it would count as a new file of the project
+        return Old(tmp_path / "workspace", expected)
 
     monkeypatch.chdir(tmp_path)
     with own_environment():

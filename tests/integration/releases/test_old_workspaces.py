@@ -17,7 +17,8 @@ from quorumlab.flows.commands.reconcile import Repair, repair
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.mlflow_client import mlflow_client
-from tests.integration.releases.write_workspaces import ORIGIN
+from tests.inline import call
+from tests.integration.releases.write_workspaces import CLINIC, COMMON, KEY_FILE, ORIGIN, WALK
 from tests.projects import write
 
 MEASURED = {"steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds"}
@@ -121,3 +122,40 @@ def test_notes_and_files_in_the_mlflow_runs_of_a_release_stay(unpack, archive):
     for run in after:
         file = client.download_artifacts(run.info.run_id, "mine.txt")
         assert Path(file).read_text() == run.info.run_name
+
+
+@pytest.mark.parametrize("archive", ALL)
+def test_replay_agrees_with_the_stored_runs(unpack, archive):
+    old = unpack(archive)
+    for name, runs in old.expected.items():
+        if "halted" not in name:
+            said = old.call("replay", runs[-1]["run_id"])
+            assert said.count(runs[-1]["ledger_head"][:12]) == 2
+            assert ("may be wrong" in said) == (name == "clinic")
+            assert ("not affected" in said) == (name in ("shop", "walk"))
+
+
+def test_runs_with_twin_streams_say_so_and_are_not_reused(unpack):
+    old = unpack("9c10224-sqlite")
+    before = stored(old, "clinic")
+    assert "the same seed" in old.call("compare", "clinic")
+    assert "the same seed" not in old.call("compare", "sweep")
+    done = call("run", *CLINIC, *COMMON, "experiment.name=clinic", "tracking=off", columns=400)
+    assert "(0 reused)" in done.out, done
+    assert stored(old, re.search(r"kept as (\S+)", done.out + done.err)[1]) == before
+    assert "before quorumlab 0.3.0" not in old.call("compare", "clinic")
+    assert old.expected["clinic"][0]["metrics"]["wait"] == 0
+    assert quorumlab.load("clinic", workspace=old.folder).runs["wait"][0] > 0.15
+    assert "starts over" in old.call("resume", "clinic-halted")
+
+
+def test_runs_of_a_model_without_a_seed_are_reused_and_resumed(unpack, monkeypatch):
+    old = unpack("9c10224-sqlite")
+    monkeypatch.setenv("QUORUMLAB_CHECKPOINT_KEY_FILE", str(Path(KEY_FILE).absolute()))
+    done = call("run", *WALK, *COMMON, "experiment.name=walk", "tracking=off", columns=400)
+    assert "(4 reused)" in done.out, done
+    assert "before quorumlab 0.3.0" not in done.out + done.err
+    assert " over" not in old.call("resume", "walk-halted")
+    runs = old.expected["walk-halted"]
+    assert stored(old, "walk-halted") == [(r["run_id"], 24, r["ledger_head"]) for r in runs]
+    assert any(run["resumed_from_step"] for run in summary(old, "walk-halted")["runs"])

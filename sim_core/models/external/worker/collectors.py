@@ -17,10 +17,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from .generators import state_of
 from .hooks import before_call, when_imported
 from .protocol import WORKER, Values
 from .report import Report, summarise
-from .seeds import state_of
 from .source import Position, position_of
 
 POSITION = "_quorumlab_position"

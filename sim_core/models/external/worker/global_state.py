@@ -1,4 +1,4 @@
-"""A model's state outside its object: in its modules, classes and functions, and global generators."""
+"""A model's state outside its object: in its modules, classes and functions."""
 
 from __future__ import annotations
 
@@ -15,25 +15,8 @@ from typing import Any
 from .pickling import expect_stable_sets
 from .protocol import STDLIB, is_own_file
 
-GENERATORS = {
-    "random": ("getstate", "setstate"),
-    "numpy.random": ("get_state", "set_state"),
-    "torch": ("get_rng_state", "set_rng_state"),
-}
 Route = tuple[Any, ...]
 """The name of a module, then the names or indices that lead from it to a variable."""
-
-
-def generator_states() -> dict[str, Any]:
-    """Return the states of the global random generators."""
-    loaded = {name: get for name, (get, _) in GENERATORS.items() if name in sys.modules}
-    return {name: getattr(sys.modules[name], get)() for name, get in loaded.items()}
-
-
-def set_generator_states(states: dict[str, Any]) -> None:
-    """Restore what `generator_states` returned."""
-    for name, state in states.items():
-        getattr(importlib.import_module(name), GENERATORS[name][1])(state)
 
 
 def variables(own: Collection[str]) -> dict[Route, Any]:

@@ -14,6 +14,7 @@ from typing import Any, NoReturn
 from .arguments import describe, parameters_of
 from .collectors import watch_collectors
 from .gathering import gathered
+from .generators import derived_seed
 from .libraries import library_versions
 from .loading import (
     ImportedTwice,
@@ -109,7 +110,8 @@ class PythonModel:
 
     def _prepare(self, request: Values) -> Function:
         """Seed the generators, and import the model if this run cannot use an earlier import."""
-        self.seeds.start(request["seed"])
+        is_passed, is_shared = bool(request["seed_parameter"]), request["seeding"] == "shared"
+        self.seeds.start(request["seed"], is_passed=is_passed, is_shared=is_shared)
         known = request["known"]
         if self.shape is not None and (not known["anew"] or request["isolation"] == "none"):
             return self.shape
@@ -192,12 +194,16 @@ class PythonModel:
 
 
 def _with_seed(request: Values) -> Values:
-    """Return the parameters with the seed at its place, which may be nested."""
+    """Return the parameters with the seeds at their places, which may be nested."""
     given: Values = request["parameters"]
+    seed, further = request["seed"], request["further_seeds"]
+    seeds = {name: seed_as(kind, derived_seed(seed, f".{name}")) for name, kind in further.items()}
     if request["seed_parameter"]:
-        *path, name = request["seed_parameter"].split(".")
+        seeds[request["seed_parameter"]] = seed_as(request["seed_type"], seed)
+    for dotted, value in seeds.items():
+        *path, name = dotted.split(".")
         place = given
         for part in path:
             place = place.setdefault(part, {})
-        place[name] = seed_as(request["seed_type"], request["seed"])
+        place[name] = value
     return given

@@ -1,9 +1,12 @@
-"""Seed the generators that a model uses without being handed a seed."""
+"""Decide which seed each generator of a run gets, so that no two give the same stream.
+
+The run's seed goes to one place: the model's parameter, or else its first Mesa model, or else
+`random` and `numpy.random`, which make different streams of it. All others get derived seeds.
+"""
 
 from __future__ import annotations
 
 import functools
-import hashlib
 import importlib
 import inspect
 import random
@@ -11,13 +14,14 @@ import sys
 from collections.abc import Collection
 from typing import Any
 
+from .generators import GENERATORS, derived_seed, is_loaded, state_of
 from .hooks import when_imported
 
-SEED_FUNCTIONS = {"ciw": "seed", "torch": "manual_seed", "random": "seed", "numpy.random": "seed"}
-"""Modules with a global generator, and their function that seeds it."""
+PLAIN = ("random", "numpy.random")
+"""The generators that get the run's seed if the model does not."""
 FIRST_SEED = 2_718_281_828
 """Seed of the import that describes a model. Models set small ones themselves."""
-GENERATORS = {
+SEED_TYPES = {
     "numpy": ("numpy.random", "default_rng"),
     "random_state": ("numpy.random", "RandomState"),
     "random": ("random", "Random"),
@@ -26,50 +30,33 @@ GENERATORS = {
 
 def seed_as(kind: str, seed: int) -> Any:
     """Return the seed, or a generator of the kind that `seed_type` names."""
-    if kind not in GENERATORS:
+    if kind not in SEED_TYPES:
         return seed
-    module, name = GENERATORS[kind]
+    module, name = SEED_TYPES[kind]
     return getattr(importlib.import_module(module), name)(seed)
-
-
-def state_of(name: str) -> str:
-    """Return a hash of the state of a loaded module's global generator."""
-    return hashlib.sha256(repr(_state(name)).encode()).hexdigest()
-
-
-def _state(name: str) -> object:
-    module = sys.modules[name]
-    if name == "numpy.random":
-        _, key, *position = module.get_state()
-        return key.tobytes(), position
-    if name == "torch":
-        return module.get_rng_state().tolist()
-    if name == "ciw":
-        return module.rng.bit_generator.state if hasattr(module, "rng") else None
-    return module.getstate()
 
 
 class Seeds:
     """The global generators of this process, also those of libraries that are imported later."""
 
     def __init__(self) -> None:
-        self.seed, self._n_models = FIRST_SEED, 0
+        self._seed, self._n_models = FIRST_SEED, 0
+        self._holder = "globals"
+        """What has the run's seed: `parameter`, `mesa` or `globals`."""
+        self._is_shared = False
         self._states: dict[str, str] = {}
-        for name in SEED_FUNCTIONS:
+        for name in GENERATORS:
             when_imported(name, self._add)
         when_imported("mesa.model", self._seed_mesa)
 
-    def _add(self, module: Any) -> None:
-        if function := getattr(module, SEED_FUNCTIONS[module.__name__], None):
-            function(self.seed)
-            self._states[module.__name__] = state_of(module.__name__)
+    def start(self, seed: int, *, is_passed: bool, is_shared: bool) -> None:
+        """Seed the generators for a run. `is_passed` says that a parameter takes the seed.
 
-    def start(self, seed: int, keep: Collection[str] = ()) -> None:
-        """Seed the generators of all modules but those in `keep`."""
-        self.seed, self._n_models = seed, 0
-        for name in self._states:
-            if name not in keep:
-                getattr(sys.modules[name], SEED_FUNCTIONS[name])(seed)
+        With `is_shared`, all get the same seed. Only replays of runs before 0.3.0 ask for that.
+        """
+        self._seed, self._is_shared, self._n_models = seed, is_shared, 0
+        self._holder = "parameter" if is_passed else "globals"
+        self._seed_globals()
 
     def used(self) -> dict[str, str]:
         """Return the state of each generator that has changed since it was first seeded."""
@@ -83,14 +70,42 @@ class Seeds:
         code sets a constant seed, which would make all replicates equal.
         """
         drawn = [name for name in self._states if name in used and state_of(name) != used[name]]
-        self.start(self.seed, keep=drawn)
+        self._n_models = 0
+        self._seed_globals(keep=drawn)
 
-    def _next_model(self) -> int:
-        """Return the run's seed for its first Mesa model, and other seeds for further ones."""
-        self._n_models += 1
-        if self._n_models == 1:
-            return self.seed
-        return random.Random(f"{self.seed}:{self._n_models}").getrandbits(32)  # noqa: S311 # nosec B311
+    def _add(self, module: Any) -> None:
+        name = module.__name__
+        if is_loaded(name):
+            GENERATORS[name].seed(module, self._seed_of(name))
+            self._states[name] = state_of(name)
+
+    def _seed_of(self, name: str) -> int:
+        is_plain = self._holder == "globals" and name in PLAIN
+        return self._seed if is_plain or self._is_shared else derived_seed(self._seed, name)
+
+    def _seed_globals(self, keep: Collection[str] = ()) -> None:
+        for name in self._states:
+            if name not in keep:
+                GENERATORS[name].seed(sys.modules[name], self._seed_of(name))
+
+    def _seed_for_mesa(self) -> int:
+        """Return the seed of a Mesa model that has none. The first gets the run's, if that is free."""
+        if self._n_models > 1:
+            return random.Random(f"{self._seed}:{self._n_models}").getrandbits(32)  # noqa: S311 # nosec B311
+        if self._holder == "globals" and not self._is_shared and self._are_globals_unused():
+            self._holder = "mesa"
+            self._seed_globals(keep=self._states.keys() - PLAIN)
+        is_free = self._holder == "mesa" or self._is_shared
+        return self._seed if is_free else derived_seed(self._seed, "mesa")
+
+    def _are_globals_unused(self) -> bool:
+        if random.getstate() != random.Random(self._seed).getstate():  # noqa: S311 # nosec B311
+            return False
+        numpy = sys.modules.get("numpy.random")
+        if numpy is None:
+            return True
+        now, first = numpy.get_state(), numpy.RandomState(self._seed).get_state()
+        return bool((now[1] == first[1]).all()) and now[2:] == first[2:]
 
     def _seed_mesa(self, module: Any) -> None:
         """Give a seed to Mesa models that would take one from the operating system."""
@@ -99,23 +114,40 @@ class Seeds:
 
         @functools.wraps(initialise)
         def since_mesa_3(model: Any, *arguments: Any, **keywords: Any) -> None:
-            seed, scenario = self._next_model(), keywords.get("scenario")
+            self._n_models += 1
+            scenario = keywords.get("scenario")
             if keywords.get("seed") is None and keywords.get("rng") is None:
                 if scenario is None or inspect.isclass(scenario):
-                    keywords["rng"] = seed
+                    keywords["rng"] = self._seed_for_mesa()
                 elif scenario.rng is None:
-                    scenario.rng = seed
+                    scenario.rng = self._seed_for_mesa()
             initialise(model, *arguments, **keywords)
 
         def before_mesa_3(cls: Any, *arguments: Any, **keywords: Any) -> Any:
-            seed, state = self._next_model(), random.getstate()
-            model = create(cls, *arguments, **keywords)
+            self._n_models += 1
+            state, model = random.getstate(), create(cls, *arguments, **keywords)
             # Mesa 2 draws a seed from the global generator, which is seeded.
             if keywords.get("seed") is None and random.getstate() == state:
-                return create(cls, *arguments, **dict(keywords, seed=seed))
+                return create(cls, *arguments, **dict(keywords, seed=self._seed_for_mesa()))
             return model
 
-        if "rng" in inspect.signature(initialise).parameters:
+        parameters = inspect.signature(initialise).parameters
+        if "rng" in parameters:
             base.__init__ = since_mesa_3
         elif "__new__" in vars(base):
             base.__new__ = staticmethod(before_mesa_3)
+        if "scenario" in parameters and "seed" not in parameters:
+            self._seed_scenarios(module.Scenario)
+
+    def _seed_scenarios(self, base: Any) -> None:
+        """Give a seed to the scenarios of Mesa 4, which make the generator before the model does."""
+        initialise = base.__init__
+
+        @functools.wraps(initialise)
+        def seeded(scenario: Any, *, rng: Any = None, **keywords: Any) -> None:
+            if rng is None:
+                self._n_models += 1
+                rng = self._seed_for_mesa()
+            initialise(scenario, rng=rng, **keywords)
+
+        base.__init__ = seeded

@@ -20,10 +20,10 @@ from pathlib import Path
 from typing import Any
 
 from . import global_state, opened, pickling
+from .generators import generator_states, set_generator_states, state_of
 from .libraries import copy
 from .loading import own_modules
 from .protocol import Unusable, Values
-from .seeds import state_of
 from .stepping import Driver
 
 CHECKED_STEPS = 3
@@ -94,9 +94,9 @@ def _in_fork(take: Callable[[], bytes]) -> bytes:
         ValueError: with the child's reason.
     """
     reading, writing = os.pipe()
-    generator = random.getstate()
+    generators = generator_states()
     if (child := os.fork()) == 0:
-        random.setstate(generator)  # Python seeds it anew in a fork
+        set_generator_states(generators)  # Python and Numba seed theirs anew in a fork
         code = 1
         try:
             with os.fdopen(writing, "wb") as pipe:
@@ -128,7 +128,7 @@ def _snapshot(driver: Driver, module: str, began_ns: int) -> bytes:
         }
     else:
         state = {"driver": vars(driver), "variables": global_state.variables(own)}
-    state["generators"], state["written"] = global_state.generator_states(), dict(opened.written)
+    state["generators"], state["written"] = generator_states(), dict(opened.written)
     state["files"] = _files_since(began_ns)
     content = zlib.compress(pickling.dumps(state, own), 1)
     if len(content) > MAX_BYTES:
@@ -157,7 +157,7 @@ def _resume(driver: Driver, checkpoint: str) -> None:
     if "saved" in state:
         driver.model.load(state["saved"])
     global_state.set_variables(state.get("variables", {}))
-    global_state.set_generator_states(state["generators"])
+    set_generator_states(state["generators"])
     for expected in then["evidence"]:
         if _evidence(driver.model, driver.step()) != expected:
             place = "save() and load()" if "saved" in state else "the model and its modules"
@@ -187,7 +187,7 @@ def _evidence(model: Any, metrics: Values) -> str:
     states += [
         repr(each.bit_generator.state) for each in held if hasattr(type(each), "bit_generator")
     ]
-    states += map(state_of, global_state.generator_states())
+    states += map(state_of, generator_states())
     return hashlib.sha256(repr((sorted(metrics.items()), sorted(states))).encode()).hexdigest()
 
 

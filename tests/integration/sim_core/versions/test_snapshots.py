@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.models.external.model import seed_of
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.inline import OutcomeListener, call, heads
 from tests.killed_models import check_resumes
@@ -58,7 +59,7 @@ def model(top="", init="", step="", more=""):
 
 def by_hand(steps):
     found = runpy.run_path("m.py")["M"]
-    random.seed(seed_of(1, 0))
+    random.seed(derived_seed(seed_of(1, 0), "random"))
     made = found(seed_of(1, 0))
     for _ in range(steps):
         made.step()

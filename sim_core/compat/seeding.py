@@ -1,0 +1,25 @@
+"""Experiments from before 0.3.0, which gave all generators of a Python model the same seed."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+from typing import Any
+
+TWIN_STREAMS = (
+    "These runs are from before quorumlab 0.3.0, which gave all of a model's random generators the "
+    "same seed. If the model uses more than one, the results may be wrong. "
+    "To find out: quorumlab replay RUN"
+)
+IN_PYTHON = re.compile(r"(.*\.py|[\w.]+):[\w.]+")
+"""A function or class. Commands and programs seed themselves."""
+
+
+def may_have_twin_streams(config: Mapping[str, Any]) -> bool:
+    """Return whether two generators may have drawn the same numbers in a stored experiment.
+
+    >>> [may_have_twin_streams({"model": "external", "program": p}) for p in ("m.py:f", "./m {seed}")]
+    [True, False]
+    """
+    is_shared = config.get("model") == "external" and config.get("seeding", "shared") == "shared"
+    return is_shared and IN_PYTHON.fullmatch(str(config.get("program"))) is not None
