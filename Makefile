@@ -8,9 +8,10 @@ MINUTES   ?= 10
 SCHEDULES ?= 10000
 SEED      ?= 1
 FAULTS    ?= 100
+MODELS    ?= 2000
 PYTEST    := $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 
-.PHONY: help setup setup-dev run test test-all test-nightly soak faults planted-faults check docs audit format lock clean-venv
+.PHONY: help setup setup-dev run test test-all test-nightly soak faults planted-faults oracle check docs audit format lock clean-venv
 
 help:  ## show this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | awk -F'\t' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -47,6 +48,9 @@ faults: setup-dev  ## run SCHEDULES (10000) simulated fault schedules, starting 
 
 planted-faults: setup-dev  ## plant FAULTS (100) faults in the code, one at a time: do the schedules notice?
 	@$(BIN)/python -m tests.simulated.planted $(FAULTS) $(SEED)
+
+oracle: setup-dev  ## run MODELS (2000) generated models by hand and through quorumlab, starting at SEED (1): same numbers, no file harmed
+	@$(BIN)/python -m tests.model_oracle $(MODELS) $(SEED)
 
 check: setup-dev  ## format, lint, types, layers, security, documentation
 	@$(BIN)/ruff format --check .

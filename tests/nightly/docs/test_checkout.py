@@ -114,4 +114,4 @@ def test_make_target_works(shell: Shell, target: str) -> None:
     if target == "planted-faults":
         shell.require("hash bwrap")
     collect = COLLECT if target.startswith(("test", "soak")) else ""
-    shell.run(f"{collect}\nmake {target} SCHEDULES=2 FAULTS=1")
+    shell.run(f"{collect}\nmake {target} SCHEDULES=2 FAULTS=1 MODELS=2")
