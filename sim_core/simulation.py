@@ -25,6 +25,7 @@ from quorumlab.sim_core.metrics.meanings import Metric as Metric
 from quorumlab.sim_core.model_settings import ModelSettings as ModelSettings
 from quorumlab.sim_core.model_settings import StepsSection as StepsSection
 from quorumlab.sim_core.needs import Needs
+from quorumlab.sim_core.outputs import FilePlace, Outputs
 
 if TYPE_CHECKING:
     from contextlib import AbstractContextManager
@@ -127,6 +128,10 @@ class Progress:
     """The step reached, if a model that times its own checkpoints has not stopped at `to_step`."""
     ahead_seconds: float = 0.0
     """Time that the run has taken before its start, in `Model.look_ahead`."""
+    large_files: Mapping[str, FilePlace] = field(default_factory=dict)
+    """Further `files` that are too large for memory. The engine removes them once it has read them."""
+    outputs: Outputs | None = None
+    """Which of the files belong into the user's folder, once the ledger has the run."""
 
 
 class Simulation(Protocol):

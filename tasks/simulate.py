@@ -12,12 +12,14 @@ from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.versions.copies import remove_abandoned
+from quorumlab.sim_core.versions.delivery import Delivery
+from quorumlab.tasks.deliver import deliver_pending, delivering
 from quorumlab.tasks.early_validation import EarlyValidation
 from quorumlab.tasks.execution.batches import Adaptation
 from quorumlab.tasks.execution.early_failure import EarlyFailure
@@ -57,6 +59,7 @@ def simulate(
     current: Plan | None = plan
     n_executed = 0
     with contextlib.ExitStack() as stack:
+        delivery = stack.enter_context(delivering(session.ledger, session.warn))
         while current is not None:
             rows = session.ledger.runs_of(session.name, begun_only=True)
             session.telemetry.planned(len(current.runs))
@@ -67,7 +70,7 @@ def simulate(
                     is_checked = any("reproducible" in row.details for row in rows)
                     executor = _start_executor(session, current, stack)
                     dispatcher = _Dispatcher(
-                        session, executor, orchestrator or Orchestrator(), missing
+                        session, executor, orchestrator or Orchestrator(), missing, delivery
                     )
                     stack.callback(dispatcher.close)
                 # A search expects some points to fail, and a second command is meant to try all.
@@ -82,11 +85,10 @@ def simulate(
                 is_checked = True
                 n_executed += len(missing)
             current = next_round(session, current, search, n_executed)
+        deliver_pending(session.ledger, session.name, delivery)
         if dispatcher is not None:
             dispatcher.finish()
     remove_garbage(session.ledger, session.checkpoints, session.name)
-    if dispatcher is not None:
-        _warn_of_overwritten_files(session)
     return dispatcher.effort() if dispatcher else Effort()
 
 
@@ -105,18 +107,9 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
     return missing
 
 
-def _warn_of_overwritten_files(session: Session) -> None:
-    files = RunFiles(session.workspace.folder)
-    rows = session.ledger.runs_of(session.name) if files.folder.exists() else []
-    if shared := files.written_by_several(rows):
-        session.warn(
-            f"Several runs wrote {listed(shared)}, so your folder has only the last one's. "
-            f"Each run's own files are in {files.folder}"
-        )
-
-
 def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -> Executor:
     settings = worth_starting(session.config.executor, plan.size)
+    stack.callback(remove_abandoned)  # workers are killed, and leave their copies of the project
     with session.stage("executor", f"starting {settings.kind}"):
         return stack.enter_context(
             open_executor(
@@ -138,7 +131,9 @@ class _Dispatcher:
         executor: Executor,
         orchestrator: Orchestrator,
         first_round: Sequence[RunSpec],
+        delivery: Delivery,
     ) -> None:
+        self._delivery, self._files = delivery, RunFiles(session.workspace.folder)
         self._session, self._executor, self._orchestrator = session, executor, orchestrator
         self._occupancy = Occupancy(operations=session.ledger.operations)
         self._executions: dict[str, Execution] = {}
@@ -198,6 +193,9 @@ class _Dispatcher:
                     if early_failure is not None:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(waiting, errors)
+                while context.deliverable and ended.empty():  # the workers get their batches first
+                    run = self._files.of(*context.deliverable.popleft()).name
+                    self._delivery.deliver(run, is_last=False)
                 orchestrator.show_progress(context.steps, total)
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)

@@ -25,11 +25,12 @@ from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_files import FilePart, RunFiles
 from quorumlab.sim_core.runs.signatures import signed, verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.sim_core.simulation import Model
 from quorumlab.sim_core.workspace import write_whole
+from quorumlab.tasks.deliver import keep_files
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.schedule import Pace
@@ -64,6 +65,8 @@ class BatchContext:
         """Steps that were committed."""
         self.errors: dict[str, str] = {}
         """Why runs have failed, by run key."""
+        self.deliverable: deque[tuple[str, int]] = deque()
+        """Key and horizon of the runs whose result is in the ledger, and that have outputs."""
         self.stopping = threading.Event()
         """Set when the experiment ends early: batches release the runs that are not over."""
 
@@ -154,14 +157,15 @@ class _Work:
     def _take(self, item: Item, trace: object) -> None:
         if isinstance(item, Attachment):
             self._keep(item)
+        elif isinstance(item, FilePart):
+            RunFiles(self._session.workspace.folder).receive(item, self._claims[item.run_key].epoch)
         elif isinstance(item, RunError):
             self._await_written()
             with about_run(self._specs[item.run_key]):
                 self._fail(self._claims[item.run_key], item.message)
         else:
-            if item.files:  # first, so that no result lacks them
-                files = RunFiles(self._session.workspace.folder)
-                files.keep(item.run_key, item.next_step, item.files)
+            if item.has_files:  # first, so that no result lacks them
+                keep_files(self._ledger, self._claims[item.run_key], item)
                 item = replace(item, files={})
             spec, used = self._specs[item.run_key], item.resources
             self._session.telemetry.segment(trace, item, spec)
@@ -221,6 +225,8 @@ class _Work:
             LOG.debug("committed steps %d to %d", segment.first_step, segment.next_step)
             if is_over:
                 LOG.info("run finished")
+                if segment.outputs is not None:
+                    self._context.deliverable.append((key, segment.next_step))
                 self._session.telemetry.ended(None)
                 self._session.listener.ended(key, None)
                 if self._context.on_finished is not None:

@@ -14,7 +14,8 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES
-from quorumlab.sim_core.versions.store import changed_files, version_of
+from quorumlab.sim_core.versions.sharing import shared_paths, too_large_in_words
+from quorumlab.sim_core.versions.store import VersionStore, changed_files, version_of
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 
@@ -31,12 +32,20 @@ def version_notes(ledger: Ledger, name: str) -> Iterator[str]:
             f"{version.root} has more than {MAX_FILES:,} files or 1 GiB, so only the files that the "
             "model imports, names or opens are checked before reuse. Add others with inputs=[GLOB]"
         )
+    if too_large := too_large_in_words(version):
+        yield too_large
     if ledger.has_steps(name):
         yield (
             "stored runs have the same code, data and libraries. If an environment variable, a "
             "database or a URL has changed, use fresh=true"
         )
         return
+    named = VersionStore(ledger.workspace).expected(version.id)
+    if config["check_seed"] and (shared := shared_paths(version, named)):
+        yield (
+            f"one run is repeated to check its seed. If the model writes to {listed(shared)}, "
+            "it writes there once more; check_seed=false skips that"
+        )
     others = (each for each in ledger.experiments() if each.name != name)
     last = next((each for each in others if _program(each.config) == _program(config)), None)
     if last is not None and (changes := changed_files(ledger.workspace, last.config, config)):

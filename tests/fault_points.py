@@ -51,6 +51,7 @@ def _delay() -> None:
 
 ACTIONS: dict[str, Callable[[], object]] = {
     "kill": lambda: os.kill(os.getpid(), signal.SIGKILL),
+    "interrupt": lambda: os.kill(os.getpid(), signal.SIGINT),
     "stop": lambda: os.kill(os.getpid(), signal.SIGSTOP),
     "full": lambda: _fail(errno.ENOSPC),
     "broken": lambda: _fail(errno.EIO),

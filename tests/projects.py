@@ -10,6 +10,8 @@ from quorumlab.sim_core.runs.plan import plan_runs
 from tests.inline import QUICK, OutcomeListener, call, run_inline
 
 USUAL = ("experiment.replicates=1", "check_seed=false")
+SETTINGS = (*(f"{key}={value}" for key, value in QUICK.items()), *USUAL)
+"""What `command` passes on."""
 
 
 def write(files):
@@ -35,8 +37,7 @@ def results(model, *overrides):
 
 def command(model, *overrides):
     """Return what `quorumlab run` does."""
-    quick = [f"{key}={value}" for key, value in QUICK.items()]
-    return call("run", "--model", model, *quick, *USUAL, *overrides, columns=400)
+    return call("run", "--model", model, *SETTINGS, *overrides, columns=400)
 
 
 def first_run(model, *overrides):

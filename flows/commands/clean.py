@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import math
+import os
 import re
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -38,6 +39,9 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.versions.copies import abandoned, remove, remove_abandoned
+from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import VersionStore
 from quorumlab.sim_core.workspace import Workspace, write_whole
 
@@ -161,6 +165,7 @@ def find_removals(
         Removal(finished, len(prunable), sum(checkpoint.n_bytes for checkpoint in prunable), drop),
         _file_removal("versions of models without an experiment", _unused_versions(ledger)),
         _file_removal("unfinished files", unfinished_files(workspace)),
+        *_left_by_kills(workspace, ledger),
     ]
     derived = _old_derived_files(workspace, ledger, retention, sum(r.n_bytes for r in found))
     what = f"plots and tables older than {retention.keep_days:g} days (resume regenerates them)"
@@ -177,6 +182,36 @@ def _unused_versions(ledger: Ledger) -> list[Path]:
     ]
     used = {values["frozen"] for values in settings if values.get("frozen")}
     return VersionStore(ledger.workspace).unused(used, before=time.time() - HOUR)
+
+
+def _left_by_kills(workspace: Workspace, ledger: Ledger) -> list[Removal]:
+    """Return the copies of projects and the unfinished outputs that killed commands have left."""
+    record, copies = DeliveryRecord(workspace.folder), abandoned()
+    is_idle = not any(is_at_work(ledger.engine, each.name) for each in ledger.experiments())
+    parts = RunFiles(workspace.folder).unfinished() if is_idle else []
+    temporary = record.temporary_files()
+
+    def remove_outputs() -> None:
+        with record.locked():  # a delivery that was under way has ended by then
+            for path in (*record.temporary_files(), *parts):
+                remove(path)
+
+    n_bytes = sum(map(_bytes_of, temporary)) + sum(map(bytes_below, parts))
+    return [
+        Removal(
+            "workers' copies of projects",
+            len(copies),
+            sum(map(_own_bytes, copies)),
+            remove_abandoned,
+        ),
+        Removal("unfinished outputs", len(temporary) + len(parts), n_bytes, remove_outputs),
+    ]
+
+
+def _own_bytes(folder: Path) -> int:
+    """Return the size of the files below a folder, without those that links lead to."""
+    paths = (Path(inner, name) for inner, _, names in os.walk(folder) for name in names)
+    return sum(_bytes_of(path) for path in paths if not path.is_symlink())
 
 
 def _file_removal(what: str, files: Sequence[Path]) -> Removal:

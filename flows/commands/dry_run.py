@@ -10,7 +10,7 @@ from rich.console import Console
 from sqlalchemy import select
 
 from quorumlab.flows.benchmarks.samples import watching
-from quorumlab.flows.commands.run import check_before_start
+from quorumlab.flows.commands.run import check_before_start, say_what_is_shared
 from quorumlab.flows.estimates.notes import notes_on
 from quorumlab.flows.estimates.sampling import try_points
 from quorumlab.flows.estimates.storage import measure_storage
@@ -44,6 +44,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
     runs: dict[int, list[RunSpec]] = defaultdict(list)
     for run in missing or plan.runs[:1]:
         runs[run.point].append(run.spec)
+    say_what_is_shared(plan.configs[0], "the dry run", console)
     with console.status("estimating") as status, one_moment(config.workspace):
         with watching(psutil.Process()) as usage:
             trials = try_points(runs, lambda label: status.update(f"trying {label}"))

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import math
+import os
+import tempfile
 from collections import deque
 from dataclasses import replace
 from pathlib import Path
@@ -10,6 +12,8 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.commands.inspect import spec_of
+from quorumlab.flows.commands.run import say_what_is_shared
+from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.compat.seeding import may_have_twin_streams
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
@@ -22,15 +26,17 @@ from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.signatures import signed
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
+from quorumlab.tasks.deliver import delivering
 from quorumlab.tasks.plan import renewed
 
 
 def replay_run(folder: Path, start: str, console: Console) -> bool:
     """Execute one run again from its record; return whether it gives the same numbers.
 
-    The rows of a quarantined or broken run are replaced.
+    The rows of a quarantined or broken run are replaced. Outputs are delivered if they are missing.
 
     Raises:
         UserError: no run, or several, begin with `start`.
@@ -50,6 +56,7 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         if has_twins:
             spec = replace(spec, config=spec.config.model_copy(update={"seeding": "shared"}))
         spec.model.check(spec.config)
+        say_what_is_shared(spec.config, "the replay", console)
         if is_broken:
             ledger.erase(key, **planned_run(spec, spec.model.identity(spec.config)))
             (claim,) = ledger.claim([spec])
@@ -58,6 +65,8 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
                 if is_broken:
                     ledger.commit(claim, signed(last, spec.model))
         head = last.head.hex()
+        if is_broken or (head == row.head and row.has_result):
+            _restore_files(ledger, last, console)
         if is_broken:
             console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
             console.print("to update the results of its experiment: quorumlab resume EXPERIMENT")
@@ -108,6 +117,21 @@ def _has_same_results(row: RunRow, last: Segment, console: Console) -> bool:
         markup=False,
     )
     return False
+
+
+def _restore_files(ledger: Ledger, last: Segment, console: Console) -> None:
+    """Deliver the outputs that the user's folder lacks."""
+    if last.outputs is None or not os.access(ledger.workspace, os.W_OK):
+        return
+    with (
+        tempfile.TemporaryDirectory(prefix="quorumlab-") as folder,
+        delivering(ledger, Terminal(console).warn) as delivery,
+    ):
+        files = RunFiles(Path(folder))
+        for part in parts_of(last):
+            files.receive(part, 0)
+        kept = files.keep(last, 0)
+        delivery.deliver_missing(kept.name, last.outputs, kept)
 
 
 def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> None:

@@ -13,6 +13,7 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
+from quorumlab.flows.commands.interrupted import continued
 from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_prefect_console
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
@@ -28,13 +29,17 @@ from quorumlab.sim_core.network.settings.traffic import TABLES_FOLDER
 from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.simulation import ModelSettings
 from quorumlab.sim_core.versions.moment import one_moment
+from quorumlab.sim_core.versions.sharing import shared_in_words
+from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.workspace import (
     Workspace,
     open_workspace,
     read_ledger_settings,
     write_whole,
 )
+from quorumlab.tasks.deliver import deliver_pending, delivering
 from quorumlab.tasks.machine import refuse_what_does_not_fit
 from quorumlab.tasks.mlflow_client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
@@ -66,6 +71,7 @@ def launch_experiment(
         return
     with tempfile.TemporaryDirectory(prefix="quorumlab-tables-") as tables:
         os.environ[TABLES_FOLDER] = tables  # workers inherit it
+        config = continued(config, points)
         plan, is_complete = check_before_start(config, points)
         workspace = open_workspace(config.workspace).folder
         config = config.model_copy(update={"workspace": workspace})
@@ -125,6 +131,9 @@ def resume_experiment(workspace: Path, name: str, console: Console | None = None
     has_detail = all(row.detail == config.ledger.detail for row in rows)
     is_over = has_ended or (has_detail and not may_ask_for_more)
     if is_over and all(row.has_result for row in rows):
+        warn = Terminal(console or Console(highlight=False)).warn
+        with opened(workspace) as (_, ledger), delivering(ledger, warn) as delivery:
+            deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
     else:
         launch_experiment(*renewed(*stored_experiment(workspace, name)), console=console)
@@ -164,6 +173,13 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
     return plan, is_complete
 
 
+def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> None:
+    """Before a run of a user's model that delivers nothing, say where it can change files anyway."""
+    values = settings.model_dump(mode="json")
+    if "frozen" in values and (version := version_of(Path(values["workspace"]), values)):
+        console.print(shared_in_words(version, who), style="dim", markup=False, soft_wrap=True)
+
+
 def profile_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
     """Execute the first replicate of the first point once per profiler, and keep the reports.
 
@@ -180,6 +196,7 @@ def profile_run(config: ExperimentConfig, points: Sequence[Point], console: Cons
     spec = replace(plan.runs[0].spec, partitions=1)
     passes = {"warming up": spec}
     passes |= {f"profiling {kind}": with_profiler(spec, kind) for kind in PROFILERS}
+    say_what_is_shared(spec.config, "the profiled run", console)
     log = LogTarget(settings=LoggingConfig(level="DEBUG"), folder=folder, experiment=plan.name)
     keep = partial(append_entry, folder)
     with open_log(log), resource_samples(config.monitoring.every_seconds, keep=keep):

@@ -53,6 +53,9 @@ def _measure(ledger: Ledger, trial: Trial, enough_bytes: float) -> Stored:
         n_copies, grown = n_copies + more, _ledger_bytes(ledger) - before
     checkpoints = (_checkpoint_bytes(ledger) - checkpoints_before) / n_copies
     files = sum(len(content) for segment in trial.segments for content in segment.files.values())
+    outputs = [each for s in trial.segments if s.outputs for each in s.outputs.entries]
+    large = {name for segment in trial.segments for name in segment.large_files}
+    files += sum(output.size for output in outputs if output.stored_name in large)
     return Stored(grown / n_copies / trial.share, checkpoints + files)
 
 

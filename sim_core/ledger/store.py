@@ -155,6 +155,12 @@ class Ledger(ExperimentTables):
         self._remove(old)
         return claims
 
+    def is_running(self, claim: Claim) -> bool:
+        """Return whether a claim still holds, and its run has not ended."""
+        owned = (RUNS.c.id == claim.run) & (RUNS.c.epoch == claim.epoch)
+        with self.reading() as connection:
+            return connection.execute(select(RUNS.c.state).where(owned)).scalar() == State.RUNNING
+
     def drop_steps(self, claim: Claim) -> Claim:
         """Delete the steps of a claimed run, unless a result rests on them. Return the claim as it is then.
 

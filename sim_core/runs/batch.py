@@ -19,6 +19,7 @@ from typing import Any
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError
 from quorumlab.sim_core.runs.checkpoints import next_step, rebind_to_run
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
+from quorumlab.sim_core.runs.run_files import FilePart, parts_of
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.series_chain import Span, series_blocks
 from quorumlab.sim_core.runs.simulate import (
@@ -49,7 +50,7 @@ class Attachment:
     content: bytes
 
 
-Item = Segment | RunError | Attachment
+Item = Segment | RunError | Attachment | FilePart
 """One output of a job."""
 Job = tuple[RunSpec, bytes | None]
 """A run and the checkpoint to resume from."""
@@ -59,7 +60,7 @@ def simulate_jobs(
     jobs: Sequence[Job],
     open_remote: Callable[..., RemoteObject] | None = None,
     clock: Callable[[], float] = time.monotonic,
-) -> Iterator[Segment | RunError]:
+) -> Iterator[Segment | RunError | FilePart]:
     """Yield the segments of several runs. A failed run does not stop the others.
 
     `open_remote` creates an object in another process, for partitioned simulations. `clock` is
@@ -93,7 +94,7 @@ def _upcoming(batches: Iterable[Sequence[Job]]) -> Iterator[tuple[ModelSettings,
 
 def _advance(
     batch: Sequence[Job], shared: SharedSteps, **options: Any
-) -> Iterator[Segment | RunError]:
+) -> Iterator[Segment | RunError | FilePart]:
     """Yield the segments of a batch. If the batch fails, retry its runs one by one."""
     newest = {spec.run_key: checkpoint for spec, checkpoint in batch}
     try:
@@ -103,6 +104,7 @@ def _advance(
             shared.keep(segment)
             if len(batch) > 1:
                 newest[segment.run_key] = segment.checkpoint
+            yield from parts_of(segment)
             yield segment
             if segment.is_last:
                 del newest[segment.run_key]

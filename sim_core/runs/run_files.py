@@ -3,17 +3,42 @@
 from __future__ import annotations
 
 import shutil
-from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.run_row import RunRow
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.runs.simulate import Segment
+from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.workspace import write_whole
 
 PRINTED = "printed.txt"
-WRITTEN = "written"
 KEY_DIGITS = 24
+PART_BYTES = 4 * 2**20
+"""Several parts must fit into the smallest object store of Ray."""
+ARRIVING = ".arriving"
+"""End of the name of a folder with parts of large files."""
+
+
+@dataclass(frozen=True)
+class FilePart:
+    """A piece of a run's large file. All come in order, before the run's last segment."""
+
+    run_key: str
+    name: str
+    position: int
+    content: bytes
+
+
+def parts_of(segment: Segment) -> Iterator[FilePart]:
+    """Yield the large files of a segment, and remove them. Call it in the process that made it."""
+    for name, (path, begin) in segment.large_files.items():
+        with path.open("rb") as file:
+            file.seek(begin)
+            while content := file.read(PART_BYTES):
+                yield FilePart(segment.run_key, name, file.tell() - len(content) - begin, content)
+        path.unlink()
 
 
 class RunFiles:
@@ -26,18 +51,50 @@ class RunFiles:
         """Return the folder of a run."""
         return self.folder / f"{run_key[:KEY_DIGITS]}-{horizon}"
 
-    def keep(self, run_key: str, horizon: int, files: Mapping[str, bytes]) -> None:
-        """Store a run's files in place of earlier ones.
+    def receive(self, part: FilePart, attempt: int) -> None:
+        """Store a part of a large file until `keep` is called for the same attempt at its run.
+
+        Raises:
+            FileWriteError: it cannot be written.
+        """
+        path = self._arriving(part.run_key, attempt) / content_hash(part.name)
+        try:
+            path.parent.mkdir(parents=True, exist_ok=True)
+            path.touch(0o600)
+            with path.open("r+b") as file:
+                file.truncate(part.position)
+                file.seek(part.position)
+                file.write(part.content)
+        except OSError as error:
+            shutil.rmtree(path.parent, ignore_errors=True)  # frees the disk; `clean` gets the rest
+            raise FileWriteError(place=self.folder, reason=error.strerror) from error
+
+    def keep(self, segment: Segment, attempt: int) -> Path:
+        """Store the files of a run's last segment in place of earlier ones. Return their folder.
 
         Raises:
             FileWriteError: a file cannot be written, or its name leads out of the folder.
         """
-        folder = self.of(run_key, horizon)
-        shutil.rmtree(folder, ignore_errors=True)
-        for name, content in files.items():
+        folder = self.of(segment.run_key, segment.next_step)
+        arriving = self._arriving(segment.run_key, attempt)
+        for name in (*segment.files, *segment.large_files):
             if Path(name).is_absolute() or ".." in Path(name).parts:
                 raise FileWriteError(place=name, reason="it is outside the run's folder")
+        shutil.rmtree(folder, ignore_errors=True)
+        for name, content in segment.files.items():
             write_whole(folder / name, content)
+        try:
+            for name in segment.large_files:
+                (folder / name).parent.mkdir(parents=True, exist_ok=True)
+                (arriving / content_hash(name)).rename(folder / name)
+            for output in segment.outputs.entries if segment.outputs else ():
+                if output.stored_name in segment.files or output.stored_name in segment.large_files:
+                    (folder / output.stored_name).chmod(output.mode & 0o777 | 0o600)
+        except OSError as error:
+            raise FileWriteError(place=folder, reason=error.strerror) from error
+        for earlier in range(attempt + 1) if segment.large_files else ():
+            shutil.rmtree(self._arriving(segment.run_key, earlier), ignore_errors=True)
+        return folder
 
     def paths(self, run_key: str, horizon: int) -> dict[str, Path]:
         """Return a run's files by name."""
@@ -45,21 +102,17 @@ class RunFiles:
         found = (path for path in sorted(folder.rglob("*")) if path.is_file())
         return {str(path.relative_to(folder)): path for path in found if not path.is_symlink()}
 
-    def written_by_several(self, runs: Iterable[RunRow]) -> list[str]:
-        """Return the paths that more than one run has written, other than by appending."""
-        counts = Counter(
-            name
-            for run in runs
-            for name in self.paths(run.run_key, run.horizon)
-            if name.removeprefix(f"{WRITTEN}/").replace("_parent_", "..")
-            not in run.details.get("appended", ())
-        )
-        shared = [name for name, n in counts.items() if n > 1 and name.startswith(f"{WRITTEN}/")]
-        return [name.removeprefix(f"{WRITTEN}/") for name in shared]
+    def unfinished(self) -> list[Path]:
+        """Return the folders with parts of files. Unless a command is running, a kill has left them."""
+        return list(self.folder.glob(f"*{ARRIVING}"))
 
     def remove(self, run_keys: Iterable[str]) -> None:
         """Delete the files of runs, at all horizons."""
         starts = {key[:KEY_DIGITS] for key in run_keys}
+        DeliveryRecord(self.folder.parent).forget(starts)
         for folder in list(self.folder.glob("*-*")):
             if folder.name[:KEY_DIGITS] in starts:
                 shutil.rmtree(folder)
+
+    def _arriving(self, run_key: str, attempt: int) -> Path:
+        return self.folder / f"{run_key[:KEY_DIGITS]}-{attempt}{ARRIVING}"

@@ -12,6 +12,7 @@ from quorumlab.sim_core.config.experiment import ProfileKind
 from quorumlab.sim_core.errors import RunTimeout, RunTooLarge
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.outputs import FilePlace, Outputs
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, decode, encode
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 from quorumlab.sim_core.runs.series import encode_values, storable_results, storable_series
@@ -99,6 +100,13 @@ class Segment:
     """Values from `first_step` on, of a model without entries of its own; see `encode_values`."""
     files: Mapping[str, bytes] = field(default_factory=dict)
     """See `Progress.files`."""
+    large_files: Mapping[str, FilePlace] = field(default_factory=dict)
+    outputs: Outputs | None = None
+
+    @property
+    def has_files(self) -> bool:
+        """Whether there is anything to keep beside the ledger."""
+        return bool(self.files or self.large_files or self.outputs)
 
     @property
     def n_bytes(self) -> int:
@@ -223,6 +231,8 @@ def _segment(
         resources=used,
         details=details,
         files=progress.files,
+        large_files=progress.large_files,
+        outputs=progress.outputs,
     )
 
 

@@ -2,37 +2,56 @@
 
 from __future__ import annotations
 
-import fcntl
+import json
 import os
 import shutil
+import stat
 import tempfile
 import time
-import weakref
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
-from contextlib import suppress
 from functools import cached_property
 from itertools import islice
 from pathlib import Path
+from typing import NamedTuple
 
 from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.user_folders import private_folder
-from quorumlab.sim_core.versions.fingerprints import CACHES, MAX_COPIED_BYTES, fingerprint
+from quorumlab.sim_core.versions.copies import new_folder, remove
+from quorumlab.sim_core.versions.fingerprints import fingerprint, reading, sha256_of
+from quorumlab.sim_core.versions.layout import BYTECODE
+from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore
-from quorumlab.sim_core.versions.version import Version
+from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
 
 MAX_NEIGHBOURS = 5_000
 """Most entries of a folder above the project that `..` leads to."""
-MAX_LIVE_COPIES = 200
-"""Most files that are copied from the project itself. Further ones are linked."""
 LONG_AGO_NS = 10**18
-"""The time given to folders, so that a change shows however coarse the clock is."""
-Stamp = tuple[int, int, int]
+"""The time of change of folders and of access of files, so that a change shows on any clock."""
+CLOCK_TICK_NS = 20_000_000
+
+
+class Stamp(NamedTuple):
+    """What changes when an entry does."""
+
+    mode: int
+    inode: int
+    size: int
+    modified_ns: int
+    changed_ns: int
+
+
+class Content(NamedTuple):
+    """A file as each run finds it."""
+
+    size: int
+    sha256: str
 
 
 class Checkout:
-    """The files of a version, in folders that mirror those above the project.
+    """The entries of a version, in folders that mirror those above the project.
 
     All else in these folders is linked, so `../data` leads where it does from the project.
+    Nothing here lists, writes or removes through a link.
     """
 
     def __init__(self, version: Version, store: VersionStore) -> None:
@@ -43,24 +62,32 @@ class Checkout:
             FileWriteError: the temporary folder is full.
         """
         self.version, self._store = version, store
-        self.top, lock = _new_folder()
-        self.close = weakref.finalize(self, _remove, self.top, lock, os.getpid())
+        self.top, self.close = new_folder(self)
+        self.own_folder = self.top / BYTECODE
+        """For quorumlab's files. Like all bytecode, it is no output and stays between runs."""
         self.project, self.start = store.root_of(version), store.start_of(version)
         self.root, self.cwd = self.mirrored(self.project), self.mirrored(self.start)
         self.covered = {str(self.root / name): name for name in version.files}
         """The names of the version's files, by their paths in the copy."""
         self.has_all_copies = all(file.is_copied for file in version.files.values())
-        self._entries: dict[str, set[str]] = {}
-        self._stamps: dict[str, Stamp | None] = {}
-        self._from_import: dict[Path, bytes] = {}
-        self._live_copies: set[Path] = set()
+        self.has_links = bool(version.names_of(Kind.LINK))
+        self.first: dict[Path, Content] = {}
+        self.sources: dict[Path, Stamp | None] = {}
+        """The files that were copied from the project itself, with the stamps of their originals."""
+        self.differing: set[Path] = set()
+        """Those of them that the version covers, and that had changed when they were copied."""
         self.was_untouched = False
         """Whether the last call of `changes` found nothing to undo."""
-        self.differing: set[Path] = set()
-        """Files that the workspace does not keep, and that had changed when they were copied here."""
+        self._entries: dict[Path, dict[str, Entry]] = defaultdict(dict)
+        self._files: dict[Path, File] = {}
+        self._stamps: dict[str, dict[str, Stamp]] = {}
+        """By folder and name. The empty name stands for the folder itself."""
+        self._from_import: dict[Path, bytes] = {}
+        self._are_stamps_saved = False
         try:
             self._fill()
         except OSError as error:
+            self.close()
             raise FileWriteError(place=self.top, reason=error.strerror) from error
 
     def mirrored(self, original: Path) -> Path:
@@ -79,47 +106,32 @@ class Checkout:
         """Return a message with the user's own paths."""
         return text.replace(str(self.top), "")
 
-    def changes(self) -> list[Path]:
-        """Return the files that were created or changed since the last `reset`."""
-        files: list[Path] = []
-        touched = list(self._touched())
-        self.was_untouched = not touched
-        for path in touched:
-            if path.is_dir() and not path.is_symlink():
-                files += [p for p in path.rglob("*") if CACHES.isdisjoint(p.parts)]
-            else:
-                files.append(path)
-        return sorted({path for path in files if path.is_file() and not path.is_symlink()})
-
     def is_private(self, path: Path) -> bool:
-        """Return whether a file is in the copy, and no link leads from there to the user's own."""
-        return path.is_file() and path.resolve().is_relative_to(self.top)
+        """Return whether a path is in the copy, and no link leads from there to the user's own."""
+        return Path(os.path.realpath(path)).is_relative_to(self.top)
 
-    def first_size(self, path: Path) -> int:
-        """Return the size that a file had when the run began."""
-        stamp = self._stamps.get(str(path))
-        return 0 if stamp is None else stamp[1]
+    def file_at(self, path: Path) -> File | None:
+        """Return the version's record of a file in the copy, if it covers the file."""
+        return self._files.get(path)
 
-    def keeps_beginning(self, path: Path) -> bool:
-        """Return whether a file still starts with what it had when the run began."""
-        size, file = self.first_size(path), self.version.files.get(self.covered.get(str(path), ""))
-        if not size or path in self._from_import or not self.original(path).is_file():
-            return True
-        with path.open("rb") as now, self.original(path).open("rb") as live:
-            first = self._store.content(file.sha256) if file and file.is_copied else live.read(size)
-            return now.read(size) == first
+    def was_placed(self, path: Path) -> bool:
+        """Return whether each run finds something at a path."""
+        return path.name in self._stamps.get(str(path.parent), ())
 
-    def is_overwritten_unread(self, path: Path) -> bool:
-        """Return whether a changed file owes nothing to its old content. Ask before reading it."""
-        found = path.stat()
-        if found.st_atime_ns != LONG_AGO_NS or not self._records_reading:
-            return False
-        return found.st_size <= self.first_size(path) or not self.keeps_beginning(path)
+    def changes(self) -> list[Path]:
+        """Return the files, folders and links that were made or changed since the last `reset`."""
+        touched = list(self._touched(str(self.top)))
+        self.was_untouched = not touched
+        return sorted(found for path in touched for found in _tree(path))
+
+    def is_unread(self, path: Path) -> bool:
+        """Return whether no program has read a file of the copy. Ask before you read it."""
+        return path.lstat().st_atime_ns == LONG_AGO_NS and self._records_reading
 
     @cached_property
     def _records_reading(self) -> bool:
-        """Whether the file system keeps access times, which show the reading of any program."""
-        with tempfile.TemporaryFile(dir=self.top, buffering=0) as file:
+        """Whether the file system keeps access times."""
+        with tempfile.TemporaryFile(dir=self.own_folder, buffering=0) as file:
             file.write(b"x")
             os.utime(file.fileno(), ns=(LONG_AGO_NS, time.time_ns()))
             os.pread(file.fileno(), 1, 0)
@@ -127,105 +139,150 @@ class Checkout:
 
     def settle(self) -> None:
         """Let every run start with what importing the model has written."""
-        self._from_import |= {path: path.read_bytes() for path in self.changes()}
-        self._remember()
+        for path in self.changes():
+            mode = path.lstat().st_mode
+            if stat.S_ISLNK(mode):
+                self._add(path, Entry("", Kind.LINK, target=str(path.readlink())))
+            elif stat.S_ISDIR(mode):
+                self._add(path, Entry("", Kind.FOLDER, stat.S_IMODE(mode)))
+            elif stat.S_ISREG(mode):
+                self._add(path, Entry("", Kind.FILE, stat.S_IMODE(mode)))
+                self._from_import[path] = path.read_bytes()
+        self.reset()
 
     def reset(self) -> None:
-        """Undo what a run has done to the copy."""
-        for path in sorted(set(self._touched())):
-            if path.is_dir() and not path.is_symlink():
-                shutil.rmtree(path)
-            elif path not in self._from_import:  # the model may hold it open
-                path.unlink(missing_ok=True)
-            if path.name in self._entries[str(path.parent)]:
-                self._restore(path)
+        """Undo what a run has done to the copy.
 
-    def _restore(self, path: Path) -> None:
-        if str(path) in self._entries:
-            path.mkdir()
-            for name in self._entries[str(path)]:
-                self._restore(path / name)
-            self._mark_unchanged(str(path))
-        else:
-            self._place(path)
-            self._stamps[str(path)] = _stamp(str(path))
+        Raises:
+            FileWriteError: the temporary folder is full.
+        """
+        try:
+            for path in list(self._touched(str(self.top))):
+                path.parent.chmod(0o700)
+                is_held = path in self._from_import and not path.is_symlink() and path.is_file()
+                if path.is_dir() and not path.is_symlink() and path in self._entries:
+                    self._reset_folder(path)
+                elif not is_held:  # the model may hold it open
+                    remove(path)
+                if path.name in self._entries[path.parent]:
+                    self._place(path)
+                self._finish_folder(path.parent)
+        except OSError as error:
+            raise FileWriteError(place=self.top, reason=error.strerror) from error
+
+    def save_stamps(self) -> None:
+        """Let the model's process tell what a run has changed, for its checkpoints."""
+        if not self._are_stamps_saved:
+            (self.own_folder / "stamps.json").write_text(json.dumps(self._stamps))
+            self._are_stamps_saved = True
 
     def _fill(self) -> None:
-        version = self.version
-        for folder in (self.cwd, self.root, *(self.root / name for name in version.folders)):
-            folder.mkdir(parents=True, exist_ok=True)
-        for name in (*version.files, *version.others):
-            self._place(self.root / name)
-        for folder in {self.cwd, *self.cwd.parents, *self.root.parents}:
-            if folder.is_relative_to(self.top) and not folder.is_relative_to(self.root):
+        self.own_folder.mkdir()
+        for entry in self.version.entries(self.project):
+            self._add(self.mirrored(absolute(entry.name, self.project)), entry)
+        listed = {folder / name for folder, names in self._entries.items() for name in names}
+        for folder in {self.cwd, self.root, *self.cwd.parents, *self.root.parents} - listed:
+            if folder.is_relative_to(self.top):
+                self._add(folder, Entry("", Kind.FOLDER, 0o700))
                 for name in _neighbours(self.original(folder)):
-                    self._place(folder / name)
-        self._remember()
+                    self._entries[folder].setdefault(name, Entry("", Kind.TOOL))
+        for name, file in self.version.files.items():  # it may be named through a link
+            path = self.root / name
+            if path not in listed:
+                path = self.mirrored((self.project / name).resolve())
+            self._files[path] = file
+        self._place_entries(self.top)
+
+    def _add(self, path: Path, entry: Entry) -> None:
+        if path != self.top:
+            self._entries[path.parent][path.name] = entry
+
+    def _reset_folder(self, folder: Path) -> None:
+        """Empty a folder that is placed again, but for the files that the model may hold open."""
+        folder.chmod(0o700)
+        for path in list(folder.iterdir()):
+            if (
+                not any(held.is_relative_to(path) for held in self._from_import)
+                or path.is_symlink()
+            ):
+                remove(path)
+
+    def _place_entries(self, folder: Path) -> None:
+        self._stamps[str(folder)] = {}
+        for name in self._entries[folder]:
+            self._place(folder / name)
+        self._finish_folder(folder)
+
+    def _finish_folder(self, folder: Path) -> None:
+        entry = self._entries[folder.parent].get(folder.name)
+        folder.chmod(0o700 if entry is None else entry.mode | 0o500)
+        os.utime(folder, ns=(LONG_AGO_NS, LONG_AGO_NS))
+        self._note(str(folder), "", folder)
 
     def _place(self, path: Path) -> None:
-        """Create one entry. Small files are copies, so that a run can overwrite them in private."""
-        original, is_inside = self.original(path), path.is_relative_to(self.root)
-        file = self.version.files.get(str(path.relative_to(self.root))) if is_inside else None
+        """Create an entry with all that is below it. One that the project has lost is left out."""
+        entry, original = self._entries[path.parent][path.name], self.original(path)
+        if entry.kind == Kind.FOLDER:
+            path.mkdir(exist_ok=True)
+            self._place_entries(path)
+        elif entry.kind == Kind.FILE:
+            self._place_file(path, entry.mode)
+        elif entry.kind == Kind.LINK:
+            is_inside = Path(entry.target).is_relative_to(self.project)
+            path.symlink_to(f"{self.top}{entry.target}" if is_inside else entry.target)
+        elif os.path.lexists(original):
+            path.symlink_to(original)
+        self._note(str(path.parent), path.name, path)
+        self._are_stamps_saved = False
+
+    def _place_file(self, path: Path, mode: int) -> None:
+        file, original = self._files.get(path), self.original(path)
         if path in self._from_import:
             path.write_bytes(self._from_import[path])
-            os.utime(path, ns=(LONG_AGO_NS, LONG_AGO_NS))
+            modified_ns = LONG_AGO_NS
         elif file is not None and file.is_copied:
-            path.write_bytes(self._store.content(file.sha256))
-            path.chmod(0o755 if file.is_executable else 0o644)
-            os.utime(path, ns=(LONG_AGO_NS, file.modified_ns))
-        elif os.path.lexists(path) or not os.path.lexists(original):
-            return
-        elif (is_inside or path.parent == self.cwd) and self._may_copy(original):
-            shutil.copy2(original, path)
-            self._live_copies.add(original)
-            if file is not None and fingerprint(path) != file.meaning:
+            size = path.write_bytes(self._store.content(file.sha256))
+            self.first[path], modified_ns = Content(size, file.sha256), file.modified_ns
+        elif os.path.isfile(original) and os.access(original, os.R_OK):
+            self.sources[original] = stamp_of(original)
+            with reading(original) as source, path.open("wb") as target:
+                shutil.copyfileobj(source, target, 2**20)
+                modified_ns = original.stat().st_mtime_ns
+            is_steady = stamp_of(original) == self.sources[original]
+            sha256 = sha256_of(original if is_steady else path)
+            self.first[path] = Content(path.stat().st_size, sha256)
+            self.differing.discard(path)
+            if file is not None and fingerprint(original) != file.meaning:
                 self.differing.add(path)
-            os.utime(path, ns=(LONG_AGO_NS, path.stat().st_mtime_ns))
         else:
-            path.symlink_to(original)
+            self.first.pop(path, None)
+            return
+        path.chmod(mode)
+        os.utime(path, ns=(LONG_AGO_NS, min(modified_ns, time.time_ns() - CLOCK_TICK_NS)))
 
-    def _may_copy(self, original: Path) -> bool:
-        has_room = original in self._live_copies or len(self._live_copies) < MAX_LIVE_COPIES
-        is_readable = os.path.isfile(original) and os.access(original, os.R_OK)
-        is_hidden = original.name.startswith(".")  # may hold secrets
-        return (
-            has_room
-            and is_readable
-            and not is_hidden
-            and original.stat().st_size <= MAX_COPIED_BYTES
-        )
+    def _note(self, folder: str, name: str, path: Path) -> None:
+        if (stamp := stamp_of(path)) is None:
+            self._stamps[folder].pop(name, None)
+        else:
+            self._stamps[folder][name] = stamp
 
-    def _remember(self) -> None:
-        pending = [str(self.top)]
-        while pending:
-            folder = pending.pop()
-            entries = [entry for entry in os.scandir(folder) if entry.name not in CACHES]
-            self._entries[folder] = {entry.name for entry in entries}
-            self._mark_unchanged(folder)
-            for entry in entries:
-                if entry.is_dir(follow_symlinks=False):
-                    pending.append(entry.path)
-                elif not entry.is_symlink():
-                    self._stamps[entry.path] = _stamp(entry.path)
-
-    def _mark_unchanged(self, folder: str) -> None:
-        os.utime(folder, ns=(LONG_AGO_NS, LONG_AGO_NS))
-        self._stamps[folder] = _stamp(folder)
-
-    def _touched(self) -> Iterator[Path]:
+    def _touched(self, folder: str) -> Iterator[Path]:
         """Yield what is new, changed or gone. Only folders whose time has changed are listed."""
-        for path in [path for path, was in self._stamps.items() if _stamp(path) != was]:
-            if os.path.realpath(os.path.dirname(path)) != os.path.dirname(path):
-                continue  # a folder above it has become a link, and leads to the user's files
-            if path not in self._entries or os.path.islink(path) or not os.path.isdir(path):
-                yield Path(path)
+        known = self._stamps[folder]
+        is_changed = stamp_of(folder) != known[""]
+        n_found = 0
+        for name in {*os.listdir(folder), *known} - {BYTECODE} if is_changed else known:
+            was, path = known.get(name), f"{folder}/{name}"
+            if not name or (was and not is_changed and stat.S_ISLNK(was.mode)):
                 continue
-            entries = [entry for entry in os.scandir(path) if entry.name not in CACHES]
-            names = {entry.name for entry in entries} ^ self._entries[path]
-            names |= {e.name for e in entries if not e.is_symlink() and e.path not in self._stamps}
-            yield from (Path(path, name) for name in names)
-            if not names:
-                self._mark_unchanged(path)
+            now = stamp_of(path)
+            if was and now and stat.S_ISDIR(was.mode) and now.mode == was.mode:
+                yield from self._touched(path)
+            elif now != was:
+                n_found += 1
+                yield Path(path)
+        if is_changed and not n_found:  # an entry came and went
+            self._finish_folder(Path(folder))
 
 
 def outdated(version: Version, root: Path, skipped: Iterable[Path] = ()) -> list[str]:
@@ -237,45 +294,30 @@ def outdated(version: Version, root: Path, skipped: Iterable[Path] = ()) -> list
     ]
 
 
-def _stamp(path: str) -> Stamp | None:
+def stamp_of(path: str | Path) -> Stamp | None:
+    """Return the stamp of an entry, or None if there is none."""
     try:
         found = os.lstat(path)
     except (FileNotFoundError, NotADirectoryError):
         return None
-    return found.st_ino, found.st_size, found.st_mtime_ns
+    return Stamp(found.st_mode, found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns)
+
+
+def _tree(path: Path) -> Iterator[Path]:
+    """Yield a path and all below it, if it exists."""
+    if (stamp := stamp_of(path)) is not None and path.name != BYTECODE:
+        yield path
+        if stat.S_ISDIR(stamp.mode):
+            path.chmod(stamp.mode | 0o700)
+            for inner in path.iterdir():
+                yield from _tree(inner)
 
 
 def _neighbours(folder: Path) -> list[str]:
     try:
         with os.scandir(folder) as entries:
-            return [entry.name for entry in islice(entries, MAX_NEIGHBOURS)]
+            return [
+                entry.name for entry in islice(entries, MAX_NEIGHBOURS) if entry.name != BYTECODE
+            ]
     except (FileNotFoundError, PermissionError):  # another machine, or a folder such as /home
         return []
-
-
-def _new_folder() -> tuple[Path, int]:
-    """Return a new folder and the lock that shows it is in use. Remove those of dead processes."""
-    parent = private_folder().resolve() / "checkouts"
-    parent.mkdir(exist_ok=True)
-    for other in parent.iterdir():
-        with suppress(BlockingIOError, FileNotFoundError):  # in use, or just removed
-            if other.stat().st_ctime < time.time() - 60:  # a new one is not locked yet
-                _remove(other, _lock(other), os.getpid())
-    folder = Path(tempfile.mkdtemp(prefix="copy-", dir=parent))
-    return folder, _lock(folder)
-
-
-def _lock(folder: Path) -> int:
-    descriptor = os.open(folder, os.O_RDONLY)
-    try:
-        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-    except OSError:
-        os.close(descriptor)
-        raise
-    return descriptor
-
-
-def _remove(folder: Path, lock: int, owner: int) -> None:
-    if os.getpid() == owner:  # and not a fork of it
-        shutil.rmtree(folder, ignore_errors=True)  # the next process removes what stays
-    os.close(lock)

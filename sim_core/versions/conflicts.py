@@ -1,4 +1,4 @@
-"""Notice where a run's files conflict with those of other runs, or of the user."""
+"""Notice where a run's files conflict with those of other runs."""
 
 from __future__ import annotations
 
@@ -9,8 +9,7 @@ from pathlib import Path
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.user_folders import private_folder
 from quorumlab.sim_core.versions.checkout import Checkout
-from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
-from quorumlab.sim_core.versions.manifest import Opened, size_and_time
+from quorumlab.sim_core.versions.manifest import Opened
 
 
 def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[str]:
@@ -40,22 +39,6 @@ def collisions(checkout: Checkout, opened: Opened, began_ns: int) -> Iterator[st
                         "run again with executor=inline fresh=true"
                     )
                 last_end.touch()
-
-
-def replaces_unseen(checkout: Checkout, opened: Opened, path: Path) -> bool:
-    """Return whether a run's file takes the place of content that the model would have looked at.
-
-    Started by hand, it might have kept that content. What runs of this version left does not count.
-    """
-    if not opened.has_looked_for(path) and str(path) not in opened.appended:
-        return False
-    original, version = checkout.original(path), checkout.version
-    _mark(version.id, str(original), fingerprint(path)).touch()
-    if opened.read.get(str(path)) == size_and_time(original):
-        return False
-    content, frozen = fingerprint(original), version.files.get(checkout.covered.get(str(path), ""))
-    is_seen = content == MISSING or (frozen is not None and content == frozen.meaning)
-    return not is_seen and not _mark(version.id, str(original), content).exists()
 
 
 def _mark(*key: str) -> Path:

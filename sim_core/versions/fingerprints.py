@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import errno
 import glob
 import hashlib
 import importlib.util
 import os
+import subprocess
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import lru_cache
 from itertools import islice
 from pathlib import Path
+from typing import BinaryIO, cast
 
 from quorumlab.sim_core.hashing import content_hash, meaning
 from quorumlab.sim_core.user_folders import private_folder
@@ -28,6 +32,11 @@ SQLITE = frozenset({".db", ".sqlite", ".sqlite3", ".gpkg"})
 """While a program has such a file open, its latest changes may be in a log beside it."""
 NO_LOG = (MISSING, hashlib.sha256().hexdigest())
 CACHES = frozenset({"__pycache__", ".ipynb_checkpoints"})
+TEMPORARY = ".quorumlab-"
+"""Beginning of the name of an output that is being written."""
+TOOL_FOLDERS = frozenset(
+    {".git", ".hg", ".svn", ".dvc", ".pixi", ".tox", ".mypy_cache", "node_modules", "mlruns"}
+)
 
 
 def meaning_of(name: str, content: bytes) -> str:
@@ -70,16 +79,64 @@ def files_at(path: Path) -> Iterator[Path]:
             yield Path(match)
         for folder, inner, names in os.walk(match):
             inner[:] = [name for name in inner if not is_foreign(Path(folder, name))]
-            yield from filter(os.path.isfile, (Path(folder, name) for name in names))
+            paths = (Path(folder, name) for name in names if not name.startswith(TEMPORARY))
+            yield from filter(os.path.isfile, paths)
 
 
 def is_foreign(folder: Path) -> bool:
     """Return whether a folder belongs to a tool: an environment, a cache, git, a workspace."""
-    if folder.name.startswith(".") or folder.name in {*CACHES, "node_modules", "mlruns"}:
+    if folder.name.startswith(".") or folder.name in CACHES:
+        return True
+    return os.path.exists(folder / ".hydra") or is_of_a_tool(folder)
+
+
+def is_of_a_tool(folder: Path) -> bool:
+    """Return whether a folder is a repository, an environment, or a store of MLflow or quorumlab."""
+    if folder.name in TOOL_FOLDERS:
         return True
     workspace = Workspace(folder)
-    markers = (folder / name for name in ("pyvenv.cfg", "conda-meta", ".hydra"))
+    markers = (folder / name for name in ("pyvenv.cfg", "conda-meta"))
     return any(map(os.path.exists, (*markers, workspace.database, workspace.ledger_settings)))
+
+
+def sha256_of(path: Path) -> str:
+    """Return the hash of a file's bytes. That of a large file is computed once on a machine."""
+    size = path.stat().st_size
+    return _of_file(path) if size > MAX_COPIED_BYTES and path.suffix != ".py" else _sha256(path)
+
+
+@contextmanager
+def reading(path: Path) -> Iterator[BinaryIO]:
+    """Yield a user's file to read from its start. A database in use is read by another process.
+
+    Closing a file ends all locks that this process has on it. In a notebook with a connection to
+    that database, SQLite would then lose rows.
+
+    Raises:
+        OSError: it cannot be read.
+    """
+    database = os.path.realpath(path).removesuffix("-shm")
+    is_in_use = any(os.path.exists(database + ending) for ending in ("-wal", "-journal"))
+    if not (is_in_use and os.access(path, os.R_OK)):
+        with path.open("rb") as file:
+            yield file
+        return
+    command = ["/bin/sh", "-c", 'cat < "$0"', str(path)]
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as reader:  # noqa: S603
+        yield cast("BinaryIO", reader.stdout)
+    if reader.returncode != 0:  # the program that had it open has just removed it
+        raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), str(path))
+
+
+def sha256_of_part(path: Path, begin: int, size: int) -> str:
+    """Return the hash of some bytes of a file."""
+    digest = hashlib.sha256()
+    with path.open("rb") as file:
+        file.seek(begin)
+        while size > 0 and (chunk := file.read(min(size, 2**20))):
+            digest.update(chunk)
+            size -= len(chunk)
+    return digest.hexdigest()
 
 
 def _of_file(path: Path) -> str:
@@ -107,5 +164,9 @@ def _remembered(path: Path, size: int, stamp: tuple[int, ...]) -> str:
 def _read(path: Path) -> str:
     if path.suffix == ".py":
         return meaning_of(path.name, path.read_bytes())
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
+    return _sha256(path)
+
+
+def _sha256(path: Path) -> str:
+    with reading(path) as file:
+        return hashlib.file_digest(file, "sha256").hexdigest()  # type: ignore[arg-type]

@@ -21,10 +21,12 @@ from quorumlab.sim_core.versions.fingerprints import (
     fingerprint,
     is_foreign,
     meaning_of,
+    reading,
 )
 from quorumlab.sim_core.versions.git import commit_of, ignored_among
+from quorumlab.sim_core.versions.layout import LayoutBuilder
 from quorumlab.sim_core.versions.mentions import Mentions, absolute
-from quorumlab.sim_core.versions.version import File, Version
+from quorumlab.sim_core.versions.version import Entry, File, Version
 from quorumlab.sim_core.versions.written import History, is_redirected_output, own_files
 
 MAX_PROJECT_BYTES = 2**30
@@ -55,6 +57,7 @@ class Project:
     workspace: Path
     inputs: Sequence[str] = ()
     ignore: Sequence[str] = ()
+    is_command: bool = False
 
 
 @dataclass
@@ -72,7 +75,13 @@ def freeze(
         ConfigurationError: a pattern of `inputs` matches nothing.
     """
     root, ignore = project.root, GitIgnoreSpec.from_lines(project.ignore)
-    whole = _list(project, ignore, [name for name, known in histories.items() if not known.is_read])
+    made_links = {
+        root / name
+        for name, known in histories.items()
+        if (root / name).is_symlink() and known.is_output(root / name) and known.is_link
+    }
+    unread = [name for name, known in histories.items() if not known.is_read]
+    whole = _list(project, ignore, unread, made_links)
     listing, declared = whole or _Listing(), _declared(project)
     required = {path for path in declared | mentions.sources if path.is_relative_to(root)}
     named_inside, named = _named(project, mentions, listing.files)
@@ -83,7 +92,12 @@ def freeze(
     }
     own = own_files(project.workspace)
     usual = {path for path in listing.files - own if _is_usual_input(path, root)}
+    hidden = set(outputs)
+    if hidden:  # an output may have a second name, through a link
+        targets = {path: path.resolve() for path in usual | named_inside}
+        outputs |= {path: outputs[real] for path, real in targets.items() if real in hidden}
     optional = (usual | named_inside) - outputs.keys()
+    optional = {path for path in optional if made_links.isdisjoint(path.parents)}
     covered = required | {p for p in optional if not ignore.match_file(p.relative_to(root))}
     files, contents = _read(root, covered, declared)
     parents = {root / parent for name in files for parent in Path(name).parents}
@@ -104,15 +118,51 @@ def freeze(
         is_partial=whole is None,
         commit=commit,
         is_dirty=is_dirty,
+        layout=_layout(project, mentions, ignore, hidden, files),
     )
     return version, contents
+
+
+def _layout(
+    project: Project,
+    mentions: Mentions,
+    ignore: GitIgnoreSpec,
+    outputs: Collection[Path],
+    files: Mapping[str, File],
+) -> tuple[Entry, ...]:
+    """Return what a private copy holds: the project, and the working folder if that is another."""
+    root, start = project.root, project.start
+
+    def is_shared(folder: Path) -> bool:
+        return ignore.match_file(f"{os.path.relpath(folder, root)}/")
+
+    named = {absolute(name, start) for name in mentions.paths if not os.path.isabs(name)}
+    frozen = [root / name for name, file in files.items() if file.is_copied]
+    needed = [start, *frozen, *(path.resolve() for path in frozen)]
+    builder = LayoutBuilder(
+        root,
+        hidden=outputs,
+        needed=[path for path in needed if path.is_relative_to(root)],
+        named={*named, *(root / name for name in files)},
+        is_shared=is_shared,
+    )
+    for folder in (root, start):
+        if folder not in builder.entries:
+            builder.add_folder(folder)
+    if project.is_command:  # `find ../data` would take a link for the end of its search
+        for path in sorted(named - builder.entries.keys()):
+            if path.parent in start.parents and path.is_dir() and not root.is_relative_to(path):
+                builder.add_whole(path)
+    return tuple(sorted(builder.entries.values()))
 
 
 def _names(paths: Collection[Path], root: Path) -> tuple[str, ...]:
     return tuple(sorted(str(path.relative_to(root)) for path in paths))
 
 
-def _list(project: Project, ignore: GitIgnoreSpec, outputs: Sequence[str]) -> _Listing | None:
+def _list(
+    project: Project, ignore: GitIgnoreSpec, outputs: Sequence[str], skipped: Collection[Path]
+) -> _Listing | None:
     """Return the files and folders of a project, or None as soon as they are too many or too large."""
     listing, pending, n_entries, n_bytes = _Listing(), [project.root], 0, 0
     uncounted = {part for name in outputs for part in (Path(name), *Path(name).parents)}
@@ -120,7 +170,7 @@ def _list(project: Project, ignore: GitIgnoreSpec, outputs: Sequence[str]) -> _L
         folder = pending.pop()
         for path in folder.iterdir():
             name = path.relative_to(project.root)
-            if not os.access(path, os.R_OK):
+            if path in skipped or not os.access(path, os.R_OK):
                 continue
             if path.is_file() and not ignore.match_file(name):
                 listing.files.add(path)
@@ -197,7 +247,8 @@ def _read(
             MAX_COPIED_BYTES, MAX_COPIED_IN_ALL - n_bytes
         )
         if is_copied:
-            content = path.read_bytes()
+            with reading(path) as file:
+                content = file.read()
             sha256, meaning = hashlib.sha256(content).hexdigest(), meaning_of(path.name, content)
             contents[sha256] = content
             n_bytes += len(content)

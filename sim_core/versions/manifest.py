@@ -5,8 +5,9 @@ from __future__ import annotations
 import os
 import re
 import tempfile
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -14,8 +15,14 @@ from pathspec import GitIgnoreSpec
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.messages import listed
-from quorumlab.sim_core.versions.checkout import Checkout, outdated
-from quorumlab.sim_core.versions.fingerprints import MAX_FILES, MISSING, TOO_MANY, fingerprint
+from quorumlab.sim_core.versions.checkout import Checkout, outdated, stamp_of
+from quorumlab.sim_core.versions.fingerprints import (
+    MAX_FILES,
+    MISSING,
+    TOO_MANY,
+    files_at,
+    fingerprint,
+)
 from quorumlab.sim_core.versions.mentions import absolute, existing, is_system, words_in
 from quorumlab.sim_core.versions.store import SHIPPED
 from quorumlab.sim_core.versions.version import Version
@@ -47,6 +54,25 @@ class Opened:
         """The paths that it neither found nor made."""
         wanted = {*self.missed} - self.written.keys()
         return {Path(path) for path in wanted if not os.path.lexists(path)}
+
+    def with_targets(self, checkout: Checkout) -> Opened:
+        """Return the same, and also the paths in the copy to which the project's own links lead."""
+        if not checkout.has_links:
+            return self
+
+        def both(paths: Iterable[str]) -> Iterator[tuple[str, str]]:
+            for path in paths:
+                yield path, path
+                if (real := os.path.realpath(path)).startswith(f"{checkout.top}/"):
+                    yield real, path
+
+        return replace(
+            self,
+            read={name: self.read[path] for name, path in both(self.read)},
+            written={name: self.written[path] for name, path in both(self.written)},
+            appended={name: self.appended[path] for name, path in both(self.appended)},
+            missed=[name for name, _ in both(self.missed)],
+        )
 
     def has_looked_for(self, path: Path) -> bool:
         """Return whether it would have noticed a file at a path."""
@@ -115,9 +141,7 @@ class RunInputs:
         """
         checkout, version = self._checkout, self._checkout.version
         written = {*map(Path, opened.written), *changes}
-        misread = {path for path in checkout.differing if str(path) in opened.read}
-        names = outdated(version, checkout.root, written - misread)
-        if names := [name for name in outdated(version, checkout.project) if name in names]:
+        if names := self._outdated(opened, written):
             raise ModelFailed(no_copy_of(names))
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
         patterns: set[str] = set()
@@ -171,45 +195,50 @@ class RunInputs:
             ),
         ]
 
-    def record_files(
-        self,
-        opened: Opened,
-        changes: Iterable[Path],
-        record: WrittenFiles,
-        unread: Collection[Path] = (),
-    ) -> None:
-        """Record what the run read and wrote in the project, after its outputs were copied there.
-
-        `unread` has the files of the copy that were overwritten, and that no program has read.
-        """
-        checkout, files = self._checkout, self._checkout.version.files
+    def record_files(self, opened: Opened, record: WrittenFiles) -> None:
+        """Record what the run has read in the project, and what it has written there through a link."""
+        checkout, version = self._checkout, self._checkout.version
         self.record_covered(opened, record)
-        read = {
-            checkout.original(Path(text)) for text in opened.read if text not in checkout.covered
-        }
-        read |= {*map(checkout.original, opened.absent)}
-        modes = {checkout.original(Path(path)): mode for path, mode in opened.written.items()}
-        for path in read | modes.keys() | {*map(checkout.original, changes)}:
-            if not path.is_relative_to(self._root):
+        read = {*map(Path, opened.read.keys() - checkout.covered.keys()), *opened.absent}
+        shared = {path for path in map(Path, opened.written) if not checkout.is_private(path)}
+        for path in read | shared:
+            original = checkout.original(path)
+            if not original.is_relative_to(self._root):
                 continue
-            name = str(path.relative_to(self._root))
-            is_observed = path in modes and path.suffix not in READ_UNOBSERVED
-            was_maybe_read = not is_observed and checkout.mirrored(path) not in unread
+            name = str(original.relative_to(self._root))
+            is_covered = name in version.files
             if path in read:
                 record.add_input(name)
-            elif not (name in files and was_maybe_read) and (found := fingerprint(path)) != MISSING:
-                # What a run overwrites unread stays an output when the user runs the model by hand.
-                is_any = modes.get(path) == "a" or (name in files and path in modes)
-                content = ANY_CONTENT if is_any else found
-                was = files[name].meaning if name in files else checkout.version.outputs.get(name)
-                record.add_output(name, content, was)
+            elif original.is_file() and not (is_covered and path.suffix in READ_UNOBSERVED):
+                is_any = is_covered or opened.written[str(path)] == "a"
+                content = ANY_CONTENT if is_any else fingerprint(original)
+                record.add_output(name, content, version.meanings.get(name))
+
+    def _outdated(self, opened: Opened, written: set[Path]) -> list[str]:
+        """Return the files that the version has only hashed, and that the run found different."""
+        checkout, skipped = self._checkout, []
+        for text, name in () if checkout.has_all_copies else checkout.covered.items():
+            path = Path(text)
+            is_overwritten = path in written and (
+                text not in opened.read or path not in checkout.first
+            )
+            if is_overwritten or (path in checkout.first and path not in checkout.differing):
+                skipped.append(checkout.project / name)
+        return outdated(checkout.version, checkout.project, skipped)
+
+    def _is_stale(self, path: Path) -> bool:
+        """Return whether a file at a path or pattern has changed since the copy got it."""
+        sources = self._checkout.sources
+        files = islice(files_at(path), MAX_FILES if sources else 0)
+        return any(file in sources and stamp_of(file) != sources[file] for file in files)
 
     def _named_and_not_written(self, written: set[Path]) -> Iterator[tuple[str, str]]:
         for name, before in self._named.items():
             path = absolute(name, self._start)
             outputs = [p for p in written if p.is_relative_to(path) or p.match(str(path))]
             if not outputs:
-                yield name, before if fingerprint(path) == before else UNSTEADY
+                is_stale = not os.path.isabs(name) and self._is_stale(path)
+                yield name, before if fingerprint(path) == before and not is_stale else UNSTEADY
             elif path.is_dir():  # a folder for outputs, which may hold inputs too
                 for suffix in {*READ_UNOBSERVED} - {output.suffix for output in outputs}:
                     if (found := fingerprint(path / "**" / f"*{suffix}")) != MISSING:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
+from enum import StrEnum
 from functools import cached_property
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, NamedTuple
 
 from pydantic import AfterValidator, Field
 
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.schema import Added, Frozen, dump_for_key
+from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES
 
 
 def _inside(name: str) -> str:
@@ -34,6 +36,28 @@ class File(Frozen):
     is_executable: bool = False
     modified_ns: int = 0
     """Restored in copies, for build tools that compare times."""
+
+
+class Kind(StrEnum):
+    """What a private copy has in the place of an entry. The last three are links to the original."""
+
+    FILE = "file"
+    FOLDER = "folder"
+    LINK = "link"
+    TOOL = "tool"
+    """A folder such as `.git` or an environment, or something that cannot be copied."""
+    IGNORED = "ignored"
+    LARGE = "large"
+
+
+class Entry(NamedTuple):
+    """A file, folder or link as every run finds it."""
+
+    name: str
+    """Its path from the project."""
+    kind: Kind
+    mode: int = 0
+    target: str = ""
 
 
 class Version(Frozen):
@@ -66,13 +90,34 @@ class Version(Frozen):
     """Hashes of uncovered inputs that had changed since earlier runs of the same files."""
     code: str = ""
     """Hash of all that can affect results. Versions with the same one share their runs."""
+    layout: Added[tuple[Entry, ...] | None] = None
+    """What a private copy holds. Versions of 0.2.0 have none, see `entries`."""
 
     @cached_property
     def id(self) -> str:
         """Hash of the whole record. Unlike `code`, it changes with a comment."""
-        return content_hash(self.model_dump(mode="json"))
+        return content_hash(dump_for_key(self))
 
-    @property
+    def entries(self, root: Path) -> Iterable[Entry]:
+        """Return the layout. For a version without one, make it up from the project at `root`."""
+        if self.layout is not None:
+            return self.layout
+        found = [Entry(name, Kind.FOLDER, 0o755) for name in (".", *self.folders)]
+        for name in (*self.files, *self.others):
+            file, path = self.files.get(name), root / name
+            if file is not None and file.is_copied:
+                found.append(Entry(name, Kind.FILE, 0o755 if file.is_executable else 0o644))
+            elif path.is_file() and path.stat().st_size <= MAX_COPIED_BYTES:
+                found.append(Entry(name, Kind.FILE, path.stat().st_mode & 0o777))
+            else:
+                found.append(Entry(name, Kind.TOOL))
+        return found
+
+    def names_of(self, kind: Kind) -> list[str]:
+        """Return the entries of a kind in the layout."""
+        return [entry.name for entry in self.layout or () if entry.kind == kind]
+
+    @cached_property
     def meanings(self) -> dict[str, str]:
         """The meaning of each file, as if the model had overwritten none."""
         replaced = {name: was for name, was in self.outputs.items() if was is not None}

@@ -18,6 +18,8 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.versions.fingerprints import MISSING, files_at, fingerprint
 
 ANY_CONTENT = "any"
+LINK = "link to "
+"""With its target, this stands for the content of a link."""
 QUORUMLAB = ""
 """The writer of exports and reports. Its paths are relative to the workspace."""
 
@@ -32,10 +34,17 @@ class History:
     """The meaning of the user's file that they overwrote, if there was one."""
     is_read: bool = False
 
+    @property
+    def is_link(self) -> bool:
+        """Whether runs have made a link here."""
+        return any(content.startswith(LINK) for content in self.contents)
+
     def is_output(self, path: Path) -> bool:
         """Return whether no run has read the file, and nobody else has changed it."""
         if self.is_read or not self.contents:
             return False
+        if path.is_symlink() and f"{LINK}{path.readlink()}" in self.contents:
+            return True
         return ANY_CONTENT in self.contents or fingerprint(path) in {*self.contents, MISSING}
 
 

@@ -18,6 +18,8 @@ from quorumlab.sim_core.errors import ModelFailed, RayNodeDiffers, UserError
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.plan import run_key
+from quorumlab.sim_core.runs.run_files import PART_BYTES, FilePart
+from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.simulation import ModelSettings
 from quorumlab.tasks.execution.utilisation import WorkerId, here
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
@@ -122,17 +124,21 @@ def program(config: ModelSettings) -> str:
 
 
 def gathered(items: Iterable[Item], seconds: float) -> Iterator[list[Item]]:
-    """Group the items that arrive within `seconds` into lists.
+    """Group the items that arrive within `seconds` into lists, of a few MiB of files at most.
 
     >>> list(gathered("abc", seconds=60)), list(gathered("abc", seconds=0))
     ([['a', 'b', 'c']], [['a'], ['b'], ['c']])
     """
     some: list[Item] = []
-    until = time.monotonic() + seconds
+    until, n_bytes = time.monotonic() + seconds, 0
     for item in items:
         some.append(item)
-        if time.monotonic() >= until:
+        if isinstance(item, FilePart):
+            n_bytes += len(item.content)
+        elif isinstance(item, Segment):
+            n_bytes += sum(map(len, item.files.values()))
+        if n_bytes >= PART_BYTES or time.monotonic() >= until:
             yield some
-            some, until = [], time.monotonic() + seconds
+            some, until, n_bytes = [], time.monotonic() + seconds, 0
     if some:
         yield some

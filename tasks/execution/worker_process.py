@@ -46,7 +46,7 @@ def load_numba_without_scipy() -> None:
 
 def _can_wait(item: Item) -> bool:
     """Return whether an item is small, and no later step depends on its being safe."""
-    return isinstance(item, Segment) and item.checkpoint is None and not item.files
+    return isinstance(item, Segment) and item.checkpoint is None and not item.has_files
 
 
 if __name__ == "__main__":

@@ -51,7 +51,8 @@ def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
 
     start = project_folder().resolve()
     root, mentions = _explore(source.program, start)
-    project = Project(root, start, store.workspace, source.inputs, source.ignore)
+    is_command = parts_of(source.program) is None
+    project = Project(root, start, store.workspace, source.inputs, source.ignore, is_command)
     histories = WrittenFiles(store.workspace, name_of(source.program)).histories()
     draft, contents = freeze(project, mentions, histories)
     hold(draft, contents)

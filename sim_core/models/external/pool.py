@@ -103,7 +103,9 @@ class Host:
         python = self.python and (
             str(version.start / self.python) if "/" in self.python else self.python
         )
-        process = ModelProcess(python, self._program_in_copy(), checkout.cwd, variables)
+        process = ModelProcess(
+            python, self._program_in_copy(), checkout.cwd, variables, checkout.own_folder
+        )
         try:
             found = process.description["libraries"]
         except ModelFailed as error:

@@ -53,8 +53,9 @@ class ModelProcess:
         program: str,
         cwd: Path | None = None,
         variables: dict[str, str] | None = None,
+        own_folder: Path | None = None,
     ) -> None:
-        """Start the worker.
+        """Start the worker. Its temporary files go into `own_folder`.
 
         Raises:
             ModelFailed: the interpreter cannot be started.
@@ -64,7 +65,7 @@ class ModelProcess:
         fcntl.fcntl(self._output, fcntl.F_SETFL, os.O_APPEND)  # tempfile ignores the "a"
         environment = DEFAULTS | os.environ | {"PYTHONHASHSEED": "0"} | (variables or {})
         if python is not None and parts_of(program) is None:
-            environment["PATH"] = self._path_with(python)
+            environment["PATH"] = self._path_with(python, own_folder)
         try:
             self._process = subprocess.Popen(  # noqa: S603 - the user's own program
                 [python or sys.executable, "-u", str(WORKER), program],
@@ -81,9 +82,10 @@ class ModelProcess:
         self._answers = selectors.PollSelector()
         self._answers.register(self._process.stdout, selectors.EVENT_READ)
 
-    def _path_with(self, python: str) -> str:
+    def _path_with(self, python: str, parent: Path | None) -> str:
         """Return a search path on which `python` and `python3` are this interpreter."""
-        folder, found = Path(tempfile.mkdtemp()), Path(shutil.which(python) or python).absolute()
+        folder = Path(tempfile.mkdtemp(dir=parent))
+        found = Path(shutil.which(python) or python).absolute()
         weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
         for name in ("python", "python3"):  # a link would lose the virtual environment
             (folder / name).write_text(f'#!/bin/sh\nexec {shlex.quote(str(found))} "$@"\n')

@@ -20,7 +20,7 @@ TINY_SECONDS = 0.02
 
 
 class DryRun(ExternalRun):
-    """A run that leaves no files in the project, but takes the checkpoints of a real one."""
+    """A run that leaves no record in the workspace, but takes the checkpoints of a real one."""
 
     def __init__(
         self, settings: ExternalSettings, replicate: Replicate, options: ExecutionOptions

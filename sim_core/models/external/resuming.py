@@ -31,7 +31,9 @@ class Saved:
     inputs: dict[str, str] = field(default_factory=dict)
     """The run's manifest so far."""
     appended: dict[str, int] = field(default_factory=dict)
-    """How much of each file that the run appends to has reached the project."""
+    """How much of each file that the run appends to 0.2.0 had delivered at this checkpoint."""
+    beginnings: dict[str, tuple[int, str]] = field(default_factory=dict)
+    """The size and hash of what the run has found in each file that it appends to."""
     first_responses: list[Values] = field(default_factory=list)
     """For the check of the seed, if that is still to come."""
     verdict: Values = field(default_factory=dict)
@@ -61,7 +63,9 @@ def prove(
     host.is_proved = True
     try:
         with closing(Host(settings, version, host.store)) as fresh:
-            for response in fresh.process().ask(request, poll):
+            process = fresh.process()
+            fresh.checkout.save_stamps()
+            for response in process.ask(request, poll):
                 if "resumed" in response:
                     break
     except ModelFailed as error:

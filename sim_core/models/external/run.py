@@ -11,9 +11,10 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.models.external.ahead import note_time, take_answer
-from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, RunFolder, files_to_keep
+from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, Collected, RunFolder
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.repeat import Repeat
 from quorumlab.sim_core.models.external.request import model_seed, request_for
@@ -24,6 +25,7 @@ from quorumlab.sim_core.models.external.settings import (
     isolation_of,
 )
 from quorumlab.sim_core.models.external.steps import Steps, by_name, one_by_one
+from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.versions.manifest import Opened
 
@@ -34,8 +36,6 @@ PROOF_SHARE = 0.02
 """Share of a run's time so far that trying a default checkpoint in a fresh process may take."""
 KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
-CLOCK_TICK_NS = 20_000_000
-"""The time of a file can lag behind the clock by this much."""
 SPLICED = (
     "Some runs gave other numbers when they started over, so their early steps are of another "
     "attempt than their results."
@@ -53,7 +53,7 @@ class ExternalRun:
         *,
         is_dry: bool = False,
     ) -> None:
-        """Find or start the model's process. A dry run leaves no files and takes no checkpoints.
+        """Find or start the model's process. A dry run takes no checkpoints and records nothing.
 
         Raises:
             ModelFailed: the model cannot be loaded, or an input has changed since the checkpoint.
@@ -67,7 +67,7 @@ class ExternalRun:
         self._process = self._host.process()
         self._description = self._process.description
         self._call = self._host.call(settings)
-        self._folder = RunFolder(self._host, settings.parameters, self._saved, delivers=not is_dry)
+        self._folder = RunFolder(self._host, settings.parameters, self._saved, is_dry=is_dry)
         self._isolation = isolation_of(settings, self._description)
         self._warnings = list(self._call.warnings)
         self._saves = not is_dry and self._can_save()
@@ -106,7 +106,7 @@ class ExternalRun:
         }
         ahead_seconds = done.get("wall_seconds", 0.0)
         note_time(self._host, ahead_seconds or time.monotonic() - self._began)
-        details, files = self._finish(done)
+        details, collected = self._finish(done)
         return [
             Progress(
                 results={k: None if math.isnan(v) else v for k, v in self._results.items()},
@@ -118,7 +118,9 @@ class ExternalRun:
                 ahead_seconds=ahead_seconds,
                 rss_mb=done.get("rss_mb", 0.0),
                 details=details,
-                files=files,
+                files=collected.files,
+                large_files=collected.large_files,
+                outputs=collected.outputs,
                 step=horizon,
             )
         ]
@@ -151,6 +153,7 @@ class ExternalRun:
             else:
                 yield from responses
                 return
+        self._folder.beginnings.clear()
         responses = self._ask(self._request(self._isolation, saves=saves))
         for response in one_by_one(responses) if saved.step else responses:
             if "done" in response or response["step"] > saved.step:
@@ -178,23 +181,25 @@ class ExternalRun:
         return replace(
             saved,
             inputs=dict(self._folder.manifest),
-            appended=dict(self._folder.appended),
+            appended=self._saved.appended,
+            beginnings=dict(self._folder.beginnings),
             first_responses=self._repeat.expected[:KEPT_RESPONSES] if self._repeat else [],
         )
 
-    def _finish(self, done: Values) -> tuple[Values, dict[str, bytes]]:
+    def _finish(self, done: Values) -> tuple[Values, Collected]:
         """Return the details and files of the run, and repeat it if it is the one to be checked."""
-        written, of_inputs = self._folder.at_end(
-            Opened(**done["opened"]), may_write=self._answer is None
-        )
+        opened = Opened(**done["opened"])
+        collected = self._folder.at_end(opened, may_write=self._answer is None)
         details: Values = {"seed": self._seed}
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest
-        if self._folder.appended:
-            details["appended"] = sorted(self._folder.appended)
-        printed = b"" if self._answer else self._process.printed(MAX_PRINTED_BYTES)
-        files, too_large = files_to_keep(printed, done["tables"], written)
-        warnings = [*self._warnings, *done["warnings"], *of_inputs, *too_large]
+        outputs = collected.outputs.entries if collected.outputs else ()
+        if appended := [output.name for output in outputs if output.kind == "appended"]:
+            details["appended"] = appended
+        if not self._answer and (printed := self._process.printed(MAX_PRINTED_BYTES)):
+            collected.files[PRINTED] = printed
+        collected.add_tables(done["tables"])
+        warnings = [*self._warnings, *done["warnings"], *collected.warnings]
         if self._host.cannot_resume is not None:
             warnings.append(f"Interrupted runs start over: {self._host.cannot_resume}.")
         if (length := done.get("length", done.get("step"))) is not None:
@@ -207,11 +212,16 @@ class ExternalRun:
                 "For longer runs, raise simulation.steps."
             )
         if self._repeat is not None:
+            if twice := self._folder.appended_in_place(opened):
+                warnings.append(
+                    f"The check of the seed repeated one run, which appended to {listed(twice)} "
+                    "again. To avoid that, set check_seed=false."
+                )
             repeated = self._ask(self._request("process"))
             self._verdict = self._repeat.verdict(repeated, self._seed_advice())
         details |= self._verdict
         warnings += details.get("warnings", [])
-        return details | {"warnings": warnings} if warnings else details, files
+        return details | {"warnings": warnings} if warnings else details, collected
 
     def _seed_advice(self) -> str:
         if self._call.seed_parameter or self._description["kind"] == "program":
@@ -231,7 +241,6 @@ class ExternalRun:
         return request_for(self._settings, self._replicate, self._host, isolation) | {
             "checkpoint_every": every if saves else None,
             "saves": saves,
-            "began_ns": time.time_ns() - CLOCK_TICK_NS,
             "resume": None if saved is None else {"step": saved.step, "state": saved.state},
         }
 
@@ -239,6 +248,8 @@ class ExternalRun:
         """Send a request and yield the model's responses."""
         settings, call, isolation = self._settings, self._call, request["isolation"]
         self._process, self._host.is_clean = self._host.process(), False
+        if request["saves"] or request["resume"]:
+            self._host.checkout.save_stamps()
         try:
             yield from self._process.ask(
                 request, lambda: self._after_step(self._step), self._options.memory_mb

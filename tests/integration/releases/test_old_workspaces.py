@@ -155,7 +155,7 @@ def test_runs_of_a_model_without_a_seed_are_reused_and_resumed(unpack, monkeypat
     done = call("run", *WALK, *COMMON, "experiment.name=walk", "tracking=off", columns=400)
     assert "(4 reused)" in done.out, done
     assert "before quorumlab 0.3.0" not in done.out + done.err
-    assert " over" not in old.call("resume", "walk-halted")
+    assert "kept as" not in old.call("resume", "walk-halted")
     runs = old.expected["walk-halted"]
     assert stored(old, "walk-halted") == [(r["run_id"], 24, r["ledger_head"]) for r in runs]
     assert any(run["resumed_from_step"] for run in summary(old, "walk-halted")["runs"])

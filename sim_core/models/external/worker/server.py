@@ -19,18 +19,22 @@ from contextlib import suppress
 from typing import IO, TYPE_CHECKING, NoReturn, Union
 
 from . import opened
-from .libraries import import_from_copy
+from .ending import end_program, files_being_written, release_model
+from .libraries import copy, import_from_copy
 from .loading import ImportedTwice, parts_of
 from .protocol import WORKER, Values, format_error
 from .python_model import PythonModel
-from .text import flush_files
 
 if TYPE_CHECKING:
     from .commands import Command, Program
 
 Model = Union[PythonModel, "Command", "Program"]
-ANSWERED = 117
-"""Exit code of a run's process that has answered. A model may itself exit with 0."""
+ANSWERED, ALMOST_ANSWERED = 117, 118
+"""Exit codes of a run's process, see `answer_and_exit`. A model may itself exit with 0."""
+OWN_FILES = 2
+"""Standard output and error, which go to a file."""
+REMOVE = 'sleep 1; chmod -R u+rwx "$0"; rm -rf "$0"'
+"""Neither command follows the links in a folder."""
 ONCE = "--once"
 SEVERAL_SECONDS = 0.25
 RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
@@ -53,9 +57,10 @@ def main(target: str, mode: str = "") -> None:
         if "several" in request:
             send(responses, answer_several(model, request["several"], responses))
         elif not request or not isinstance(model, PythonModel) or request["isolation"] == "none":
-            send(responses, answer(model, request, responses))
+            answer_and_stay(model, request, responses)
         else:
             isolate(model, request, responses)
+    remove_copy()
 
 
 def model_of(target: str) -> Model:
@@ -80,7 +85,11 @@ def isolate(model: PythonModel, request: Values, responses: IO[bytes]) -> None:
                 pass
         become_fresh_interpreter(model, request, responses)
     status = os.waitpid(child, 0)[1]
-    if os.waitstatus_to_exitcode(status) != ANSWERED:
+    code = os.waitstatus_to_exitcode(status)
+    if code == ALMOST_ANSWERED:
+        responses.write(b"\n")
+        responses.flush()
+    elif code != ANSWERED:
         exit_like(status)
 
 
@@ -97,15 +106,30 @@ def become_fresh_interpreter(model: PythonModel, request: Values, responses: IO[
 
 
 def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoReturn:
-    """Answer, and do those parts of Python's slow shutdown that complete the run's files."""
+    """Answer, and end as the model's own program would.
+
+    Python's full shutdown is slow, so it happens only if a file is still open. The parent then
+    ends the line of the last response, when that file is complete.
+    """
+    before = files_being_written()
     last = answer(model, request, responses)
-    atexit._run_exitfuncs()  # noqa: SLF001
-    flush_files()
-    if "multiprocessing" in sys.modules:
-        for process in sys.modules["multiprocessing"].active_children():
-            process.terminate()
+    end_program()
+    if "opened" in last:
+        last["opened"] = opened.report()
+    if files_being_written() <= before:
+        send(responses, last)
+        os._exit(ANSWERED)
+    send(responses, last, end=b"")
+    gc.unfreeze()
+    sys.exit(ALMOST_ANSWERED)
+
+
+def answer_and_stay(model: Model, request: Values, responses: IO[bytes]) -> None:
+    """Answer in this process, which later runs use too."""
+    last = answer(model, request, responses)
+    if request and isinstance(model, PythonModel) and len(files_being_written()) > OWN_FILES:
+        release_model()
     send(responses, last)
-    os._exit(ANSWERED)
 
 
 def answer(model: Model, request: Values, responses: IO[bytes]) -> Values:
@@ -133,9 +157,9 @@ def answer_several(model: Model, requests: list[Values], responses: IO[bytes]) -
     return {"done": True, "answers": answers}
 
 
-def send(stream: IO[bytes], message: Values) -> None:
+def send(stream: IO[bytes], message: Values, end: bytes = b"\n") -> None:
     """Write one line of JSON. NaN and infinities are written as Python reads them."""
-    stream.write(json.dumps(message).encode() + b"\n")
+    stream.write(json.dumps(message).encode() + end)
     stream.flush()
 
 
@@ -166,7 +190,18 @@ def start_watcher() -> None:
     closed.register(0, select.POLLHUP)
     while not closed.poll():  # macOS also returns, with nothing, while a request is unread
         time.sleep(0.01)
+    remove_copy()
     os.killpg(0, signal.SIGKILL)
+
+
+def remove_copy() -> None:
+    """Have the private copy removed after this process group has ended, since the engine has died."""
+    if top := copy().get("top"):
+        import subprocess  # it imports `threading`, which slows every fork
+
+        quiet = subprocess.DEVNULL
+        command = ["/bin/sh", "-c", REMOVE, top]
+        subprocess.Popen(command, stdin=quiet, stdout=quiet, stderr=quiet, start_new_session=True)  # noqa: S603
 
 
 def exit_like(status: int) -> NoReturn:

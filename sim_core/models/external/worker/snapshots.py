@@ -12,6 +12,7 @@ import inspect
 import json
 import os
 import random
+import stat
 import time
 import zlib
 from collections.abc import Callable, Iterator
@@ -19,7 +20,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from . import global_state, opened, pickling
+from . import global_state, opened, pickling, written
 from .generators import generator_states, set_generator_states, state_of
 from .libraries import copy
 from .loading import own_modules
@@ -69,7 +70,7 @@ def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
         now = time.monotonic()
         if saves and due is None and (due := schedule.checkpoint_after(driver.length, now)):
             try:
-                take = partial(_snapshot, driver, module, request["began_ns"])
+                take = partial(_snapshot, driver, module)
                 can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
                 snapshot, evidence = _in_fork(take) if can_fork else take(), []
             except Exception as error:  # noqa: BLE001 - any object can refuse in its own way
@@ -116,7 +117,7 @@ def _in_fork(take: Callable[[], bytes]) -> bytes:
     return content
 
 
-def _snapshot(driver: Driver, module: str, began_ns: int) -> bytes:
+def _snapshot(driver: Driver, module: str) -> bytes:
     """Return the state of the run: the model, what its code remembers, and the files it has written."""
     own = set(own_modules(module))
     saved = driver.model.save() if _saves_itself(driver.model) else None
@@ -129,7 +130,7 @@ def _snapshot(driver: Driver, module: str, began_ns: int) -> bytes:
     else:
         state = {"driver": vars(driver), "variables": global_state.variables(own)}
     state["generators"], state["written"] = generator_states(), dict(opened.written)
-    state["files"] = _files_since(began_ns)
+    state["changes"] = written.saved_changes(MAX_BYTES)
     content = zlib.compress(pickling.dumps(state, own), 1)
     if len(content) > MAX_BYTES:
         raise ValueError(f"it has more than {MAX_BYTES >> 20} MiB")
@@ -148,10 +149,10 @@ def _resume(driver: Driver, checkpoint: str) -> None:
         raise Unusable("it holds paths, and the project has moved")
     # The model may hold paths into its copy of the project. All copies have names of one length.
     state = pickling.loads(content.replace(then["copy"].encode(), now["copy"].encode()))
-    for name, written in state["files"].items():
-        Path(name).parent.mkdir(parents=True, exist_ok=True)
-        with opened.unnoticed():
-            Path(name).write_bytes(written)
+    files = state.get("files", {})  # a checkpoint of 0.2.0 has only these
+    written.restore(
+        state.get("changes") or {n: (stat.S_IFREG | 0o644, c) for n, c in files.items()}
+    )
     opened.written.update(state["written"])
     vars(driver).update(state["driver"])
     if "saved" in state:
@@ -189,18 +190,3 @@ def _evidence(model: Any, metrics: Values) -> str:
     ]
     states += map(state_of, generator_states())
     return hashlib.sha256(repr((sorted(metrics.items()), sorted(states))).encode()).hexdigest()
-
-
-def _files_since(began_ns: int) -> dict[str, bytes]:
-    """Return the files that the run has written into its copy of the project."""
-    pending, sizes = [copy()["top"]], {}
-    while pending:
-        for entry in os.scandir(pending.pop()):
-            if entry.is_dir(follow_symlinks=False) and entry.name != "__pycache__":
-                pending.append(entry.path)
-            elif entry.is_file(follow_symlinks=False) and entry.stat().st_mtime_ns >= began_ns:
-                sizes[entry.path] = entry.stat().st_size
-    if sum(sizes.values()) > MAX_BYTES:
-        raise ValueError(f"it has written more than {MAX_BYTES >> 20} MiB of files")
-    with opened.unnoticed():
-        return {name: Path(name).read_bytes() for name in sizes}

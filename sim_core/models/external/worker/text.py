@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import csv
-import gc
 import io
 import json
 import os
@@ -14,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from . import opened
+from .ending import flush_files
 from .protocol import Unusable, Values
 from .report import MAX_NESTED, Report, is_label
 
@@ -126,14 +126,6 @@ def _spaced_pairs(line: str) -> Values:
     if len(line) > MAX_LINE or SPACED_PAIR.sub("", line):
         return {}
     return {name: float(value) for name, value in SPACED_PAIR.findall(line)}
-
-
-def flush_files() -> None:
-    """Complete the files that the model has left open, as the end of its process would."""
-    files = {io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom}
-    for file in [each for each in gc.get_objects() if type(each) in files]:
-        with suppress(ValueError, BrokenPipeError):  # closed
-            file.flush()
 
 
 class ResultFile:

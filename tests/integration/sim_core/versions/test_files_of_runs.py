@@ -9,10 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.user_folders import private_folder
 from quorumlab.sim_core.versions.mentions import find_mentions
-from tests.projects import command, first_run, results, run, write
+from tests.projects import command, results, run, write
 
 TWO, THREE = "experiment.replicates=2", "experiment.replicates=3"
 FUNCTION, SCRIPT, POOL = "m.py:f", "python m.py {seed}", "m.py:pool"
@@ -138,17 +137,8 @@ def test_earlier_output_that_the_model_would_add_to_is_kept():
     )
     assert "replaced/" not in str(command(FUNCTION, "-m", "parameters.x=1,2"))
     earlier = Path("all").read_text()
-    assert "replaced/" in warnings(FUNCTION, "parameters.x=3")
+    assert "replaced/" in command(FUNCTION, "parameters.x=3").out
     assert [path.read_text() for path in Path("workspace/replaced").glob("*/all")] == [earlier]
-
-
-def test_edit_to_a_file_that_a_run_rewrites_is_kept():
-    model("old = open('notes').read()", "return open('notes', 'w').write(old + '!')")
-    write({"notes": "first"})
-    spec = first_run(FUNCTION)
-    write({"notes": "edited"})
-    assert "replaced/" in next(simulate(spec)).details["warnings"][0]
-    assert next(Path("workspace/replaced").glob("*/notes")).read_text() == "edited"
 
 
 def test_shared_file_gets_a_warning_only_if_runs_overlap():

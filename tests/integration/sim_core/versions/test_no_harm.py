@@ -1,8 +1,21 @@
 """Models that are harmless by hand are harmless in quorumlab."""
 
+import gzip
+import os
+import shlex
+import sqlite3
+import subprocess
+import sys
+import zipfile
+from contextlib import closing
 from pathlib import Path
 
-from tests.projects import results, write
+import pytest
+
+from tests.inline import call
+from tests.own_models import SEEDS
+from tests.program import COMMAND
+from tests.projects import SETTINGS, command, results, run, write
 
 TWO = "experiment.replicates=2"
 
@@ -21,3 +34,209 @@ def test_data_behind_a_link_that_the_model_points_elsewhere_stays():
     assert results("sh job.sh {set}", "parameters.set=b", TWO) == ([2, 2], 0)
     assert contents("../sets") == before
     assert Path("data").readlink() == Path("../sets/a")
+
+
+def meanwhile(monkeypatch, code):
+    """Let a model's `os.system(os.environ["MEANWHILE"])` run some Python in the user's own folder."""
+    script = f"import os; os.chdir({str(Path.cwd())!r}); {code}"
+    monkeypatch.setenv("MEANWHILE", shlex.join([sys.executable, "-c", script]))
+
+
+def function(*lines):
+    code = "".join(f"    {line}\n" for line in lines)
+    write({"m.py": f"import os, pathlib, sqlite3\ndef f(seed=0, x=1):\n{code}"})
+    return "m.py:f"
+
+
+def query(path, statement):
+    with closing(sqlite3.connect(path)) as database, database:
+        return database.execute(statement).fetchall()
+
+
+@pytest.mark.parametrize("statement", ["select * from t", "insert into t values (2)"])
+def test_database_that_another_program_adds_to_keeps_its_rows(monkeypatch, statement):
+    query("inputs.db", "pragma journal_mode=wal")
+    query("inputs.db", "create table t as select 1 as x")
+    rows = "c.executemany('insert into t values (?)', [[n] for n in range(100)]); c.commit()"
+    meanwhile(monkeypatch, f"import sqlite3; c = sqlite3.connect('inputs.db'); {rows}; os._exit(0)")
+    model = function(
+        "f.db = sqlite3.connect('inputs.db', isolation_level=None)",
+        f"f.db.execute({statement!r}).fetchall()",
+        "return os.system(os.environ['MEANWHILE'])",
+    )
+    done = command(model)
+    assert query("inputs.db", "select count(*) from t") == [(101,)]
+    assert ("the database is open" in done.out) == statement.startswith("insert")
+
+
+def test_database_that_this_process_has_open_keeps_its_locks():
+    """Without them, the next program to close the database removes its log."""
+    count = "import sqlite3; c = sqlite3.connect('a.db'); print(c.execute('select count(*) from t').fetchone()[0]); c.close()"
+    with closing(sqlite3.connect("a.db", isolation_level=None)) as database:
+        database.executescript("pragma journal_mode=wal; create table t as select 1 as x")
+        results(function("return 1"))
+        for n_rows in (1, 2):
+            assert int(subprocess.check_output([sys.executable, "-c", count])) == n_rows
+            database.execute("insert into t values (2)")
+
+
+def test_database_with_changes_in_its_journal_stays_in_the_workspace_with_it():
+    insert = "c = sqlite3.connect('a.db'); c.executescript('pragma journal_mode=wal; create table t as select 7')"
+    write({"m.py": f"import os, sqlite3; {insert}; print('result: 1', flush=True); os._exit(0)"})
+    assert "was not closed" in command("python m.py {seed}").out
+    assert not list(Path().glob("a.db*"))
+    assert query(next(Path("workspace").rglob("a.db")), "select * from t") == [(7,)]
+
+
+@pytest.mark.parametrize("exists", [True, False])
+@pytest.mark.parametrize("action", ["touch()", "write_text('output')"])
+def test_edit_during_a_run_stays(monkeypatch, action, exists):
+    write({"kernel.c": "old source"} if exists else {})
+    meanwhile(monkeypatch, "open('kernel.c', 'w').write('an hour of work')")
+    model = function(
+        f"pathlib.Path('kernel.c').{action}", "return os.system(os.environ['MEANWHILE'])"
+    )
+    done = command(model)
+    assert Path("kernel.c").read_text() == "an hour of work"
+    assert ("changed while the run" in done.out) == (not exists or action != "touch()")
+
+
+def test_modes_and_write_protection_hold():
+    write({"raw.csv": "irreplaceable", "private.txt": "old"})
+    Path("raw.csv").chmod(0o444)
+    Path("private.txt").chmod(0o600)
+    model = function(
+        "pathlib.Path('private.txt').write_text('new')",
+        "x == 2 and pathlib.Path('raw.csv').write_text('output')",
+        "pathlib.Path('tmp').write_text('output'); os.replace('tmp', 'raw.csv')",
+        "return 1",
+    )
+    assert "write-protected: raw.csv" in command(model).out
+    assert (Path("private.txt").read_text(), Path("private.txt").stat().st_mode) == (
+        "new",
+        0o100600,
+    )
+    assert contents("workspace/replaced").popitem()[1] == b"old"
+    not_root = ["setpriv", "--bounding-set=-dac_override"] * (os.geteuid() == 0)
+    arguments = [*not_root, COMMAND, "run", "--model", model, "parameters.x=2", *SETTINGS]
+    failed = subprocess.run(arguments, capture_output=True, text=True)
+    assert "PermissionError" in failed.stderr
+    assert Path("raw.csv").read_text() == "irreplaceable"
+
+
+def test_large_file_is_a_file_also_beside_the_project():
+    for folder in ("data", "../data"):
+        write({f"{folder}/small": "1", f"{folder}/large": "0" * 11_000_000})
+        write({"m.sh": f'echo "result: $(find {folder} -type f | wc -l)"'})
+        assert results("sh m.sh {seed}") == ([2], 0)
+
+
+def test_large_project_is_listed_whole_and_the_dry_run_leaves_it_alone():
+    write({f"data/{name}/{n}.csv": "1" for name in "ab" for n in range(1_100)})
+    write({"results/1.txt": "last week", "data/scale.txt": "1"})
+    model = function(
+        "pathlib.Path(f'results/{x}.txt').write_text('trial')",
+        "return int(open('data/scale.txt').read()) * len(list(pathlib.Path('data').rglob('*.csv')))",
+    )
+    assert command(model, "--dry-run").code == 0
+    assert contents("results") == {"1.txt": b"last week"}
+    assert results(model) == ([2_200], 0)
+
+
+def test_commands_name_the_folders_that_runs_share_before_they_start(monkeypatch):
+    monkeypatch.setattr("quorumlab.sim_core.versions.layout.MAX_ENTRIES", 9)
+    write(
+        {f"big/{n}.md": "" for n in range(20)} | {"scratch/a": "", "../far/a": "", "../b.txt": ""}
+    )
+    Path("near").symlink_to("../far")
+    model = (
+        function("return len(open('../b.txt').read())"),
+        "ignore=[scratch/]",
+        "check_seed=true",
+    )
+    shared = "big, scratch, near, ../b.txt"
+    assert shared in command(*model, "--dry-run").out.partition("\n")[0]
+    before_runs = command(*model).out.partition("simulating")[0]
+    assert shared in before_runs
+    assert "only a link to big." in before_runs
+
+
+def test_check_of_the_seed_delivers_nothing_and_says_what_it_has_shared():
+    write({"../shared.log": ""})
+    model = function(
+        "[open(name, 'a').write('1') for name in ('own.log', '../shared.log')]", "return 1"
+    )
+    assert "shared.log again" in command(model, "check_seed=true").out
+    assert Path("own.log").read_text() == "1"
+
+
+LEFT_OPEN = """
+import ctypes, gzip, threading, time, zipfile
+libc = ctypes.CDLL(None)
+libc.fopen.restype = ctypes.c_void_p
+KEPT = []
+
+class Sim:
+    def __init__(self):
+        self.me = self
+        self.gz, self.zip = gzip.open("trace.gz", "wt"), zipfile.ZipFile("all.zip", "w")
+        KEPT.append(gzip.open("kept.gz", "wt"))
+        self.c = ctypes.c_void_p(libc.fopen(b"c.txt", b"w"))
+        threading.Timer(0.2, lambda: open("late.txt", "w").write("late")).start()
+    def step(self):
+        self.gz.write("x"); KEPT[0].write("x"); libc.fputs(b"x", self.c)
+        self.zip.writestr(str(len(self.zip.namelist())), "x")
+    def metrics(self):
+        return {"result": 1}
+"""
+
+
+@pytest.mark.parametrize("isolation", ["fork", "process", "none"])
+def test_files_that_the_model_leaves_open_are_complete(isolation):
+    write({"m.py": LEFT_OPEN})
+    results("m.py:Sim", "simulation.steps=5", f"isolation={isolation}")
+    assert gzip.decompress(Path("trace.gz").read_bytes()) == b"xxxxx"
+    with zipfile.ZipFile("all.zip") as archive:
+        assert len(archive.namelist()) == 5
+    if isolation != "none":  # whose program does not end
+        assert gzip.decompress(Path("kept.gz").read_bytes()) == b"xxxxx"
+        assert (Path("c.txt").read_text(), Path("late.txt").read_text()) == ("xxxxx", "late")
+
+
+def test_replay_changes_no_file_and_brings_back_a_missing_one():
+    model = function(
+        "[open(name, 'w').write('run') for name in ('a.txt', 'b.txt')]",
+        "return open('log.csv', 'a').write('1\\n')",
+    )
+    (record,) = run(model).findings.records
+    write({"a.txt": "corrected"})
+    Path("b.txt").unlink()
+    assert call("replay", record.run_id).code == 0
+    assert [Path(name).read_text() for name in ("a.txt", "b.txt", "log.csv")] == [
+        "corrected",
+        "run",
+        "1\n",
+    ]
+
+
+def test_large_outputs_are_kept_while_there_is_room_and_the_message_is_true(monkeypatch):
+    monkeypatch.setattr("quorumlab.sim_core.versions.delivery.MAX_LARGE_BYTES", 30 * 2**20)
+    model = function(
+        "return open(f'field-{seed}.bin', 'wb').write(b'%4d' % (seed % 999) * 5 * 2**20)"
+    )
+    done = command(model, TWO)
+    kept = [path.name for path in Path("workspace/run_files").rglob("*.bin")]
+    assert kept == [f"field-{SEEDS[0]}.bin"]
+    assert f"field-{SEEDS[1]}.bin: only your folder has" in done.out
+    for seed in SEEDS:
+        assert Path(f"field-{seed}.bin").read_bytes() == b"%4d" % (seed % 999) * 5 * 2**20
+
+
+def test_file_names_that_are_no_text_are_copied_and_delivered():
+    Path(".cache").mkdir()
+    Path(os.fsdecode(b".cache/caf\xe9")).write_text("7")
+    model = function(
+        "open(b'r\\xe9sum\\xe9', 'w').write('1')", "return os.path.getsize(b'.cache/caf\\xe9') * 7"
+    )
+    assert results(model) == ([7], 0)
+    assert Path(os.fsdecode(b"r\xe9sum\xe9")).read_text() == "1"

@@ -270,10 +270,8 @@ def test_many_outputs_do_not_make_a_project_huge(monkeypatch):
 def test_run_does_not_read_what_another_wrote_to_a_file_without_a_copy():
     code = "def f():\n n = int(open('n').read())\n open('n', 'w').write(str(n + 1))\n return n"
     write({"m.py": code, "n": "1", ".gitignore": "n"})
-    first, second = run("m.py:f", TWO).findings.records
-    assert first.metrics["result"] == 1
-    assert "has no copy" in second.error
-    assert results("m.py:f", TWO, "inputs=[n]") == ([2, 2], 0)
+    assert results("m.py:f", TWO) == ([1, 1], 0)
+    assert results("m.py:f", TWO) == ([2, 2], 0)
 
 
 def test_manifests_are_read_from_postgresql(postgres):

@@ -30,7 +30,7 @@ def test_reset_restores_the_copy_and_leaves_the_project_alone(tmp_path):
         (copy.cwd / "new").mkdir()
         for name in written:
             (copy.cwd / name).write_text("22")
-        assert set(copy.changes()) == {(copy.cwd / name).resolve() for name in written}
+        assert set(copy.changes()) == {(copy.cwd / name).resolve() for name in (*written, "new")}
         copy.reset()
         assert copy.changes() == []
         assert {(copy.cwd / n).read_text() for n in (*files, "plot.png", "../outside")} == {"1"}

@@ -47,8 +47,8 @@ class Watch:
         """Record an event. A file that is read has its size and time as a stamp."""
         if (kind, path) not in self._noted and os.access(self.journal, os.W_OK):
             self._noted.add((kind, path))
-            with open(self.journal, "a", encoding="ascii") as file:
-                file.write(f"{(kind, path, stamp)!a}\n")
+            with open(self.journal, "ab") as file:  # as text, it might import a codec first
+                file.write(f"{(kind, path, stamp)!a}\n".encode())
 
     def _stat(self, path: Any, **options: Any) -> os.stat_result:
         try:

@@ -1,0 +1,78 @@
+"""Collect the outputs of a run from its private copy."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Iterable, Iterator, Mapping
+from dataclasses import replace
+from pathlib import Path
+
+from quorumlab.sim_core.outputs import Output
+from quorumlab.sim_core.versions.checkout import Checkout, Content
+from quorumlab.sim_core.versions.fingerprints import sha256_of_part
+from quorumlab.sim_core.versions.manifest import READ_UNOBSERVED, Opened
+
+UNCHECKED = ""
+"""Stands for the hash of a beginning that a checkpoint of 0.2.0 knows only by its size."""
+
+
+def collect_outputs(
+    checkout: Checkout, changes: Iterable[Path], opened: Opened, beginnings: Mapping[str, Content]
+) -> Iterator[tuple[Output, Path]]:
+    """Yield each output with its path in the copy. The content of an appended file ends that file.
+
+    `beginnings` has what a resumed run found in the files that it appends to.
+    """
+    for path in changes:
+        name, mode = os.path.relpath(path, checkout.cwd), path.lstat().st_mode
+        if stat.S_ISREG(mode):
+            path.chmod(mode | stat.S_IRUSR)
+            found = Output(name, "file", stat.S_IMODE(mode))
+            yield _with_content(found, path, checkout, opened, beginnings.get(name)), path
+        elif checkout.was_placed(path):  # the user's own link or folder stays as it is
+            continue
+        elif stat.S_ISDIR(mode):
+            yield Output(name, "folder", stat.S_IMODE(mode)), path
+        elif stat.S_ISLNK(mode):
+            yield Output(name, "link", target=checkout.as_original(str(path.readlink()))), path
+
+
+def _with_content(
+    output: Output, path: Path, checkout: Checkout, opened: Opened, resumed: Content | None
+) -> Output:
+    """Return a file with its hash, and with what delivery must know about the run's use of it."""
+    is_unread, size = checkout.is_unread(path), path.stat().st_size
+    first, file = checkout.first.get(path), checkout.file_at(path)
+    beginning = resumed or first or Content(0, UNCHECKED)
+    keeps_beginning = size >= beginning.size and (
+        beginning.sha256 in (UNCHECKED, sha256_of_part(path, 0, beginning.size))
+    )
+    has_grown = keeps_beginning and 0 < beginning.size < size
+    how = opened.written.get(str(path))
+    is_observed = how is not None and path.suffix not in READ_UNOBSERVED
+    is_appended = keeps_beginning if how == "a" else False
+    if how is None and has_grown:  # by a program in another language
+        is_appended = _ends_a_line(path, beginning.size)
+    offset = beginning.size if is_appended else 0
+    is_read = str(path) in opened.read
+    may_be_read = file is not None and not is_observed and (has_grown or not is_unread)
+    output = replace(
+        output,
+        kind="appended" if is_appended else "file",
+        size=size - offset,
+        sha256=sha256_of_part(path, offset, size - offset),
+        before=None if first is None else first.sha256,
+        was_looked_for=opened.has_looked_for(path) or how == "a",
+        waits=checkout.original(path) in checkout.sources and (is_read or file is not None),
+    )
+    if is_read or may_be_read:
+        return replace(output, hiding="never")
+    # What a run overwrites unread stays an output when the user runs the model by hand.
+    is_always = how == "a" or (file is not None and how is not None)
+    return replace(output, hiding="always" if is_always else "unchanged")
+
+
+def _ends_a_line(path: Path, size: int) -> bool:
+    with path.open("rb") as file:
+        return os.pread(file.fileno(), 1, size - 1) == b"\n"

@@ -1,0 +1,371 @@
+"""Put the outputs of runs at their usual paths. Nothing else in quorumlab writes there."""
+
+from __future__ import annotations
+
+import errno
+import os
+import re
+import shutil
+import stat
+import time
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from functools import cache, partial
+from pathlib import Path
+
+from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.fault_points import fault_point
+from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.outputs import MAX_SMALL_BYTES, Output, Outputs
+from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
+from quorumlab.sim_core.versions.fingerprints import fingerprint, sha256_of, sha256_of_part
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.pending import DeliveryRecord
+from quorumlab.sim_core.versions.placing import (
+    ChangedMeanwhile,
+    append,
+    copy_from,
+    position_after,
+    replacing,
+    sha256_after,
+    write_to_disk,
+)
+from quorumlab.sim_core.versions.store import VersionStore
+from quorumlab.sim_core.versions.written import ANY_CONTENT, LINK, WrittenFiles
+
+MAX_LARGE_BYTES = 2**30
+"""Size of the large outputs of one command that the workspace keeps although they are delivered."""
+JOURNALS = ("-wal", "-journal", ".wal")
+"""What SQLite and DuckDB add to the name of a database for changes that are not yet in it."""
+INDEX = "-shm"
+EXTENDED = "extended "
+"""Marks the hash of a user's file to which quorumlab has only added."""
+RETRIED = (errno.ENOSPC, errno.EDQUOT, errno.EIO)
+
+CHANGED = "your file changed while the run was going"
+PROTECTED = "it is write-protected"
+NOT_A_FILE = "a link or something of another kind is in its way"
+IN_USE = "the database is open, or was not closed"
+NO_FOLDER = "the project's folder is gone"
+LOST = "it was removed from the workspace"
+
+
+class _Left(Exception):
+    """An output is not delivered, for the reason given."""
+
+
+@dataclass(frozen=True)
+class _Run:
+    """The outputs of one run, and where they are."""
+
+    name: str
+    outputs: Outputs
+    files: Path
+    """The folder with their content."""
+    only_missing: bool = False
+    appended: dict[str, tuple[int, int] | None] = field(default_factory=dict)
+    """What an interrupted delivery was appending: the file's size and the position in the output.
+    None if it has ended."""
+
+
+class Delivery:
+    """The deliveries of one command, and what the user must know about them."""
+
+    def __init__(self, workspace: Path) -> None:
+        self._workspace, self._store = workspace, VersionStore(workspace)
+        self._version = cache(self._store.version)
+        self._start = cache(lambda name: self._store.start_of(self._version(name)))
+        self._root = cache(lambda name: self._store.root_of(self._version(name)))
+        self._written = cache(partial(WrittenFiles, self._store.workspace))
+        self.record = DeliveryRecord(workspace)
+        self._began_ns, self._room = time.time_ns(), MAX_LARGE_BYTES
+        self._placed: dict[Path, str] = {}
+        self._left: dict[str, dict[str, None]] = defaultdict(dict)
+        self._replaced: dict[str, None] = {}
+        self._overwritten: dict[str, None] = {}
+        self._not_kept: dict[str, None] = {}
+
+    def deliver(self, run: str, *, is_last: bool = True) -> None:
+        """Deliver the pending outputs of a run whose result is in the ledger.
+
+        Without `is_last`, other runs are still to come, and outputs that they need stay pending.
+
+        Raises:
+            FileWriteError: the disk is full. The outputs stay pending.
+        """
+        with self.record.locked():
+            self._complete_interrupted()
+            outputs = self.record.pending(run)
+            if outputs and (is_last or not any(output.waits for output in outputs.entries)):
+                self._deliver(_Run(run, outputs, self._workspace / "run_files" / run))
+
+    def deliver_missing(self, run: str, outputs: Outputs, files: Path) -> None:
+        """Deliver those outputs of a repeated run that the user's folder lacks.
+
+        Raises:
+            FileWriteError: the disk is full.
+        """
+        with self.record.locked():
+            self._complete_interrupted()
+            if self.record.pending(run) is None:  # or its rows would be appended twice
+                self._deliver(_Run(run, outputs, files, only_missing=True))
+
+    def warnings(self) -> Iterator[str]:
+        """Yield a sentence for each thing that went otherwise than in a plain loop."""
+        kept = f"Each run's own files are in {self._workspace / 'run_files'}"
+        for reason, names in self._left.items():
+            yield f"Not delivered, because {reason}: {listed([*names])}. {kept * (reason != LOST)}"
+        if self._replaced:
+            yield (
+                f"Outputs replaced your {listed([*self._replaced])}. "
+                f"The old content is in {self._workspace / 'replaced'}/"
+            )
+        if shared := [name for name in self._overwritten if name not in self._not_kept]:
+            yield f"Several runs wrote {listed(shared)}, so your folder has only the last one's. {kept}"
+        if self._not_kept:
+            yield (
+                f"The workspace keeps only {MAX_LARGE_BYTES >> 30} GiB of a command's large outputs. "
+                f"{listed([*self._not_kept])}: only your folder has the later ones, and where runs "
+                "wrote the same name, all but the last are gone"
+            )
+
+    def _complete_interrupted(self) -> None:
+        """Finish the delivery of a process that was stopped, before any other changes its files."""
+        if not (steps := self.record.announced()):
+            return
+        for path in self.record.temporary_files():
+            path.unlink()
+        name = next((step[1] for step in steps if step[0] == "run"), None)
+        if name is not None and (outputs := self.record.pending(name)):
+            appended = {step[1]: tuple(step[2:]) or None for step in steps if step[0] == "append"}
+            self._deliver(
+                _Run(name, outputs, self._workspace / "run_files" / name, False, appended)
+            )
+        self.record.end()
+
+    def _deliver(self, run: _Run) -> None:
+        start, delivered = self._start(run.outputs.version), []
+        path, unclosed = start, _unclosed_databases(run.outputs, start)
+        try:
+            fault_point("deliver.begin")
+            self.record.announce("replay" if run.only_missing else "run", run.name)
+            for output in run.outputs.entries:
+                path = absolute(output.name, start)
+                fault_point("deliver.file")
+                try:
+                    if self._is_due(run, output, path, unclosed):
+                        self._place(run, output, path)
+                        fault_point("deliver.written")
+                    delivered.append(output)
+                except _Left as left:
+                    self._left[str(left)][output.name] = None
+                except ChangedMeanwhile:
+                    self._left[CHANGED][output.name] = None
+                except OSError as error:
+                    if error.errno in RETRIED:
+                        raise
+                    self._left[f"writing failed ({error.strerror})"][output.name] = None
+            fault_point("deliver.end")
+            if not run.only_missing:
+                self.record.finish(run.name, run.outputs)
+                self._limit_size(run, delivered)
+            self.record.end()
+        except OSError as error:
+            raise FileWriteError(place=path, reason=error.strerror or error) from error
+
+    def _is_due(self, run: _Run, output: Output, path: Path, unclosed: set[Path]) -> bool:
+        """Return whether an output has anything to write.
+
+        Raises:
+            _Left: it has, but that could do harm.
+        """
+        found, database = stamp_of(path), _database_of(output, run.outputs, path)
+        is_unchanged = output.kind == "file" and output.sha256 == output.before
+        if is_unchanged or (run.only_missing and found is not None):
+            return False
+        if (database or path) in unclosed:
+            raise _Left(IN_USE)
+        if database is not None:  # it holds nothing that the database lacks
+            return False
+        if not self._start(run.outputs.version).is_dir():
+            raise _Left(NO_FOLDER)
+        is_kind = {"folder": stat.S_ISDIR, "link": stat.S_ISLNK}.get(output.kind, stat.S_ISREG)
+        if os.path.realpath(path.parent) != str(path.parent) or (found and not is_kind(found.mode)):
+            raise _Left(NOT_A_FILE)
+        if output.kind == "folder":
+            return found is None
+        if (
+            found is not None
+            and output.kind != "appended"
+            and _content_at(path) == _content_of(output)
+        ):
+            self._remember(run, output, path)
+            return False
+        if _is_open_database(path):
+            raise _Left(IN_USE)
+        is_writable = found is None or (found.mode & 0o222 and os.access(path, os.W_OK))
+        if output.has_content and not is_writable:
+            raise _Left(PROTECTED)
+        if output.has_content and not (run.files / output.stored_name).is_file():
+            raise _Left(LOST)
+        return True
+
+    def _place(self, run: _Run, output: Output, path: Path) -> None:
+        found, source = stamp_of(path), run.files / output.stored_name
+        path.parent.mkdir(parents=True, exist_ok=True)
+        if output.kind == "folder":
+            path.mkdir(exist_ok=True)
+            path.chmod(output.mode | 0o700 | path.stat().st_mode & stat.S_ISGID)
+            return
+        if output.kind == "appended" and found is not None:
+            self._append(run, output, path)
+            return
+        if found is not None:
+            self._make_way(output, path, found)
+        if output.kind == "appended":
+            self.record.announce("append", str(path), 0, 0)
+        with replacing(path, found, self.record) as temporary:
+            if output.kind == "link":
+                temporary.symlink_to(output.target)
+            else:
+                copy_from(source, 0, temporary)
+                temporary.chmod(output.mode)
+            self._remember(run, output, path)
+        if output.kind == "appended":
+            self.record.announce("append", str(path))
+
+    def _make_way(self, output: Output, path: Path, found: Stamp) -> None:
+        """Keep what an output is about to replace, unless quorumlab has put it there.
+
+        Raises:
+            _Left: somebody has changed it since the run began.
+        """
+        content = _content_at(path)
+        if self._placed.get(path) == content:
+            self._overwritten[output.name] = None
+            return
+        is_ours = self.record.has_placed(path, content)
+        if is_ours and (
+            not output.was_looked_for or output.before is not None or output.kind == "link"
+        ):
+            return  # otherwise the model would have seen it by hand, and might have added to it
+        if output.kind == "link":
+            raise _Left(NOT_A_FILE)
+        is_as_found = (
+            content == output.before if output.before else found.changed_ns < self._began_ns
+        )
+        if not is_ours and not is_as_found:
+            raise _Left(CHANGED)
+        kept = self._workspace / "replaced" / content[:12] / path.name
+        kept.parent.mkdir(parents=True, exist_ok=True)
+        with replacing(kept, stamp_of(kept), self.record) as temporary:
+            shutil.copy2(path, temporary)
+            write_to_disk(temporary)
+        self._replaced[output.name] = None
+
+    def _append(self, run: _Run, output: Output, path: Path) -> None:
+        source = run.files / output.stored_name
+        if str(path) not in run.appended:
+            begin = self._first_new_byte(run, output, path)
+        elif (interrupted := run.appended[str(path)]) is not None:
+            begin = position_after(source, interrupted[1], path, interrupted[0])
+        else:
+            return
+        self._remember(run, output, path)
+        if begin < output.size:
+            if output.hiding == "never":
+                self.record.note_placed(path, EXTENDED + sha256_after(source, begin, path))
+            append(source, begin, path, self.record)
+        self.record.announce("append", str(path))
+
+    def _first_new_byte(self, run: _Run, output: Output, path: Path) -> int:
+        """Return where an addition begins, after a repeated header and the run's earlier steps."""
+        source = run.files / output.stored_name
+        header = _repeated_header(source, path) if output.before is None else 0
+        for earlier in self.record.appended_before(run.name, output.name):
+            if earlier.size > output.size:
+                return output.size
+            for begin in {0, header}:
+                if sha256_of_part(source, begin, earlier.size) == earlier.sha256:
+                    return begin + earlier.size
+        return header
+
+    def _remember(self, run: _Run, output: Output, path: Path) -> None:
+        """Record an output before it appears, so that it never counts as a new input of the model."""
+        if output.kind != "appended":
+            self._placed[path] = _content_of(output)
+            self.record.note_placed(path, _content_of(output))
+        version, root = self._version(run.outputs.version), self._root(run.outputs.version)
+        if output.hiding == "never" or not path.is_relative_to(root):
+            return
+        name, content = str(path.relative_to(root)), _content_of(output)
+        if output.hiding == "always":
+            content = ANY_CONTENT
+        elif path.suffix == ".py" and output.has_content:
+            content = fingerprint(run.files / output.stored_name)
+        self._written(run.outputs.writer).add_output(name, content, version.meanings.get(name))
+
+    def _limit_size(self, run: _Run, delivered: list[Output]) -> None:
+        """Remove delivered outputs from the workspace once this command has kept many large ones."""
+        n_bytes = 0
+        for output in sorted(delivered, key=lambda each: each.size):
+            n_bytes += output.size
+            if n_bytes > MAX_SMALL_BYTES and output.sha256 != output.before:
+                self._room -= output.size
+                if self._room < 0:
+                    (run.files / output.stored_name).unlink(missing_ok=True)
+                    self._not_kept[output.name] = None
+
+
+def is_delivered(workspace: Path, path: Path) -> bool:
+    """Return whether a file is as the last delivery to it has left it."""
+    record = DeliveryRecord(workspace)
+    if not (path.is_symlink() or path.is_file()):
+        return False
+    content = _content_at(path)
+    return record.has_placed(path, content) or record.has_placed(path, EXTENDED + content)
+
+
+def _content_of(output: Output) -> str:
+    return LINK + output.target if output.kind == "link" else output.sha256
+
+
+def _content_at(path: Path) -> str:
+    return LINK + str(path.readlink()) if path.is_symlink() else sha256_of(path)
+
+
+def _repeated_header(source: Path, path: Path) -> int:
+    """Return the length of a table's first line if it names the columns, and the file has it.
+
+    Each run finds no such file, and so writes the names again.
+    """
+    if path.suffix not in (".csv", ".tsv"):
+        return 0
+    with source.open("rb") as added, path.open("rb") as file:
+        first = added.readline()
+        is_header = first == file.readline() and not re.search(rb"(^|[,;\t])[ \"]*-?\d", first)
+        return len(first) if is_header and added.readline() not in (b"", first) else 0
+
+
+def _database_of(output: Output, outputs: Outputs, path: Path) -> Path | None:
+    """Return the database to which an output belongs, if it is its journal or its index."""
+    for ending in (*JOURNALS, INDEX):
+        if output.has_content and output.name.endswith(ending) and path.name != ending:
+            database, name = Path(str(path).removesuffix(ending)), output.name.removesuffix(ending)
+            if database.is_file() or any(e.name == name and e.has_content for e in outputs.entries):
+                return database
+    return None
+
+
+def _unclosed_databases(outputs: Outputs, start: Path) -> set[Path]:
+    """Return the databases that a run has left with changes in a journal."""
+    journals = (each for each in outputs.entries if each.size and each.name.endswith(JOURNALS))
+    found = (_database_of(each, outputs, absolute(each.name, start)) for each in journals)
+    return {database for database in found if database is not None}
+
+
+def _is_open_database(path: Path) -> bool:
+    """Return whether the user's file has a journal. An empty write-ahead log shows a reader."""
+    stamps = {ending: stamp_of(f"{path}{ending}") for ending in JOURNALS}
+    return any(stamp and (stamp.size or "wal" in ending) for ending, stamp in stamps.items())

@@ -1,0 +1,108 @@
+"""Decide what the private copy of a project holds: all of it, as far as that fits."""
+
+from __future__ import annotations
+
+import os
+import stat
+from collections.abc import Callable, Collection, Iterable
+from pathlib import Path
+
+from quorumlab.sim_core.user_folders import private_folder
+from quorumlab.sim_core.versions.fingerprints import TEMPORARY, is_of_a_tool
+from quorumlab.sim_core.versions.mentions import is_system
+from quorumlab.sim_core.versions.version import Entry, Kind
+
+MAX_ENTRIES = 20_000
+MAX_BYTES = 2**29
+"""Limits of a copy. Each worker has its own, and looks at every entry after each run."""
+BYTECODE = "__pycache__"
+
+
+class LayoutBuilder:
+    """Lists files and folders without following links, until the copy is full."""
+
+    def __init__(
+        self,
+        root: Path,
+        *,
+        hidden: Collection[Path],
+        needed: Collection[Path],
+        named: Collection[Path],
+        is_shared: Callable[[Path], bool],
+    ) -> None:
+        """`hidden` is left out, `needed` is always copied, and `named` is copied first."""
+        self.entries: dict[Path, Entry] = {}
+        self._root, self._hidden, self._is_shared = root, hidden, is_shared
+        self._needed = {part for path in needed for part in (path, *path.parents)}
+        self._named = {part for path in named for part in (path, *path.parents)}
+        self._n_entries, self._n_bytes, self._is_full = 0, 0, False
+        self._own_folder = private_folder().resolve()
+
+    def add_folder(self, folder: Path) -> None:
+        """Add a folder, and of its entries each one that fits as a whole."""
+        self.entries[folder] = self._entry(folder, Kind.FOLDER, folder.stat().st_mode)
+        for path in sorted(self._children(folder), key=self._rank):
+            is_dispensable = self._is_full and path.name.startswith(".") and path.is_dir()
+            if (path in self._named or not is_dispensable) and self.add_whole(path):
+                continue
+            if path in self._needed and path.is_dir():
+                self.add_folder(path)
+            elif path in self._needed:
+                self.entries[path] = self._entry(path, Kind.FILE, path.stat().st_mode)
+            else:
+                self.entries[path] = self._entry(path, Kind.TOOL if is_dispensable else Kind.LARGE)
+                self._is_full = True
+
+    def add_whole(self, top: Path) -> bool:
+        """Add a path with all that is below it, if that fits. Return whether it does."""
+        found: dict[Path, Entry] = {}
+        pending, n_entries, n_bytes = [top], self._n_entries, self._n_bytes
+        while pending:
+            path = pending.pop()
+            try:
+                status = path.lstat()
+                kind = self._kind(path, status.st_mode)
+                found[path] = self._entry(path, kind, status.st_mode)
+                pending += self._children(path) if kind == Kind.FOLDER else []
+            except FileNotFoundError:  # another program has just removed it
+                continue
+            if kind in (Kind.FILE, Kind.FOLDER):
+                n_entries, n_bytes = n_entries + 1, n_bytes + status.st_size * (kind == Kind.FILE)
+                if n_entries + len(pending) > MAX_ENTRIES or n_bytes > MAX_BYTES:
+                    return False
+        self.entries |= found
+        self._n_entries, self._n_bytes = n_entries, n_bytes
+        return True
+
+    def _kind(self, path: Path, mode: int) -> Kind:
+        if stat.S_ISLNK(mode):
+            return Kind.LINK
+        if stat.S_ISREG(mode) and os.access(path, os.R_OK):
+            return Kind.FILE
+        if not stat.S_ISDIR(mode) or not os.access(path, os.R_OK | os.X_OK):
+            return Kind.TOOL
+        if path in self._needed:
+            return Kind.FOLDER
+        is_of_the_system = len(path.parts) == 2 and is_system(path)
+        if is_of_a_tool(path) or is_of_the_system or path == self._own_folder:
+            return Kind.TOOL
+        return Kind.IGNORED if self._is_shared(path) else Kind.FOLDER
+
+    def _entry(self, path: Path, kind: Kind, mode: int = 0) -> Entry:
+        target = str(path.readlink()) if kind == Kind.LINK else ""
+        return Entry(os.path.relpath(path, self._root), kind, stat.S_IMODE(mode), target)
+
+    def _children(self, folder: Path) -> Iterable[Path]:
+        return [
+            path
+            for path in folder.iterdir()
+            if path.name != BYTECODE
+            and not path.name.startswith(TEMPORARY)
+            and path not in self._hidden
+        ]
+
+    def _rank(self, path: Path) -> tuple[bool, bool, float, str]:
+        """Return a key that puts named paths first, then small files, and hidden folders last."""
+        size = os.path.getsize(path) if os.path.isfile(path) else MAX_BYTES / 100
+        is_hidden = path.name.startswith(".") and os.path.isdir(path)
+        return path not in self._named, is_hidden, size, path.name

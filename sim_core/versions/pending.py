@@ -1,0 +1,135 @@
+"""The workspace's record of deliveries, by which each happens once although processes die.
+
+A run's outputs are pending from before the ledger has its result until they are delivered.
+"""
+
+from __future__ import annotations
+
+import fcntl
+import json
+import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.outputs import Output, Outputs
+from quorumlab.sim_core.workspace import write_whole
+
+
+class DeliveryRecord:
+    """Runs are named as their folders in `run_files`. Hold the lock to change anything."""
+
+    def __init__(self, workspace: Path) -> None:
+        self._workspace = workspace.resolve()
+        self._folder = self._workspace / "deliveries"
+        self._placed: set[bytes] = set()
+        self._n_bytes_read = 0
+
+    @contextmanager
+    def locked(self) -> Iterator[None]:
+        """Keep other threads and processes from delivering during the block.
+
+        Raises:
+            FileWriteError: the workspace cannot be written.
+        """
+        try:
+            self._folder.mkdir(exist_ok=True)
+            file = (self._folder / "lock").open("a+")
+        except OSError as error:
+            raise FileWriteError(place=self._folder, reason=error.strerror) from error
+        with file:
+            fcntl.flock(file, fcntl.LOCK_EX)
+            yield
+
+    def add(self, run: str, outputs: Outputs) -> None:
+        """Make a run's outputs pending."""
+        write_whole(self._folder / "pending" / run, json.dumps(asdict(outputs)))
+
+    def pending_runs(self) -> set[str]:
+        """Return the runs with pending outputs. Some may have no result."""
+        return {path.name for path in self._folder.glob("pending/[!.]*")}
+
+    def pending(self, run: str) -> Outputs | None:
+        """Return a run's outputs if they are pending."""
+        return _read(self._folder / "pending" / run)
+
+    def finish(self, run: str, outputs: Outputs) -> None:
+        """Mark a run as delivered. What it has appended is remembered for its longer versions."""
+        path = self._folder / "pending" / run
+        if any(output.kind == "appended" for output in outputs.entries):
+            key, _, horizon = run.partition("-")
+            (self._folder / "appended" / key).mkdir(parents=True, exist_ok=True)
+            path.rename(self._folder / "appended" / key / horizon)
+        else:
+            path.unlink()
+
+    def appended_before(self, run: str, name: str) -> list[Output]:
+        """Return what the run has appended to a file with other horizons, the longest first."""
+        delivered = map(_read, self._folder.glob(f"appended/{run.partition('-')[0]}/*"))
+        found = [each for outputs in delivered if outputs for each in outputs.entries]
+        same = [each for each in found if (each.name, each.kind) == (name, "appended")]
+        return sorted(same, key=lambda each: -each.size)
+
+    def forget(self, starts: set[str]) -> None:
+        """Delete what is known about runs, given the beginnings of their names."""
+        pending = [p for p in self._folder.glob("pending/*") if p.name.partition("-")[0] in starts]
+        appended = [p for p in self._folder.glob("appended/*/*") if p.parent.name in starts]
+        for path in (*pending, *appended):
+            path.unlink(missing_ok=True)
+
+    def announce(self, *step: Any) -> None:
+        """Write down the next step of the current delivery, before it is taken."""
+        _append(self._folder / "current", json.dumps(step))
+
+    def announced(self) -> list[list[Any]]:
+        """Return the steps of a delivery that has not ended."""
+        path, steps = self._folder / "current", []
+        for line in path.read_bytes().splitlines() if path.exists() else ():
+            with suppress(ValueError):  # cut off by a kill, so that step was not taken
+                steps.append(json.loads(line))
+        return steps
+
+    def temporary_files(self) -> list[Path]:
+        """Return the files that such a delivery has left in the user's folders."""
+        paths = (Path(step[1]) for step in self.announced() if step[0] == "temporary")
+        return [path for path in paths if os.path.lexists(path)]
+
+    def end(self) -> None:
+        """End the current delivery."""
+        (self._folder / "current").unlink(missing_ok=True)
+
+    def note_placed(self, path: Path, content: str) -> None:
+        """Record that quorumlab puts some content at a path."""
+        _append(self._folder / "placed", self._key(path, content))
+
+    def has_placed(self, path: Path, content: str) -> bool:
+        """Return whether quorumlab has ever put this content at a path."""
+        with suppress(FileNotFoundError), (self._folder / "placed").open("rb") as file:
+            file.seek(self._n_bytes_read)
+            self._placed.update(file.read().split())
+            self._n_bytes_read = file.tell()
+        return self._key(path, content).encode() in self._placed
+
+    def _key(self, path: Path, content: str) -> str:
+        return content_hash([os.path.relpath(path, self._workspace), content])[:32]
+
+
+def _read(path: Path) -> Outputs | None:
+    try:
+        values = json.loads(path.read_bytes())
+        return Outputs(**values | {"entries": tuple(Output(**e) for e in values["entries"])})
+    except FileNotFoundError:
+        return None
+    except (ValueError, TypeError, KeyError) as error:
+        raise WorkspaceError(
+            f"{path} is damaged. Delete it: the files of that run are in run_files"
+        ) from error
+
+
+def _append(path: Path, line: str) -> None:
+    with path.open("a", encoding="ascii") as file:
+        file.write(f"\n{line}")

@@ -1,0 +1,121 @@
+"""Write to the user's files so that each is whole at any moment. Only `delivery` decides to."""
+
+from __future__ import annotations
+
+import fcntl
+import hashlib
+import os
+import shutil
+import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from quorumlab.sim_core.fault_points import fault_point
+from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
+from quorumlab.sim_core.versions.fingerprints import TEMPORARY, sha256_of_part
+from quorumlab.sim_core.versions.pending import DeliveryRecord
+
+MAX_WRITTEN_AT_ONCE = 2**20
+COPIED_PER_BYTE = 16
+"""A larger addition goes into a copy of the file, unless that file is this many times as large."""
+
+
+class ChangedMeanwhile(Exception):
+    """Somebody has changed a file while its successor was being written."""
+
+
+@contextmanager
+def replacing(path: Path, expected: Stamp | None, record: DeliveryRecord) -> Iterator[Path]:
+    """Yield a temporary path, which takes the place of `path` after the block.
+
+    It gets the mode, group and attributes of a file that it replaces.
+
+    Raises:
+        ChangedMeanwhile: the path no longer has the expected stamp.
+    """
+    temporary = path.with_name(f"{TEMPORARY}{uuid.uuid4().hex}")
+    record.announce("temporary", str(temporary))
+    try:
+        yield temporary
+        if expected is not None and not temporary.is_symlink():
+            _take_over(path, temporary)
+        fault_point("deliver.write")
+        if stamp_of(path) != expected:
+            raise ChangedMeanwhile
+        temporary.replace(path)
+    finally:
+        temporary.unlink(missing_ok=True)
+
+
+def _take_over(path: Path, temporary: Path) -> None:
+    """Give a new file what the old one has apart from its content."""
+    write_to_disk(temporary)
+    with suppress(FileNotFoundError):  # the caller notices that
+        old = path.stat()
+        for owner in (-1, old.st_uid):
+            with suppress(PermissionError):  # only root gives files away
+                os.chown(temporary, owner, old.st_gid)
+        shutil.copystat(path, temporary)
+        os.utime(temporary)
+
+
+def write_to_disk(path: Path) -> None:
+    """Make sure that a file's content outlasts a power cut."""
+    with path.open("rb") as file:
+        os.fsync(file.fileno())
+
+
+def copy_from(source: Path, begin: int, target: Path) -> None:
+    """Append a file's content from a position on to another file, which only its owner can read."""
+    target.touch(0o600)
+    with source.open("rb") as content, target.open("ab") as file:
+        content.seek(begin)
+        shutil.copyfileobj(content, file, MAX_WRITTEN_AT_ONCE)
+
+
+def append(source: Path, begin: int, path: Path, record: DeliveryRecord) -> None:
+    """Add a file's content from a position on to the user's file, or leave that as it is.
+
+    Small parts are added in place, so that other programs can go on writing to the file.
+
+    Raises:
+        ChangedMeanwhile: somebody has changed it while a large part was being added.
+    """
+    with open(os.open(path, os.O_WRONLY | os.O_APPEND | os.O_NOFOLLOW), "ab", 0) as file:
+        fcntl.flock(file, fcntl.LOCK_EX)
+        size, n_added = os.fstat(file.fileno()).st_size, source.stat().st_size - begin
+        record.announce("append", str(path), size, begin)
+        if n_added > max(MAX_WRITTEN_AT_ONCE, size / COPIED_PER_BYTE):
+            with replacing(path, stamp_of(path), record) as temporary:
+                copy_from(path, 0, temporary)
+                copy_from(source, begin, temporary)
+            return
+        fault_point("deliver.write")
+        try:
+            with source.open("rb") as content:
+                content.seek(begin)
+                rest = memoryview(content.read())
+            while rest:
+                rest = rest[file.write(rest) :]
+        except BaseException:
+            file.truncate(size)
+            raise
+
+
+def sha256_after(source: Path, begin: int, path: Path) -> str:
+    """Return the hash that a file will have after `append`."""
+    with path.open("rb") as file, source.open("rb") as added:
+        digest = hashlib.file_digest(file, "sha256")
+        added.seek(begin)
+        return hashlib.file_digest(added, lambda: digest).hexdigest()
+
+
+def position_after(source: Path, begin: int, path: Path, size: int) -> int:
+    """Return from where a file is still to be added, after an interrupted `append` at a size."""
+    n_added = min(path.stat().st_size - size, source.stat().st_size - begin)
+    if n_added > 0 and sha256_of_part(path, size, n_added) == sha256_of_part(
+        source, begin, n_added
+    ):
+        return begin + n_added
+    return begin

@@ -1,0 +1,43 @@
+"""Tell the user where runs work on the user's own files, and not on a private copy."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable
+
+from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.versions.layout import MAX_BYTES, MAX_ENTRIES
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.version import Kind, Version
+
+
+def shared_paths(version: Version, named: Iterable[str] = ()) -> list[str]:
+    """Return the project's entries that are shared, and the outside paths that the model names."""
+    layout = {absolute(entry.name, version.root): entry for entry in version.layout or ()}
+    paths = [path for path, entry in layout.items() if entry.kind in (Kind.IGNORED, Kind.LARGE)]
+    links = (path for path, entry in layout.items() if entry.kind == Kind.LINK)
+    paths += [path for path in links if not path.resolve().is_relative_to(version.root)]
+    names = [os.path.relpath(path, version.start) for path in paths]
+    for name in sorted({*version.named, *named}):
+        path = absolute(name, version.start)
+        if os.path.isabs(name) or layout.keys().isdisjoint((path, *path.parents)):
+            names.append(name)
+    return names
+
+
+def shared_in_words(version: Version, who: str) -> str:
+    """Return what to know before runs start whose files are not meant to stay."""
+    names = shared_paths(version)
+    places = f"{listed(names)}, or to any other path" if names else "a path"
+    return f"{who} works in a copy of your folder. What the model writes to {places} outside that copy is written for real"
+
+
+def too_large_in_words(version: Version) -> str | None:
+    """Return which entries do not fit into a private copy, if any."""
+    if not (names := version.names_of(Kind.LARGE)):
+        return None
+    return (
+        f"each worker's copy of your folder holds {MAX_ENTRIES:,} files or {MAX_BYTES >> 20} MiB, so "
+        f"it has only a link to {listed(names)}. Runs write there directly, and a search that does "
+        "not follow links finds nothing there"
+    )

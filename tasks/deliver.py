@@ -1,0 +1,51 @@
+"""Bring the files of runs into the workspace, and their outputs from there to the user's folder."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+
+from quorumlab.sim_core.ledger.store import Claim, Ledger
+from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.simulate import Segment
+from quorumlab.sim_core.versions.delivery import Delivery
+from quorumlab.sim_core.versions.pending import DeliveryRecord
+
+
+def keep_files(ledger: Ledger, claim: Claim, segment: Segment) -> None:
+    """Store the files of a run's last segment, before the ledger gets its result.
+
+    Raises:
+        FileWriteError: the workspace cannot be written.
+    """
+    files, record = RunFiles(ledger.workspace), DeliveryRecord(ledger.workspace)
+    if segment.outputs is None:
+        files.keep(segment, claim.epoch)
+        return
+    with record.locked():
+        if ledger.is_running(claim):  # or another command has the run, and may have delivered it
+            record.add(files.keep(segment, claim.epoch).name, segment.outputs)
+
+
+@contextmanager
+def delivering(ledger: Ledger, warn: Callable[[str], None]) -> Iterator[Delivery]:
+    """Yield the delivery of a command, and show its warnings however the block ends."""
+    delivery = Delivery(ledger.workspace)
+    try:
+        yield delivery
+    finally:
+        for text in delivery.warnings():
+            warn(text)
+
+
+def deliver_pending(ledger: Ledger, name: str, delivery: Delivery) -> None:
+    """Deliver what is pending of an experiment's finished runs, by point and replicate.
+
+    Raises:
+        FileWriteError: the disk is full.
+    """
+    if pending := delivery.record.pending_runs():
+        files = RunFiles(ledger.workspace)
+        for row in ledger.runs_of(name):
+            if row.has_result and (run := files.of(row.run_key, row.horizon).name) in pending:
+                delivery.deliver(run)

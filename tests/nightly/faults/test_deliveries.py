@@ -1,0 +1,121 @@
+"""Real kills, Ctrl-C, full disks and rival commands while outputs are delivered."""
+
+import signal
+import subprocess
+from itertools import count
+
+import pytest
+
+from tests.deliveries import BEFORE, expect_delivered_once, expect_whole
+from tests.mesa_examples import environment_with_mesa
+from tests.program import COMMAND, Program
+from tests.projects import SETTINGS
+from tests.ray_cluster import PRIVATE_MOUNTS, ray_cluster
+
+RUN = ("run", "--model", "m.py:f", *SETTINGS, "experiment.replicates=2", "experiment.name=e")
+LARGE = 20 * 2**20
+
+
+def project_in(folder, environment=None):
+    folder.mkdir()
+    for name, text in BEFORE.items():
+        (folder / name).write_text(text)
+    return Program(folder, environment or {})
+
+
+def finish(program, *arguments, size=9):
+    done = program.run(*arguments)
+    assert done.returncode == 0, done.stderr
+    expect_delivered_once(program.folder, size)
+
+
+@pytest.mark.parametrize("point", ["begin", "file", "write", "written", "end"])
+def test_kill_at_every_point_of_a_delivery(tmp_path, point):
+    for call in count(1):
+        program = project_in(tmp_path / str(call))
+        program.environment["QUORUMLAB_FAULT"] = f"deliver.{point}:{call}:kill"
+        if program.run(*RUN).returncode != -signal.SIGKILL:
+            break
+        expect_whole(program.folder)
+        del program.environment["QUORUMLAB_FAULT"]
+        finish(program, *RUN)
+    assert call > 2
+
+
+def test_two_commands_at_once_deliver_once(tmp_path):
+    for attempt in range(5):
+        program = project_in(tmp_path / str(attempt))
+        rivals = [program.start(*RUN) for _ in range(2)]
+        if 0 not in [rival.wait() for rival in rivals]:
+            program.run("resume", "e")
+        expect_delivered_once(program.folder)
+
+
+def test_disk_that_is_really_full(tmp_path):
+    """The project is on a small disk of its own, which has room once the command has failed."""
+    if subprocess.run([*PRIVATE_MOUNTS, "true"]).returncode:
+        pytest.skip("a small disk needs user namespaces")
+    project_in(tmp_path / "before")
+    script = """
+        mkdir disk; mount -t tmpfs -o size=$1 none disk; cp before/* disk; cd disk; shift
+        "$@" && exit 9
+        cp -r . ../stopped; mount -o remount,size=99m .
+        "$@" && cp -r . ../finished && mv ../workspace ../finished
+    """
+    for disk, size in (("300k", 50_000), ("3m", 400_000)):
+        folder = tmp_path / disk
+        folder.mkdir()
+        (folder / "before").symlink_to(tmp_path / "before")
+        command = [COMMAND, *RUN, f"parameters.size={size}", "workspace=../workspace"]
+        subprocess.run(
+            [*PRIVATE_MOUNTS, "sh", "-c", script, "sh", disk, *command], cwd=folder, check=True
+        )
+        assert not list((folder / "stopped").rglob(".quorumlab-*"))
+        expect_whole(folder / "stopped", size)
+        expect_delivered_once(folder / "finished", size)
+
+
+@pytest.mark.timeout(900)
+def test_large_outputs_of_a_node_without_the_project_arrive_once(tmp_path):
+    (here := tmp_path / "here").mkdir()
+    command = (*RUN, "executor=ray_cluster", f"parameters.size={LARGE}")
+    with ray_cluster() as cluster:
+        cluster.add_node(here)
+        for fault in (
+            "commit.rows:1:kill",
+            "deliver.write:3:kill",
+            "deliver.write:4:full",
+            "deliver.end:1:interrupt",
+        ):
+            variables = cluster.environment | {"RAY_ADDRESS": cluster.address}
+            program = project_in(
+                here / fault.replace(":", "-"), variables | {"QUORUMLAB_FAULT": fault}
+            )
+            assert program.run(*command).returncode != 0
+            expect_whole(program.folder, LARGE)
+            del program.environment["QUORUMLAB_FAULT"]
+            finish(program, *command, size=LARGE)
+            assert [p.stat().st_size for p in program.workspace.rglob("*.bin")] == [LARGE] * 2
+
+
+def test_hdf5_file_that_the_model_leaves_open_is_readable(tmp_path):
+    python = environment_with_mesa(tmp_path / "venv", "h5py")
+    program = project_in(tmp_path / "project")
+    (program.folder / "m.py").write_text("""
+import h5py
+class Sim:
+    def __init__(self):
+        self.me, self.t = self, 0
+        self.x = h5py.File("trace.h5", "w").create_dataset("x", (5,), "i8")
+    def step(self):
+        self.t += 1
+        self.x[self.t - 1] = self.t
+    def metrics(self):
+        return {"t": self.t}
+""")
+    done = program.run(
+        "run", "--model", "m.py:Sim", "--python", str(python), *SETTINGS, "simulation.steps=5"
+    )
+    assert done.returncode == 0, done.stderr
+    read = [python, "-c", "import h5py; print(h5py.File('trace.h5')['x'][:])"]
+    assert subprocess.check_output(read, cwd=program.folder, text=True) == "[1 2 3 4 5]\n"
