@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from pathlib import PurePath
 from typing import TYPE_CHECKING
 
@@ -12,16 +13,15 @@ from quorumlab.sim_core.ledger.keep_old import FORMER_NAME
 from quorumlab.sim_core.ledger.row_checks import FIRST_MODEL
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.workspace_identity import MARK
 from quorumlab.tasks.mlflow_additions import NAME, NOTE
 from quorumlab.tasks.mlflow_client import search_runs
 from quorumlab.tasks.mlflow_content import Content
+from quorumlab.tasks.mlflow_owner import BEGAN, EXPERIMENT, KIND, Owner
 
 if TYPE_CHECKING:
     from mlflow import MlflowClient
 
-EXPERIMENT, KIND = "quorumlab.experiment", "quorumlab.kind"
-BEGAN = "mlflow.quorumlab.began"
-"""Tells apart the experiments that have had one name."""
 SUPERSEDED = "superseded"
 """The kind of a run that is out of date, and stays for what a user added to it."""
 UNTITLED = "experiment"
@@ -31,12 +31,18 @@ VIEW = "mlflow.sharedViewState."
 LINK = "Points with their means: "
 
 
-def group_of(client: MlflowClient, experiment: Experiment) -> str:
-    """Return the name of an experiment's group: where it is already, else its study or model."""
+def group_of(client: MlflowClient, experiment: Experiment, owner: Owner | None = None) -> str:
+    """Return the name of an experiment's group: where it is already, else its study or model.
+
+    With an `owner`, runs that others have published under the same name do not count.
+    """
     title, *others = _groups(experiment)
     for other in others:
         found = client.get_experiment_by_name(other)
-        if found and search_runs(client, found.experiment_id, EXPERIMENT, experiment.name):
+        runs = (
+            search_runs(client, found.experiment_id, EXPERIMENT, experiment.name) if found else []
+        )
+        if runs and (owner is None or owner.select(runs)):
             return other
     return title
 
@@ -65,15 +71,23 @@ def model_name(program: str) -> str:
     return re.sub(r"[^\w-]+", "-", name).strip("-")[:64] or UNTITLED
 
 
-def follow_renames(client: MlflowClient, ledger: Ledger, name: str) -> None:
-    """Give the runs of experiments that were kept under a dated name that name in MLflow too."""
+def follow_renames(
+    client: MlflowClient, ledger: Ledger, name: str, owner: Owner | None = None
+) -> None:
+    """Give the runs of experiments that were kept under a dated name that name in MLflow too.
+
+    `owner` is that of any experiment of the workspace. Without it, MLflow is taken to be shared.
+    """
     everyone = sorted(ledger.experiments(), key=lambda each: each.created_at)
     for kept in everyone:
         former, began = kept.environment.get(FORMER_NAME), repr(kept.created_at)
         if former is None or name not in (former, kept.name):
             continue
+        keeper = replace(owner, experiment=kept) if owner else Owner(ledger, kept, ledger.workspace)
         for group in filter(None, map(client.get_experiment_by_name, _groups(kept))):
-            for run in search_runs(client, group.experiment_id, EXPERIMENT, former):
+            runs = keeper.select(search_runs(client, group.experiment_id, EXPERIMENT, former))
+            keeper.claim(client, runs)
+            for run in runs:
                 if run.data.tags.get(BEGAN, began) == began:  # runs of 0.1 belong to the oldest
                     if run.info.run_name == former and run.data.tags.get(KIND) == "experiment":
                         client.set_tag(run.info.run_id, NAME, kept.name)
@@ -81,12 +95,18 @@ def follow_renames(client: MlflowClient, ledger: Ledger, name: str) -> None:
 
 
 def save_view(
-    client: MlflowClient, group: str, name: str, points: Sequence[Content], shown: Sequence[str]
+    client: MlflowClient,
+    group: str,
+    name: str,
+    points: Sequence[Content],
+    shown: Sequence[str],
+    owner: Owner | None = None,
 ) -> None:
     """Save a view of MLflow's list of runs, which shows no metrics by default, and link to it.
 
     Its columns are the main metrics and the parameters that differ and that all points have.
     The link is in the description of the group, unless a user has written in it.
+    With an `owner`, it lists only the runs of that owner, and replaces no view of another.
     """
     params = set.intersection(*(set(point.params) for point in points))
     differing = [key for key in sorted(params) if len({p.params[key] for p in points}) > 1]
@@ -94,20 +114,48 @@ def save_view(
     state = {
         "selectedColumns": columns,
         "columnOrder": columns,
-        "searchFilter": f"tags.`{EXPERIMENT}` = '{name}'",
+        "searchFilter": runs_filter(name, owner.mark if owner else None),
         "orderByAsc": True,
     }
-    view = {"name": name, "createdAt": points[0].start_ms, "state": json.dumps(state)}
-    client.set_experiment_tag(group, f"{VIEW}{name}", json.dumps(view))
+    title = _view_name(client, group, owner) if owner else name
+    view = {"name": title, "createdAt": points[0].start_ms, "state": json.dumps(state)}
+    client.set_experiment_tag(group, f"{VIEW}{title}", json.dumps(view))
     note = client.get_experiment(group).tags.get(NOTE)
     if not note or note == _link(group, note.removeprefix(f"{LINK}[").partition("]")[0]):
-        client.set_experiment_tag(group, NOTE, _link(group, name))
+        client.set_experiment_tag(group, NOTE, _link(group, title))
 
 
-def delete_view(client: MlflowClient, group: str, name: str) -> None:
-    """Delete an experiment's view, and the link to it."""
+def runs_filter(name: str, mark: str | None) -> str:
+    """Return MLflow's filter for the runs of an experiment that have a mark, or for all of its name.
+
+    >>> runs_filter("a", "0f")
+    "tags.`quorumlab.experiment` = 'a' AND tags.`quorumlab.workspace` = '0f'"
+    """
+    named = f"tags.`{EXPERIMENT}` = '{name}'"
+    return f"{named} AND tags.`{MARK}` = '{mark}'" if mark else named
+
+
+def saved_view(tags: Mapping[str, str], name: str, mark: str) -> str | None:
+    """Return the name of the view that lists the runs with a mark, given the tags of their group."""
+    wanted = runs_filter(name, mark)
+    titles = (f"{name}-{mark}", name)
+    return next((title for title in titles if wanted in tags.get(f"{VIEW}{title}", "")), None)
+
+
+def _view_name(client: MlflowClient, group: str, owner: Owner) -> str:
+    """Return the experiment's name, with its mark if a view of that name may be another's."""
+    name, tags = owner.experiment.name, client.get_experiment(group).tags
+    if saved := saved_view(tags, name, owner.mark):
+        return saved
+    runs = search_runs(client, group, EXPERIMENT, name) if f"{VIEW}{name}" in tags else []
+    return name if len(owner.select(runs)) == len(runs) else f"{name}-{owner.mark}"
+
+
+def delete_view(client: MlflowClient, group: str, name: str, owner: Owner | None = None) -> None:
+    """Delete an experiment's view, and the link to it. With an `owner`, those of others stay."""
+    title = _view_name(client, group, owner) if owner else name
     for key, value in client.get_experiment(group).tags.items():
-        if key == f"{VIEW}{name}" or value == _link(group, name):
+        if key == f"{VIEW}{title}" or value == _link(group, title):
             client.delete_experiment_tag(group, key)
 
 

@@ -22,6 +22,7 @@ from quorumlab.sim_core.errors import MlflowUndeleted
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.workspace_identity import MARK
 from quorumlab.tasks.mlflow_additions import (
     NAME,
     NOTE,
@@ -36,15 +37,13 @@ from quorumlab.tasks.mlflow_content import MAX_POINTS, Content, contents_of, met
 from quorumlab.tasks.mlflow_creation import LACKS_FILES, NewRun, add_texts, create_run, files_in
 from quorumlab.tasks.mlflow_database import DATABASE, FILES
 from quorumlab.tasks.mlflow_groups import (
-    BEGAN,
-    EXPERIMENT,
-    KIND,
     SUPERSEDED,
     delete_view,
     follow_renames,
     group_of,
     save_view,
 )
+from quorumlab.tasks.mlflow_owner import BEGAN, EXPERIMENT, FIRST_RELEASE, KIND, Owner, owner_of
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.side_process import PUBLISHING, Submit
@@ -56,8 +55,6 @@ if TYPE_CHECKING:  # importing them takes seconds
 
 CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
 REPLACED_BY = "quorumlab.replaced_by"
-FIRST_RELEASE = "quorumlab.state"
-"""Only the runs of the first release have this tag. They are laid out differently, and stay."""
 PROGRESS_EVERY = 100
 MAX_HANDED_OVER = 3
 """Runs that wait for the side process."""
@@ -73,6 +70,7 @@ class Target:
     experiment: Experiment
     workspace: Path
     optional_files: Callable[[str], AbstractContextManager[None]]
+    owner: Owner
 
     @property
     def artifacts(self) -> Path:
@@ -110,13 +108,17 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         )
     problems: list[str] = []
     with mlflow_client(tracking, workspace) as client:
-        follow_renames(client, session.ledger, experiment.name)
-        group = find_group(client, group_of(client, experiment), workspace)
+        owner = owner_of(session.ledger, experiment, tracking, workspace)
+        follow_renames(client, session.ledger, experiment.name, owner)
+        group = find_group(client, group_of(client, experiment, owner), workspace)
+        ours = owner.runs(client, group)
+        owner.claim(client, ours)
         keys = metric_keys(findings)
-        save_view(client, group, experiment.name, points, [keys[m] for m in findings.main_metrics])
+        shown = [keys[m] for m in findings.main_metrics]
+        save_view(client, group, experiment.name, points, shown, owner)
         optional = partial(optional_files, client, tracking, problems=problems)
-        target = Target(client, group, experiment, workspace, optional)
-        found = _replaceable(target)
+        target = Target(client, group, experiment, workspace, optional, owner)
+        found = _replaceable(ours)
         complete = {r.data.tags[CONTENT]: r for r in found if r.info.status != "RUNNING"}
         ids: dict[str, str] = {}
 
@@ -142,10 +144,10 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
     return {point.name: ids[point.subject] for point in points}
 
 
-def _replaceable(target: Target) -> list[Run]:
+def _replaceable(runs: Sequence[Run]) -> list[Run]:
     return [
         run
-        for run in search_runs(target.client, target.group, EXPERIMENT, target.experiment.name)
+        for run in runs
         if CONTENT in run.data.tags
         and FIRST_RELEASE not in run.data.tags
         and run.data.tags.get(KIND) != SUPERSEDED
@@ -197,6 +199,7 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
         **content.tags,
         **({PARENT: parent} if parent else {}),
         EXPERIMENT: target.experiment.name,
+        MARK: target.owner.mark,
         BEGAN: repr(target.experiment.created_at),
         CONTENT: content.digest,
         SUBJECT: content.subject,
@@ -275,22 +278,28 @@ def _retire(target: Target, old: Run, successor: str | None, settings: Collectio
 
 def delete_published(
     tracking: TrackingConfig, ledger: Ledger, experiment: Experiment, workspace: Path
-) -> None:
-    """Delete the MLflow runs of an experiment.
+) -> int:
+    """Delete the MLflow runs of an experiment. Return how many of its name stay, as not its own.
 
     Raises:
         ConfigurationError: the address of the MLflow server is missing.
         ServiceUnavailable: MLflow does not answer, or refuses.
     """
     if tracking.kind == "mlflow_local" and not (workspace / DATABASE).exists():
-        return
+        return 0
     with mlflow_client(tracking, workspace, MlflowUndeleted) as client:
-        follow_renames(client, ledger, experiment.name)
-        found = client.get_experiment_by_name(group_of(client, experiment))
+        owner = owner_of(ledger, experiment, tracking, workspace)
+        follow_renames(client, ledger, experiment.name, owner)
+        found = client.get_experiment_by_name(group_of(client, experiment, owner))
         if found is not None and found.lifecycle_stage == "active":
             group = found.experiment_id
-            _delete(client, search_runs(client, group, EXPERIMENT, experiment.name), workspace)
-            delete_view(client, group, experiment.name)
+            named = search_runs(client, group, EXPERIMENT, experiment.name)
+            ours = owner.select(named)
+            owner.claim(client, ours)
+            _delete(client, ours, workspace)
+            delete_view(client, group, experiment.name, owner)
+            return len(named) - len(ours)
+    return 0
 
 
 def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:

@@ -28,7 +28,8 @@ from quorumlab.sim_core.messages import listed, shortened
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.versions.store import changed_files
 from quorumlab.sim_core.workspace import Workspace, write_whole
-from quorumlab.tasks.mlflow_client import mlflow_client, search_runs
+from quorumlab.tasks.mlflow_client import mlflow_client
+from quorumlab.tasks.mlflow_owner import owner_of
 
 FILE = "regression.json"
 MAX_SENTENCES = 200
@@ -191,12 +192,13 @@ def publish_night(ledger: Ledger, night: Night) -> None:
     point = next(
         (run.mlflow_run_id for run in ledger.runs_of(night.name) if run.mlflow_run_id), None
     )
-    tracking = TrackingConfig.model_validate(find_experiment(ledger, night.name).config["tracking"])
+    experiment = find_experiment(ledger, night.name)
+    tracking = TrackingConfig.model_validate(experiment.config["tracking"])
     if point is None or tracking.kind == "off":
         return
     with mlflow_client(tracking, ledger.workspace) as client:
         group = client.get_run(point).info.experiment_id
-        for run in search_runs(client, group, "quorumlab.experiment", night.name):
+        for run in owner_of(ledger, experiment, tracking, ledger.workspace).runs(client, group):
             if run.data.tags.get("quorumlab.kind") == "experiment":
                 client.set_tag(run.info.run_id, "regression", str(night.status))
                 client.set_tag(

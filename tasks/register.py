@@ -26,6 +26,7 @@ def register(session: Session, plan: Plan) -> Plan:
     """
     ledger, config = session.ledger, session.config
     existing = ledger.experiment(plan.name)
+    began = existing.created_at if existing else None  # it identifies failed runs in MLflow too
     if existing is not None and existing.key != plan.key and not has_results(ledger, existing):
         delete_experiment(ledger, plan.name)
         existing = None
@@ -35,7 +36,7 @@ def register(session: Session, plan: Plan) -> Plan:
         check_growth(existing, plan, config)
         if config.experiment.until is not None or config.optimise.factors:
             plan = plan_runs(config, plan.points, _replicates_so_far(session, plan))
-    write_plan(session, plan, existing)
+    write_plan(session, plan, existing, began)
     for note in version_notes(ledger, plan.name):
         session.log.info("%s", note)
         session.listener.note(note)
@@ -53,8 +54,10 @@ def _replicates_so_far(session: Session, plan: Plan) -> list[int]:
     ]
 
 
-def write_plan(session: Session, plan: Plan, existing: Experiment | None) -> None:
-    """Write an experiment and its runs to the ledger."""
+def write_plan(
+    session: Session, plan: Plan, existing: Experiment | None, began: float | None = None
+) -> None:
+    """Write an experiment and its runs to the ledger. `began` is the start of one that it replaces."""
     now, config = time.time(), session.config
     has_grown = existing is not None and existing.key != plan.key
     experiment = Experiment(
@@ -69,7 +72,7 @@ def write_plan(session: Session, plan: Plan, existing: Experiment | None) -> Non
         ],
         environment=describe_environment() | {"model_version": load_model(config.model).version()},
         metrics=as_json(load_model(config.model).describe_metrics(config)),
-        created_at=existing.created_at if existing else now,
+        created_at=existing.created_at if existing else began or now,
         updated_at=now,
     )
     load_model(config.model).prepare(plan.configs)

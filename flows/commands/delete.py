@@ -121,6 +121,9 @@ def _delete_from_mlflow(
 
     for tracking in places:
         try:
-            delete_published(tracking, ledger, experiment, workspace.folder)
+            n_left = delete_published(tracking, ledger, experiment, workspace.folder)
         except (ServiceUnavailable, ConfigurationError) as error:
             console.print(f"[yellow]MLflow runs not deleted:[/] {escape(str(error))}")
+        else:
+            if n_left:
+                console.print(f"MLflow runs of this name kept, as another workspace's: {n_left:,}")

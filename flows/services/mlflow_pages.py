@@ -11,7 +11,10 @@ import httpx
 
 from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.messages import without_logins
+from quorumlab.tasks.mlflow_groups import runs_filter, saved_view
+from quorumlab.tasks.mlflow_owner import Owner
 
 ALL_POINTS = "All points in MLflow"
 MAX_COMPARED = 30
@@ -34,7 +37,11 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     server = named if named.startswith("http") else address_of(workspace, MLFLOW)
     if server is None:
         return {}
-    wanted = f"tags.`quorumlab.experiment` = '{name}'"
+    with opened(workspace) as (place, ledger):
+        if (experiment := ledger.experiment(name)) is None:
+            return {}
+        mark = Owner(ledger, experiment, place.folder).mark
+    wanted = runs_filter(name, mark)
     try:
         with httpx.Client(base_url=f"{server}/api/2.0/mlflow/", timeout=ANSWER_SECONDS) as http:
             found = http.post("experiments/search", json={"max_results": 1_000}).raise_for_status()
@@ -51,11 +58,13 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     if not points:
         return {}
     number = points[0]["experiment_id"]
+    (group,) = (each for each in found.json()["experiments"] if each["experiment_id"] == number)
+    view = saved_view({tag["key"]: tag["value"] for tag in group.get("tags", [])}, name, mark)
     ids = quote(json.dumps([point["run_id"] for point in points]))
     public = httpx.URL(os.environ.get("MLFLOW_UI_URL", server)).copy_with(userinfo=b"")
     page = f"{str(public).rstrip('/')}/#"
     return {
-        ALL_POINTS: f"{page}/experiments/{number}/runs?{ONLY_TRAINING}&viewStateShareKey={name}",
+        ALL_POINTS: f"{page}/experiments/{number}/runs?{ONLY_TRAINING}&viewStateShareKey={view or name}",
         "Points side by side in MLflow": (
             f"{page}/compare-runs?runs={ids}&experiments={quote(json.dumps([number]))}&{ONLY_TRAINING}"
         ),
