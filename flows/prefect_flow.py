@@ -37,6 +37,7 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.messages import shortened
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.workspace import open_workspace
 from quorumlab.tasks import prefect_tasks
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.open_executor import preferring_ray
@@ -45,6 +46,7 @@ from quorumlab.tasks.orchestrator import Orchestrator, P, Result
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect_artifacts import ProgressArtifact, show_results
+from quorumlab.tasks.prefect_records import mark_flow_run
 from quorumlab.tasks.prefect_tasks import BothLogs
 from quorumlab.tasks.session import LISTENER, LOG
 from quorumlab.tasks.simulate_batch import BatchContext
@@ -184,6 +186,7 @@ def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: boo
 
 def _run(config: ExperimentConfig, points: Sequence[Point], *, execute: bool) -> None:
     prepare_environment(config.workspace)
+    mark_flow_run(open_workspace(config.workspace).folder)
     outcome = OUTCOME.get(FlowOutcome())
     outcome.has_begun = True
     try:

@@ -13,7 +13,10 @@ from prefect.client.orchestration import SyncPrefectClient, get_client
 from prefect.client.schemas.filters import FlowFilter, FlowRunFilter
 from prefect.client.schemas.objects import FlowRun, StateType
 from prefect.client.schemas.sorting import FlowRunSort
+from prefect.context import FlowRunContext
 from prefect.states import AwaitingRetry, Completed, Crashed, Failed
+
+from quorumlab.sim_core.workspace_identity import MARK, provide_identity, read_identity
 
 FLOW = "experiment"
 PAGE = 200
@@ -35,16 +38,41 @@ class Record:
     seconds_in_state: float
 
 
-def open_records(workspace: Path) -> list[Record]:
-    """Return the open flow runs of a workspace, latest first.
+def mark_flow_run(workspace: Path) -> None:
+    """Label the current flow run, if there is one, with the identity of an existing workspace.
 
     Raises:
+        WorkspaceError: the file of its identity is damaged.
         httpx.HTTPError: the server does not answer.
     """
+    context = FlowRunContext.get()
+    if context is not None and context.flow_run is not None:
+        labels: dict[str, Any] = {MARK: provide_identity(workspace).id}
+        with get_client(sync_client=True) as client:
+            client.update_flow_run_labels(context.flow_run.id, labels)
+
+
+def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record]:
+    """Return the open flow runs of a workspace, latest first.
+
+    They are those with its label. Flow runs of releases up to 0.2.0 have none, and workspaces on
+    other machines may have the same path. So a path counts only on the workspace's own server.
+
+    Raises:
+        WorkspaceError: the file of its identity is damaged.
+        httpx.HTTPError: the server does not answer.
+    """
+    identity = read_identity(workspace)
+
+    def is_ours(run: FlowRun) -> bool:
+        if mark := (run.labels or {}).get(MARK):
+            return identity is not None and mark == identity.id
+        return is_own_server and _workspace_of(run.parameters) == workspace.absolute()
+
     records, seen = [], set()
     with get_client(sync_client=True) as client:
         for run in _open_runs(client):
-            if _workspace_of(run.parameters) != workspace.absolute():
+            if not is_ours(run):
                 continue
             parent = _parent(client, run)
             is_first = parent is not None and parent.id not in seen  # retries share a parent

@@ -27,7 +27,7 @@ from quorumlab.flows.commands.run import (
 from quorumlab.flows.config.registered import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
-from quorumlab.flows.services.processes import use_services
+from quorumlab.flows.services.processes import PREFECT, address_of, use_services
 from quorumlab.sim_core.config import OutputConfig, TrackingConfig
 from quorumlab.sim_core.errors import (
     LedgerFailed,
@@ -200,7 +200,8 @@ def _prefect_records(folder: Path) -> list[Record]:
         if os.environ.get("PREFECT_API_URL"):
             raise
         return []  # only Prefect's profile names it, and `run` does without it too
-    return open_records(folder)
+    is_own = get_current_settings().api.url == address_of(folder, PREFECT)
+    return open_records(folder, is_own_server=is_own)
 
 
 def publish_experiments(folder: Path, name: str | None, to: str | None, console: Console) -> None:

@@ -49,7 +49,10 @@ def heartbeats() -> Iterator[None]:
 
 
 def register_crash_detection() -> None:
-    """Create or replace the automation that waits for three missed heartbeats."""
+    """Create or replace the automation that waits for three missed heartbeats.
+
+    It serves all workspaces of a server. One with the same trigger stays, with what users added to it.
+    """
     silence = timedelta(seconds=3 * HEARTBEAT_SECONDS)
     trigger = EventTrigger(
         after={HEARTBEAT},
@@ -64,6 +67,9 @@ def register_crash_detection() -> None:
     action = ChangeFlowRunState(state=StateType.CRASHED, message=message)
     automation = AutomationCore(name=AUTOMATION, trigger=trigger, actions=[action])
     with get_client(sync_client=True) as client:
-        for known in client.read_automations_by_name(AUTOMATION):
+        found = client.read_automations_by_name(AUTOMATION)
+        if any(known.trigger.model_dump() == trigger.model_dump() for known in found):
+            return
+        for known in found:
             client.delete_automation(known.id)
         client.create_automation(automation)

@@ -73,17 +73,31 @@ def start_time(process: psutil.Process) -> float:
 def read_services(folder: Path) -> list[Service]:
     """Return the services that were started for a workspace, including stopped ones.
 
+    A copy of a workspace has the list of its original, whose services are left out.
+
     Raises:
         UserError: the list is damaged.
     """
     try:
-        return [Service(**entry) for entry in json.loads((folder / RECORD).read_bytes())]
+        listed = [Service(**entry) for entry in json.loads((folder / RECORD).read_bytes())]
+        return [service for service in listed if not _serves_another(service, folder)]
     except FileNotFoundError:
         return []
     except (OSError, ValueError, TypeError) as error:
         raise UserError(
             f"{folder / RECORD} cannot be read: {error}. Delete it and stop the services by hand"
         ) from error
+
+
+def _serves_another(service: Service, folder: Path) -> bool:
+    """Return whether a service was started for a workspace that still exists elsewhere."""
+    other = Path(service.log).parent.parent / RECORD
+    try:
+        return other.is_absolute() and not other.samefile(folder / RECORD)
+    except (FileNotFoundError, NotADirectoryError):  # the workspace has moved
+        return False
+    except PermissionError:
+        return True
 
 
 def write_services(workspace: Workspace, services: Iterable[Service]) -> None:

@@ -1,6 +1,6 @@
 """Register the work pool and the deployments, quorumlab's and the current folder's, with Prefect's server.
 
-    python -m quorumlab.flows.services.register [--type TYPE] [--template FILE]
+    python -m quorumlab.flows.services.register [--type TYPE] [--template FILE] [--replace]
 
 It also sets up crash detection. You can safely run it again.
 """
@@ -17,6 +17,9 @@ from typing import Annotated
 import typer
 import yaml  # type: ignore[import-untyped]
 from prefect.cli import app
+from prefect.client.orchestration import get_client
+from prefect.client.schemas.actions import WorkPoolUpdate
+from prefect.exceptions import ObjectNotFound
 from prefect.settings import get_current_settings
 from typer import BadParameter, Option
 
@@ -27,28 +30,50 @@ from quorumlab.sim_core.messages import MAX_REASON, shortened
 
 PACKAGE = Path(__file__).parents[2]
 TEMPLATE = PACKAGE / "work_pool.json"
+ORIGIN = "Runs the flows of the project in "
+"""Start of the work pool's description, which ends with a folder."""
 
 
 def register(
     kind: Annotated[str, Option("--type", help="Type of the work pool.")] = "process",
     template: Annotated[Path, Option(exists=True, help="Its base job template.")] = TEMPLATE,
+    *,
+    replace: Annotated[bool, Option("--replace", help="Replace those of another folder.")] = False,
 ) -> None:
     """Register the work pool and the deployments. Flows run in the current folder.
 
     A deployment of the project that has a mistake is reported and left out.
 
     Raises:
+        BadParameter: no server is named, or it has the deployments of another folder.
         SystemExit: a Prefect command failed and printed the reason.
     """
     if not get_current_settings().api.url:  # Prefect would start a temporary server
         raise BadParameter(
             "PREFECT_API_URL is not set. Set it to the address of your Prefect server"
         )
+    if not replace and (other := _registered_folder()) not in (None, Path.cwd()):
+        raise BadParameter(
+            f"this Prefect server runs the project in {other}, whose work pool and deployments "
+            "would be replaced. Use another server. If that project has moved here, add --replace"
+        )
     pool = ("--type", kind, "--base-job-template", str(template), "--overwrite")
     _prefect("work-pool", "create", POOL, *pool)
+    with get_client(sync_client=True) as client:
+        client.update_work_pool(POOL, WorkPoolUpdate(description=f"{ORIGIN}{Path.cwd()}"))
     _prefect("--no-prompt", "deploy", "--all", "--prefect-file", str(PACKAGE / "prefect.yaml"))
     register_crash_detection()
     register_project()
+
+
+def _registered_folder() -> Path | None:
+    """Return the folder from which the work pool was registered, if its description names one."""
+    with get_client(sync_client=True) as client:
+        try:
+            description = client.read_work_pool(POOL).description or ""
+        except ObjectNotFound:
+            return None
+    return Path(description.removeprefix(ORIGIN)) if description.startswith(ORIGIN) else None
 
 
 def register_project() -> None:

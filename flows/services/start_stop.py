@@ -201,7 +201,7 @@ def _programs(folder: Path, addresses: Mapping[str, str], password: str) -> dict
 
 def _register(environment: Mapping[str, str]) -> list[str]:
     """Register the work pool and the deployments, and return what became of the project's."""
-    call = program_call(["quorumlab.flows.services.register"], environment)
+    call = program_call(["quorumlab.flows.services.register", "--replace"], environment)
     done = subprocess.run(**call, capture_output=True, text=True, check=False)
     if done.returncode:
         lines = (done.stderr or done.stdout).strip().splitlines()[-LOG_LINES:]

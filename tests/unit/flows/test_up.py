@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 
 import psutil
 import pytest
 
 from quorumlab.flows.services.prefect_server import begin_server, is_temporary, use_server
-from quorumlab.flows.services.processes import PREFECT, Service, start_time, write_services
+from quorumlab.flows.services.processes import (
+    PREFECT,
+    Service,
+    read_services,
+    start_time,
+    write_services,
+)
 from quorumlab.sim_core.workspace import Workspace
 from tests.inline import call
 
@@ -29,6 +36,15 @@ def test_damaged_list_of_services_is_named(tmp_path: Path, command: str) -> None
     refused = call(command, "--workspace", str(tmp_path))
     assert refused.code == 2
     assert "services.json" in refused.err
+
+
+def test_services_follow_a_moved_workspace_and_not_its_copy(tmp_path: Path) -> None:
+    first = tmp_path / "first"
+    server = Service(PREFECT, 1, 0.0, "", "", str(first / "logs" / "prefect.log"))
+    write_services(Workspace(first), [server])
+    assert read_services(shutil.copytree(first, tmp_path / "copy")) == []
+    assert read_services(first) == [server]
+    assert read_services(first.rename(tmp_path / "moved")) == [server]
 
 
 def test_flow_uses_the_server_that_is_up_whatever_was_imported_and_the_clock_says(

@@ -1,0 +1,84 @@
+"""Workspaces that use one Prefect server leave each other's flow runs and deployments alone."""
+
+from unittest.mock import patch
+
+import psutil
+import pytest
+from prefect.client.orchestration import get_client
+from prefect.client.schemas.actions import WorkPoolCreate
+from prefect.client.schemas.filters import FlowRunFilter
+from prefect.states import Running
+from rich.console import Console
+from typer import BadParameter
+
+from quorumlab.flows.commands.reconcile import reconcile_workspace
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.prefect_flow import call_flow, experiment
+from quorumlab.flows.services import register
+from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
+from quorumlab.flows.services.processes import PREFECT, Service, start_time, write_services
+from quorumlab.sim_core.workspace import Workspace
+from tests.inline import QUICK
+
+SMALL = ("experiment.name=shared", "experiment.replicates=1", "simulation={nodes: 6, steps: 4}")
+
+
+@pytest.fixture
+def client(prefect_here):
+    with get_client(sync_client=True) as made:
+        yield made
+
+
+def test_reconcile_corrects_only_its_own_flow_runs(client, prefect_api, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    folder, quick = tmp_path / "workspace", [f"{key}={value}" for key, value in QUICK.items()]
+
+    def left_running():
+        call_flow(*compose_experiment([*quick, *SMALL, f"workspace={folder}"]))
+        ended = FlowRunFilter(name={"any_": ["shared"]}, state={"type": {"any_": ["COMPLETED"]}})
+        (run,) = client.read_flow_runs(flow_run_filter=ended)
+        client.set_flow_run_state(run.id, Running(), force=True)
+        return run.id
+
+    def unlabelled(path):
+        parameters = {"name": "shared", "config": {"workspace": path}}
+        return client.create_flow_run(experiment, parameters=parameters, state=Running()).id
+
+    def corrected(workspace):
+        assert reconcile_workspace(workspace, Console(quiet=True), grace_seconds=0)
+        return [run for run in runs if client.read_flow_run(run).state.is_completed()]
+
+    theirs = left_running()
+    elsewhere = folder.rename(tmp_path / "on another machine")
+    ours, old, relative = left_running(), unlabelled(str(folder)), unlabelled("workspace")
+    runs = [ours, old, relative, theirs]
+    assert corrected(folder) == [ours]
+    process = psutil.Process()
+    own = Service(PREFECT, process.pid, start_time(process), prefect_api, "", "")
+    write_services(Workspace(folder), [own])
+    assert corrected(folder) == [ours, old, relative]
+    assert corrected(elsewhere) == runs
+
+
+def test_crash_detection_of_a_colleague_goes_on(client):
+    register_crash_detection()
+    (before,) = client.read_automations_by_name(AUTOMATION)
+    register_crash_detection()
+    assert [each.id for each in client.read_automations_by_name(AUTOMATION)] == [before.id]
+
+
+def test_deployments_of_another_folder_are_replaced_only_on_request(client, tmp_path, monkeypatch):
+    client.create_work_pool(WorkPoolCreate(name=register.POOL, type="process"), overwrite=True)
+    (tmp_path / "other").mkdir()
+    monkeypatch.chdir(tmp_path)
+    with patch.object(register, "_prefect") as command:  # `test_up.py` runs the real ones
+        register.register()
+        register.register()
+        monkeypatch.chdir(tmp_path / "other")
+        command.reset_mock()
+        with pytest.raises(BadParameter, match="--replace"):
+            register.register()
+        command.assert_not_called()
+        register.register(replace=True)
+        register.register()
+    client.delete_work_pool(register.POOL)
