@@ -53,6 +53,11 @@ class Output:
         return "/".join([WRITTEN, *parts])
 
     @property
+    def is_unchanged(self) -> bool:
+        """Whether the run has left the content that it found."""
+        return self.kind == "file" and self.sha256 == self.before
+
+    @property
     def has_content(self) -> bool:
         """Whether it is among the run's files."""
         return self.kind in ("file", "appended")

@@ -29,7 +29,10 @@ def collect_outputs(
         if stat.S_ISREG(mode):
             path.chmod(mode | stat.S_IRUSR)
             found = Output(name, "file", stat.S_IMODE(mode))
-            yield _with_content(found, path, checkout, opened, beginnings.get(name)), path
+            found = _with_content(found, path, checkout, opened, beginnings.get(name))
+            # A file that was only touched must not bring what is private into the workspace.
+            if not found.is_unchanged or checkout.original(path) not in checkout.sources:
+                yield found, path
         elif checkout.was_placed(path):  # the user's own link or folder stays as it is
             continue
         elif stat.S_ISDIR(mode):

@@ -181,8 +181,7 @@ class Delivery:
             _Left: it has, but that could do harm.
         """
         found, database = stamp_of(path), _database_of(output, run.outputs, path)
-        is_unchanged = output.kind == "file" and output.sha256 == output.before
-        if is_unchanged or (run.only_missing and found is not None):
+        if output.is_unchanged or (run.only_missing and found is not None):
             return False
         if (database or path) in unclosed:
             raise _Left(IN_USE)
@@ -311,7 +310,7 @@ class Delivery:
         n_bytes = 0
         for output in sorted(delivered, key=lambda each: each.size):
             n_bytes += output.size
-            if n_bytes > MAX_SMALL_BYTES and output.sha256 != output.before:
+            if n_bytes > MAX_SMALL_BYTES and not output.is_unchanged:
                 self._room -= output.size
                 if self._room < 0:
                     (run.files / output.stored_name).unlink(missing_ok=True)

@@ -17,6 +17,7 @@ from typing import Any
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.outputs import Output, Outputs
+from quorumlab.sim_core.versions.fingerprints import TEMPORARY
 from quorumlab.sim_core.workspace import write_whole
 
 
@@ -96,7 +97,7 @@ class DeliveryRecord:
     def temporary_files(self) -> list[Path]:
         """Return the files that such a delivery has left in the user's folders."""
         paths = (Path(step[1]) for step in self.announced() if step[0] == "temporary")
-        return [path for path in paths if os.path.lexists(path)]
+        return [path for path in paths if path.name.startswith(TEMPORARY) and os.path.lexists(path)]
 
     def end(self) -> None:
         """End the current delivery."""

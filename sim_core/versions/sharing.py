@@ -13,7 +13,7 @@ from quorumlab.sim_core.versions.version import Kind, Version
 
 def shared_paths(version: Version, named: Iterable[str] = ()) -> list[str]:
     """Return the project's entries that are shared, and the outside paths that the model names."""
-    layout = {absolute(entry.name, version.root): entry for entry in version.layout or ()}
+    layout = {absolute(entry.name, version.root): entry for entry in version.entries(version.root)}
     paths = [path for path, entry in layout.items() if entry.kind in (Kind.IGNORED, Kind.LARGE)]
     links = (path for path, entry in layout.items() if entry.kind == Kind.LINK)
     paths += [path for path in links if not path.resolve().is_relative_to(version.root)]

@@ -12,7 +12,7 @@ from pydantic import AfterValidator, Field
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.schema import Added, Frozen, dump_for_key
-from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES
+from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES, is_of_a_tool
 
 
 def _inside(name: str) -> str:
@@ -110,7 +110,7 @@ class Version(Frozen):
             elif path.is_file() and path.stat().st_size <= MAX_COPIED_BYTES:
                 found.append(Entry(name, Kind.FILE, path.stat().st_mode & 0o777))
             else:
-                found.append(Entry(name, Kind.TOOL))
+                found.append(Entry(name, Kind.TOOL if is_of_a_tool(path) else Kind.LARGE))
         return found
 
     def names_of(self, kind: Kind) -> list[str]:

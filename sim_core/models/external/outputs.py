@@ -125,7 +125,7 @@ class RunFolder:
                     file.seek(begin)
                     collected.files[output.stored_name] = file.read()
                 room -= output.size
-            elif output.sha256 != output.before:
+            else:
                 aside.mkdir(exist_ok=True)
                 path.parent.chmod(0o700)
                 moved = path.rename(aside / str(len(collected.large_files)))
