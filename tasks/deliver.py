@@ -38,14 +38,19 @@ def delivering(ledger: Ledger, warn: Callable[[str], None]) -> Iterator[Delivery
             warn(text)
 
 
-def deliver_pending(ledger: Ledger, name: str, delivery: Delivery) -> None:
+def deliver_pending(ledger: Ledger, name: str, delivery: Delivery, *, is_last: bool = True) -> None:
     """Deliver what is pending of an experiment's finished runs, by point and replicate.
+
+    For `is_last`, see `Delivery.deliver`.
 
     Raises:
         FileWriteError: the disk is full.
     """
     if pending := delivery.record.pending_runs():
         files = RunFiles(ledger.workspace)
-        for row in ledger.runs_of(name):
-            if row.has_result and (run := files.of(row.run_key, row.horizon).name) in pending:
-                delivery.deliver(run)
+        rows = ledger.runs_of(name)
+        horizons = ledger.horizons_of([row.id for row in rows])
+        for row in rows:
+            for horizon in horizons[row.id]:
+                if (run := files.of(row.run_key, horizon).name) in pending:
+                    delivery.deliver(run, is_last=is_last)

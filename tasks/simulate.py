@@ -60,6 +60,7 @@ def simulate(
     n_executed = 0
     with contextlib.ExitStack() as stack:
         delivery = stack.enter_context(delivering(session.ledger, session.warn))
+        deliver_pending(session.ledger, session.name, delivery, is_last=False)
         while current is not None:
             rows = session.ledger.runs_of(session.name, begun_only=True)
             session.telemetry.planned(len(current.runs))

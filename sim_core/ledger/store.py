@@ -98,6 +98,14 @@ class Ledger(ExperimentTables):
         with self.reading() as connection:
             return _stored(connection, runs)
 
+    def horizons_of(self, runs: Sequence[int]) -> dict[int, list[int]]:
+        """Return the horizons at which each run has a result, shortest first."""
+        found: dict[int, list[int]] = {run: [] for run in runs}
+        with self.reading() as connection:
+            for run, horizon in sorted(_summarised(connection, runs)):
+                found[run].append(horizon)
+        return found
+
     def claim(self, specs: Sequence[RunSpec]) -> list[Claim]:
         """Take ownership of runs. Their previous owners can no longer write to them.
 

@@ -109,7 +109,10 @@ class RunFiles:
     def remove(self, run_keys: Iterable[str]) -> None:
         """Delete the files of runs, at all horizons."""
         starts = {key[:KEY_DIGITS] for key in run_keys}
-        DeliveryRecord(self.folder.parent).forget(starts)
+        record = DeliveryRecord(self.folder.parent)
+        for run in record.pending_runs():
+            if run[:KEY_DIGITS] in starts:
+                record.finish(run)
         for folder in list(self.folder.glob("*-*")):
             if folder.name[:KEY_DIGITS] in starts:
                 shutil.rmtree(folder)

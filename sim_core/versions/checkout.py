@@ -76,6 +76,8 @@ class Checkout:
         """The files that were copied from the project itself, with the stamps of their originals."""
         self.differing: set[Path] = set()
         """Those of them that the version covers, and that had changed when they were copied."""
+        self.held: set[Path] = set()
+        """Files that the model keeps open to append to. A reset shortens them in place."""
         self.was_untouched = False
         """Whether the last call of `changes` found nothing to undo."""
         self._entries: dict[Path, dict[str, Entry]] = defaultdict(dict)
@@ -158,17 +160,31 @@ class Checkout:
         """
         try:
             for path in list(self._touched(str(self.top))):
+                if path in self.held and not path.is_symlink() and path.is_file():
+                    os.truncate(path, self.first[path].size if path in self.first else 0)
+                    os.utime(path, ns=(LONG_AGO_NS, LONG_AGO_NS))
+                    self._note(str(path.parent), path.name, path)
+                    self._finish_folder(path.parent)
+                    continue
                 path.parent.chmod(0o700)
                 is_held = path in self._from_import and not path.is_symlink() and path.is_file()
                 if path.is_dir() and not path.is_symlink() and path in self._entries:
                     self._reset_folder(path)
                 elif not is_held:  # the model may hold it open
                     remove(path)
+                self._stamps[str(path.parent)].pop(path.name, None)
                 if path.name in self._entries[path.parent]:
                     self._place(path)
                 self._finish_folder(path.parent)
         except OSError as error:
             raise FileWriteError(place=self.top, reason=error.strerror) from error
+
+    def release(self) -> None:
+        """Let the next `reset` treat the held files as any others, since their process has ended."""
+        for path in self.held:
+            if self.is_private(path) and path.is_file():
+                os.utime(path)
+        self.held.clear()
 
     def save_stamps(self) -> None:
         """Let the model's process tell what a run has changed, for its checkpoints."""
@@ -228,12 +244,18 @@ class Checkout:
         elif entry.kind == Kind.FILE:
             self._place_file(path, entry.mode)
         elif entry.kind == Kind.LINK:
-            is_inside = Path(entry.target).is_relative_to(self.project)
-            path.symlink_to(f"{self.top}{entry.target}" if is_inside else entry.target)
+            path.symlink_to(self._target_in_copy(original.parent, entry.target))
         elif os.path.lexists(original):
             path.symlink_to(original)
         self._note(str(path.parent), path.name, path)
         self._are_stamps_saved = False
+
+    def _target_in_copy(self, folder: Path, target: str) -> str:
+        """Return a link's target, changed only if it would lead from the copy into the project itself."""
+        if absolute(target, folder).is_relative_to(self.project):
+            return f"{self.top}{target}" if Path(target).is_absolute() else target
+        real = Path(os.path.realpath(folder / target))
+        return str(self.mirrored(real)) if real.is_relative_to(self.project) else target
 
     def _place_file(self, path: Path, mode: int) -> None:
         file, original = self._files.get(path), self.original(path)

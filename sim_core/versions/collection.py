@@ -14,7 +14,7 @@ from quorumlab.sim_core.versions.fingerprints import sha256_of_part
 from quorumlab.sim_core.versions.manifest import READ_UNOBSERVED, Opened
 
 UNCHECKED = ""
-"""Stands for the hash of a beginning that a checkpoint of 0.2.0 knows only by its size."""
+"""Stands for the hash of a beginning that is known only by its size."""
 
 
 def collect_outputs(
@@ -54,9 +54,7 @@ def _with_content(
     has_grown = keeps_beginning and 0 < beginning.size < size
     how = opened.written.get(str(path))
     is_observed = how is not None and path.suffix not in READ_UNOBSERVED
-    is_appended = keeps_beginning if how == "a" else False
-    if how is None and has_grown:  # by a program in another language
-        is_appended = _ends_a_line(path, beginning.size)
+    is_appended = how == "a" and keeps_beginning
     offset = beginning.size if is_appended else 0
     is_read = str(path) in opened.read
     may_be_read = file is not None and not is_observed and (has_grown or not is_unread)
@@ -66,7 +64,7 @@ def _with_content(
         size=size - offset,
         sha256=sha256_of_part(path, offset, size - offset),
         before=None if first is None else first.sha256,
-        was_looked_for=opened.has_looked_for(path) or how == "a",
+        was_looked_for=opened.has_looked_for(path) or (how == "a" and not is_appended),
         waits=checkout.original(path) in checkout.sources and (is_read or file is not None),
     )
     if is_read or may_be_read:
@@ -74,8 +72,3 @@ def _with_content(
     # What a run overwrites unread stays an output when the user runs the model by hand.
     is_always = how == "a" or (file is not None and how is not None)
     return replace(output, hiding="always" if is_always else "unchanged")
-
-
-def _ends_a_line(path: Path, size: int) -> bool:
-    with path.open("rb") as file:
-        return os.pread(file.fileno(), 1, size - 1) == b"\n"

@@ -14,7 +14,11 @@ from quorumlab.sim_core.versions.manifest import Opened
 
 def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[str]:
     """Yield a warning for each earlier output that a run looked for, and went on without."""
-    for path in sorted(opened.absent):
+    replaced = (checkout.root / name for name, was in checkout.version.outputs.items() if was)
+    unlisted = {
+        path for path in replaced if str(path.parent) in opened.listed and not path.exists()
+    }
+    for path in sorted(opened.absent | unlisted):
         is_hidden = os.path.relpath(path, checkout.root) in checkout.version.outputs
         if is_hidden and checkout.original(path).is_file():
             name = os.path.relpath(path, checkout.cwd)

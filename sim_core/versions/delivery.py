@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import codecs
 import errno
 import os
 import re
@@ -19,7 +20,7 @@ from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.outputs import MAX_SMALL_BYTES, Output, Outputs
 from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
-from quorumlab.sim_core.versions.fingerprints import fingerprint, sha256_of, sha256_of_part
+from quorumlab.sim_core.versions.fingerprints import fingerprint, sha256_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.placing import (
@@ -41,6 +42,8 @@ JOURNALS = ("-wal", "-journal", ".wal")
 INDEX = "-shm"
 EXTENDED = "extended "
 """Marks the hash of a user's file to which quorumlab has only added."""
+NUMBER = re.compile(rb'(^|[,;\t])[ "]*-?\d')
+"""A cell that begins with a number."""
 RETRIED = (errno.ENOSPC, errno.EDQUOT, errno.EIO)
 
 CHANGED = "your file changed while the run was going"
@@ -168,7 +171,7 @@ class Delivery:
                     self._left[f"writing failed ({error.strerror})"][output.name] = None
             fault_point("deliver.end")
             if not run.only_missing:
-                self.record.finish(run.name, run.outputs)
+                self.record.finish(run.name)
                 self._limit_size(run, delivered)
             self.record.end()
         except OSError as error:
@@ -266,7 +269,7 @@ class Delivery:
     def _append(self, run: _Run, output: Output, path: Path) -> None:
         source = run.files / output.stored_name
         if str(path) not in run.appended:
-            begin = self._first_new_byte(run, output, path)
+            begin = _repeated_header(output, source, path)
         elif (interrupted := run.appended[str(path)]) is not None:
             begin = position_after(source, interrupted[1], path, interrupted[0])
         else:
@@ -277,18 +280,6 @@ class Delivery:
                 self.record.note_placed(path, EXTENDED + sha256_after(source, begin, path))
             append(source, begin, path, self.record)
         self.record.announce("append", str(path))
-
-    def _first_new_byte(self, run: _Run, output: Output, path: Path) -> int:
-        """Return where an addition begins, after a repeated header and the run's earlier steps."""
-        source = run.files / output.stored_name
-        header = _repeated_header(source, path) if output.before is None else 0
-        for earlier in self.record.appended_before(run.name, output.name):
-            if earlier.size > output.size:
-                return output.size
-            for begin in {0, header}:
-                if sha256_of_part(source, begin, earlier.size) == earlier.sha256:
-                    return begin + earlier.size
-        return header
 
     def _remember(self, run: _Run, output: Output, path: Path) -> None:
         """Record an output before it appears, so that it never counts as a new input of the model."""
@@ -334,17 +325,25 @@ def _content_at(path: Path) -> str:
     return LINK + str(path.readlink()) if path.is_symlink() else sha256_of(path)
 
 
-def _repeated_header(source: Path, path: Path) -> int:
-    """Return the length of a table's first line if it names the columns, and the file has it.
+def _repeated_header(output: Output, source: Path, path: Path) -> int:
+    """Return the length of what a run wrote only because it found no file, if the file has it.
 
-    Each run finds no such file, and so writes the names again.
+    That is a byte order mark, or a line of names above numbers. Outside a table, it also takes
+    the run's asking whether the file exists.
     """
-    if path.suffix not in (".csv", ".tsv"):
-        return 0
     with source.open("rb") as added, path.open("rb") as file:
-        first = added.readline()
-        is_header = first == file.readline() and not re.search(rb"(^|[,;\t])[ \"]*-?\d", first)
-        return len(first) if is_header and added.readline() not in (b"", first) else 0
+        first, second, existing = added.readline(), added.readline(), file.readline()
+    if not existing or output.before is not None:
+        return 0
+    is_names = (
+        first == existing
+        and first != second
+        and not NUMBER.search(first.removeprefix(codecs.BOM_UTF8))
+    )
+    is_table = path.suffix in (".csv", ".tsv") and (not second or NUMBER.search(second))
+    if is_names and (is_table or output.was_looked_for):
+        return len(first)
+    return len(codecs.BOM_UTF8) * first.startswith(codecs.BOM_UTF8)
 
 
 def _database_of(output: Output, outputs: Outputs, path: Path) -> Path | None:

@@ -58,29 +58,9 @@ class DeliveryRecord:
         """Return a run's outputs if they are pending."""
         return _read(self._folder / "pending" / run)
 
-    def finish(self, run: str, outputs: Outputs) -> None:
-        """Mark a run as delivered. What it has appended is remembered for its longer versions."""
-        path = self._folder / "pending" / run
-        if any(output.kind == "appended" for output in outputs.entries):
-            key, _, horizon = run.partition("-")
-            (self._folder / "appended" / key).mkdir(parents=True, exist_ok=True)
-            path.rename(self._folder / "appended" / key / horizon)
-        else:
-            path.unlink()
-
-    def appended_before(self, run: str, name: str) -> list[Output]:
-        """Return what the run has appended to a file with other horizons, the longest first."""
-        delivered = map(_read, self._folder.glob(f"appended/{run.partition('-')[0]}/*"))
-        found = [each for outputs in delivered if outputs for each in outputs.entries]
-        same = [each for each in found if (each.name, each.kind) == (name, "appended")]
-        return sorted(same, key=lambda each: -each.size)
-
-    def forget(self, starts: set[str]) -> None:
-        """Delete what is known about runs, given the beginnings of their names."""
-        pending = [p for p in self._folder.glob("pending/*") if p.name.partition("-")[0] in starts]
-        appended = [p for p in self._folder.glob("appended/*/*") if p.parent.name in starts]
-        for path in (*pending, *appended):
-            path.unlink(missing_ok=True)
+    def finish(self, run: str) -> None:
+        """Mark a run as delivered."""
+        (self._folder / "pending" / run).unlink(missing_ok=True)
 
     def announce(self, *step: Any) -> None:
         """Write down the next step of the current delivery, before it is taken."""

@@ -114,7 +114,7 @@ def _writing(name, path, needs=None, **traits):
 
 def _appending(name, path, needs=None):
     python = f"write(f{path!r}, f'{name} {{tag}} {{step}}', 'a')"
-    shell = needs and f'echo "{name} $tag" >> "{path}"'  # only onto a file that has content
+    shell = None if "{" in path else f'echo "{name} $tag" >> "{path}"'  # only to a fixed name
     return Part(name, python, shell, needs, repeats=True, appends=path.replace("{tag}", "*"))
 
 

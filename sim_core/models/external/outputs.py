@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import os
+import shutil
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
@@ -63,7 +64,8 @@ class RunFolder:
         self.manifest = dict(saved.inputs)
         self.beginnings = {name: Content(*found) for name, found in saved.beginnings.items()}
         """What the run has found in the files that it appends to."""
-        self._delivered = {name: Content(size, UNCHECKED) for name, size in saved.appended.items()}
+        self.delivered = dict(saved.appended)
+        """Up to which size each of them is the output of a horizon that the run has reached."""
         start = host.checkout.start
         if names := [
             n for n, was in saved.inputs.items() if fingerprint(absolute(n, start)) != was
@@ -82,8 +84,19 @@ class RunFolder:
             first = self._checkout.first.get(path, Content(0, UNCHECKED))
             self.beginnings.setdefault(os.path.relpath(path, self._checkout.cwd), first)
 
-    def at_end(self, opened: Opened, *, may_write: bool = True) -> Collected:
-        """Return the run's outputs, and warnings about its files."""
+    def start_over(self) -> None:
+        """Forget a checkpoint's beginnings. Delivered rows are still skipped if they keep their place."""
+        for name, was in self.beginnings.items():
+            now = self._checkout.first.get(absolute(name, self._checkout.cwd))
+            if was.size != (now.size if now else 0):
+                self.delivered.pop(name, None)
+        self.beginnings.clear()
+
+    def at_end(self, opened: Opened, *, may_write: bool, is_lasting: bool) -> Collected:
+        """Return the run's outputs, and warnings about its files.
+
+        `is_lasting` says that the run's process goes on to the next run.
+        """
         checkout, changes = self._checkout, []
         opened = opened.with_targets(checkout)
         if may_write:
@@ -93,7 +106,15 @@ class RunFolder:
             if not self._is_dry:
                 self._inputs.record_covered(opened, self._host.written)
             return Collected()
-        found = dict(collect_outputs(checkout, changes, opened, self.beginnings | self._delivered))
+        if held := self._held_open(changes, is_lasting=is_lasting):
+            opened = replace(opened, written={**opened.written, **dict.fromkeys(held, "a")})
+        earlier = {name: Content(size, UNCHECKED) for name, size in self.delivered.items()}
+        found = dict(collect_outputs(checkout, changes, opened, self.beginnings | earlier))
+        appended = {
+            output.name: path for output, path in found.items() if output.kind == "appended"
+        }
+        self.delivered = {name: path.stat().st_size for name, path in appended.items()}
+        checkout.held |= {path for path in appended.values() if str(path) in held}
         written = [path for output, path in found.items() if output.has_content]
         self.manifest |= self._inputs.manifest(opened, written)
         collected = Collected(warnings=self._inputs.warnings(self.manifest))
@@ -113,6 +134,12 @@ class RunFolder:
         )
         return sorted(str(self._checkout.original(path)) for path in shared)
 
+    def _held_open(self, changes: Sequence[Path], *, is_lasting: bool) -> set[str]:
+        """Return the changed files that the model keeps open to append to, as it would a log."""
+        if not (changes and is_lasting):
+            return set()
+        return self._host.appending() & set(map(str, changes))
+
     def _take_contents(self, found: Mapping[Output, Path], collected: Collected) -> None:
         """Read the small outputs. Move the others aside, so that they outlast a reset of the copy."""
         room, aside = MAX_SMALL_BYTES, self._checkout.own_folder / "outputs"
@@ -128,5 +155,6 @@ class RunFolder:
             else:
                 aside.mkdir(exist_ok=True)
                 path.parent.chmod(0o700)
-                moved = path.rename(aside / str(len(collected.large_files)))
+                moved = aside / str(len(collected.large_files))
+                (shutil.copyfile if path in self._checkout.held else os.rename)(path, moved)
                 collected.large_files[output.stored_name] = FilePlace(moved, begin)

@@ -79,16 +79,20 @@ def seed_parameters(description: Values, given: Values) -> list[str]:
             REPLICATE_NAME.fullmatch(name) and name in description.get("seed_words", ())
         ):
             ranked.append((path.count("."), len(usual), path))
-    paths = [path for *_, path in sorted(ranked)]
-    return paths[:1] + [path for path in paths[1:] if _is_further_seed(path, paths)]
+    paths, signatures = [path for *_, path in sorted(ranked)], dict(_paths(description, given))
+    return paths[:1] + [p for p in paths[1:] if _is_further_seed(p, signatures[p], paths)]
 
 
-def _is_further_seed(path: str, paths: list[str]) -> bool:
-    """Return whether a parameter needs a seed although another one has the run's."""
-    owner, dot, name = path.rpartition(".")
-    is_alternative = name in ("seed", "random_state") and f"{owner}{dot}rng" in paths  # as in Mesa
+def _is_further_seed(path: str, signature: Values, paths: list[str]) -> bool:
+    """Return whether a parameter needs a seed although the first of `paths` has the run's.
+
+    One that is None by default, beside the first or below it, usually falls back on that one.
+    """
+    name, first_owner = path.rpartition(".")[2], "".join(paths[0].rpartition(".")[:2])
+    is_optional = signature.get("parameters", {}).get(name, 0) is None
     is_nested = any(path.startswith(f"{other}.") for other in paths)
-    return not (is_alternative or is_nested or REPLICATE_NAME.fullmatch(name))
+    may_fall_back = is_optional and path.startswith(first_owner)
+    return not (may_fall_back or is_nested or REPLICATE_NAME.fullmatch(name))
 
 
 def seeding_of(values: Values, description: Values) -> Seeding:

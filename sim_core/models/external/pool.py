@@ -60,6 +60,7 @@ class Host:
         """
         if self._process is None or not self._process.is_usable():
             self._stop()
+            self.checkout.release()
             self.checkout.reset()
             began = time.monotonic()
             self._process, self.is_clean = self._start(), False
@@ -72,6 +73,10 @@ class Host:
             self.checkout.reset()
             self.is_clean = True
         return self._process
+
+    def appending(self) -> set[str]:
+        """Return the files that the model has open to append."""
+        return set() if self._process is None else self._process.appending()
 
     def call(self, settings: ExternalSettings) -> Call:
         """Return what the model is given. The replicates of a point share their settings."""

@@ -187,6 +187,15 @@ class ModelProcess:
                     rss += getattr(memory, "pss", memory.uss)
         return rss / MIB
 
+    def appending(self) -> set[str]:
+        """Return the files that the process and its descendants have open to append. Only Linux tells."""
+        paths = set()
+        with suppress(psutil.NoSuchProcess):
+            for process in psutil.Process(self._process.pid).children(recursive=True):
+                with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+                    paths |= {f.path for f in process.open_files() if "a" in getattr(f, "mode", "")}
+        return paths
+
     def printed(self, most: int) -> bytes:
         """Return the last bytes that the model has printed during this run."""
         size = os.fstat(self._output.fileno()).st_size

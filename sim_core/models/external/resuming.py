@@ -31,7 +31,7 @@ class Saved:
     inputs: dict[str, str] = field(default_factory=dict)
     """The run's manifest so far."""
     appended: dict[str, int] = field(default_factory=dict)
-    """How much of each file that the run appends to 0.2.0 had delivered at this checkpoint."""
+    """The size of each file that the run appends to, as far as it is delivered at a shorter horizon."""
     beginnings: dict[str, tuple[int, str]] = field(default_factory=dict)
     """The size and hash of what the run has found in each file that it appends to."""
     first_responses: list[Values] = field(default_factory=list)

@@ -107,12 +107,13 @@ class ExternalRun:
         ahead_seconds = done.get("wall_seconds", 0.0)
         note_time(self._host, ahead_seconds or time.monotonic() - self._began)
         details, collected = self._finish(done)
+        if saved is not None:
+            delivered = dict(self._folder.delivered)
+            saved = replace(saved, first_responses=[], verdict=self._verdict, appended=delivered)
         return [
             Progress(
                 results={k: None if math.isnan(v) else v for k, v in self._results.items()},
-                state=replace(saved, first_responses=[], verdict=self._verdict).arrays()
-                if saved
-                else None,
+                state=None if saved is None else saved.arrays(),
                 metrics=by_name(tables, first, horizon) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
                 ahead_seconds=ahead_seconds,
@@ -153,7 +154,7 @@ class ExternalRun:
             else:
                 yield from responses
                 return
-        self._folder.beginnings.clear()
+        self._folder.start_over()
         responses = self._ask(self._request(self._isolation, saves=saves))
         for response in one_by_one(responses) if saved.step else responses:
             if "done" in response or response["step"] > saved.step:
@@ -181,7 +182,7 @@ class ExternalRun:
         return replace(
             saved,
             inputs=dict(self._folder.manifest),
-            appended=self._saved.appended,
+            appended=dict(self._folder.delivered),
             beginnings=dict(self._folder.beginnings),
             first_responses=self._repeat.expected[:KEPT_RESPONSES] if self._repeat else [],
         )
@@ -189,7 +190,11 @@ class ExternalRun:
     def _finish(self, done: Values) -> tuple[Values, Collected]:
         """Return the details and files of the run, and repeat it if it is the one to be checked."""
         opened = Opened(**done["opened"])
-        collected = self._folder.at_end(opened, may_write=self._answer is None)
+        kind = self._description["kind"]
+        is_lasting = kind == "program" or (kind != "command" and self._isolation == "none")
+        collected = self._folder.at_end(
+            opened, may_write=self._answer is None, is_lasting=is_lasting
+        )
         details: Values = {"seed": self._seed}
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest

@@ -78,8 +78,8 @@ class Times:
 def two_objects(arrivals: Times = Times(1), service: Times = Times(2)):
     return {"arrivals": arrivals.seed, "service": service.seed}
 
-def alternatives(seed=None, rng=None):
-    return {"seed": seed, "rng": rng}
+def alternatives(seed=None, rng=None, prng=None):
+    return {"seed": seed, "rng": rng, "prng": prng}
 """
 NUMBA = """
 import random
@@ -161,7 +161,11 @@ def test_further_seed_parameter_gets_its_own_value_unless_it_is_set(project):
     assert len({value for run in runs for value in run.metrics.values()}) == 4
     for choice in ("parameters.service.seed=2", "seed_parameter=arrivals.seed"):
         assert project.run("plain.py:two_objects", choice).metrics["service"] == 2
-    assert project.run("plain.py:alternatives").metrics == {"seed": None, "rng": SEEDS[0]}
+    assert project.run("plain.py:alternatives").metrics == {
+        "seed": None,
+        "rng": SEEDS[0],
+        "prng": None,
+    }
 
 
 def test_numba_is_seeded_apart_from_the_other_generators(project):

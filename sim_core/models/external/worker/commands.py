@@ -9,7 +9,7 @@ import shlex
 import string
 import subprocess
 import sys
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -25,7 +25,8 @@ from .text import MAX_BYTES, ResultFile, parse_printed
 
 CHUNK_BYTES = 2**13
 REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
-APPENDS_TO = re.compile(r"(?:>>|\btee -a) *([\w./-]+)(?=[\s;&|]|$)")
+APPENDS_TO = re.compile(r"""(?:>>|\btee -a) *(["']?)([\w./-]+)\1(?=[\s;&|)]|$)""")
+SHELL_SCRIPT = re.compile(r"[\w./-]+\.(?:ba)?sh\b")
 BRACES = "For a command that only prints or writes its results, put parameters in braces: {seed}"
 
 
@@ -104,9 +105,8 @@ class Command:
         command, variables = fill(self.text, values)
         files.forget()
         printed = _run(command, variables, report)
-        for name in APPENDS_TO.findall(command):
-            if command.count(name) == 1 and Path(name).is_file():  # or it may be read as well
-                files.note_output(Path(name), is_appended=True)
+        for path in _only_appended_to(command):
+            files.note_output(path, is_appended=True)
         found = file.read(report) if file else parse_printed(printed, report)
         metrics = report.flatten(found, has_series=True)
         if not metrics:
@@ -115,6 +115,17 @@ class Command:
                 "as 'wait: 2.5', or name a CSV or JSON file that it writes: collect.file=results.csv"
             )
         yield report.done(metrics)
+
+
+def _only_appended_to(command: str) -> list[Path]:
+    """Return the files that a command and its shell scripts name after `>>`, and nowhere else."""
+    scripts = filter(Path.is_file, map(Path, set(SHELL_SCRIPT.findall(command))))
+    with files.unnoticed():
+        text = "\n".join([command, *(script.read_text("utf-8", "replace") for script in scripts)])
+    names = Counter(name for _, name in APPENDS_TO.findall(text))
+    return [
+        Path(name) for name, n in names.items() if text.count(name) == n and Path(name).is_file()
+    ]
 
 
 def _run(command: str, variables: dict[str, str], report: Report) -> str:

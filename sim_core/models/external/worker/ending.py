@@ -7,15 +7,38 @@ import fcntl
 import gc
 import io
 import os
+import signal
 import stat
 import sys
+import weakref
 from contextlib import suppress
+from typing import Any
+
+THREAD_SECONDS = 5
+THREAD_STOPPED = (
+    f"A thread of the model was still running {THREAD_SECONDS} s after its run, and was stopped. "
+    "Join it in the model, or make it a daemon."
+)
+
+
+_frozen: weakref.WeakSet[Any] = weakref.WeakSet()
+"""Files that the collector no longer lists."""
+
+
+def freeze_objects() -> None:
+    """Keep later collections off what exists now. They would be slow, and copy a fork's memory."""
+    _frozen.update(_files())
+    gc.freeze()
+
+
+def _files() -> list[Any]:
+    kinds = {io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom}
+    return [each for each in gc.get_objects() if type(each) in kinds]
 
 
 def flush_files() -> None:
     """Write out what the files that the model has left open still hold."""
-    files = {io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom}
-    for file in [each for each in gc.get_objects() if type(each) in files]:
+    for file in (*_files(), *_frozen):
         with suppress(ValueError, BrokenPipeError):  # closed
             file.flush()
 
@@ -37,10 +60,26 @@ def release_model() -> None:
     gc.collect()
 
 
-def end_program() -> None:
-    """Do the quick parts of Python's shutdown: wait for threads, run exit handlers, free the model."""
-    if threading := sys.modules.get("threading"):
+def wait_for_threads() -> bool:
+    """Wait for the threads that Python would wait for. Return whether they have ended in time."""
+    if (threading := sys.modules.get("threading")) is None or threading.active_count() == 1:
+        return True
+
+    def give_up(*_: object) -> None:
+        raise TimeoutError
+
+    signal.signal(signal.SIGALRM, give_up)
+    signal.alarm(THREAD_SECONDS)
+    try:
         threading._shutdown()  # noqa: SLF001 - also ends pools of threads, which `join` would not
+        signal.alarm(0)
+    except TimeoutError:
+        return False
+    return True
+
+
+def end_program() -> None:
+    """Do the quick parts of Python's shutdown: run exit handlers, and free the model."""
     atexit._run_exitfuncs()  # noqa: SLF001
     if logging := sys.modules.get("logging"):
         logging.shutdown()

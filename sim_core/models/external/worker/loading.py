@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import atexit
 import functools
 import importlib
 import inspect
@@ -129,7 +130,7 @@ def forget_log_handlers(modules: list[str]) -> None:
 
 
 class ImportWatch:
-    """Notices generators, threads and files that are made while a model is imported."""
+    """Notices generators, threads, files and exit handlers that are made while a model is imported."""
 
     def __init__(self) -> None:
         self.makers: set[str] = set()
@@ -140,6 +141,7 @@ class ImportWatch:
 
     def __enter__(self) -> ImportWatch:
         self._watch(random.Random, "__init__", self._made)
+        self._watch(atexit, "register", self._made)
         when_imported("threading", lambda module: self._watch(module.Thread, "start", self._made))
         when_imported("numpy.random", self._watch_numpy)
         sys.addaudithook(self._audit)

@@ -15,6 +15,8 @@ from .protocol import WORKER
 from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, UPDATE, WRITE, Watch
 
 _read: dict[str, list[int] | None] = {}
+_extended: dict[str, list[int]] = {}
+"""Files that had content before the run appended to them, with their stamps then."""
 _searched: dict[str, set[str]] = {MISS: set(), LIST: set()}
 written: dict[str, str] = {}
 """The mode of each written file: `a` or `w`."""
@@ -25,8 +27,11 @@ class _RunWatch(Watch):
 
     pid = 0
     position = 0
+    is_paused = False
 
     def note(self, kind: str, path: str, stamp: list[int] | None = None) -> None:
+        if self.is_paused:
+            return
         if os.getpid() != self.pid:
             super().note(kind, path, stamp)
         else:
@@ -70,6 +75,7 @@ def begin() -> None:
 def forget() -> None:
     """Forget the files of earlier runs."""
     _read.clear()
+    _extended.clear()
     written.clear()
     for files in _searched.values():
         files.clear()
@@ -95,21 +101,22 @@ def report() -> dict[str, Any]:
 
 @contextmanager
 def unnoticed() -> Iterator[None]:
-    """Forget what a block opens."""
-    _watch.catch_up()
-    read_before, written_before = set(_read), set(written)
-    yield
-    for path in _read.keys() - read_before:
-        del _read[path]
-    for path in written.keys() - written_before:
-        del written[path]
+    """Leave out what a block opens."""
+    was_paused, _watch.is_paused = _watch.is_paused, True
+    try:
+        yield
+    finally:
+        _watch.is_paused = was_paused
 
 
 def _keep(kind: str, path: str, stamp: list[int] | None) -> None:
     if kind in _searched:
         _searched[kind].add(path)
     elif kind == READ:
-        if path not in written:
-            _read.setdefault(path, stamp)
+        if path not in written or path in _extended:
+            _read.setdefault(path, _extended.get(path, stamp))
     elif kind == WRITE or path not in written:
+        _extended.pop(path, None)
+        if kind == APPEND and stamp and stamp[0]:
+            _extended[path] = stamp
         written[path] = APPEND if kind == APPEND else WRITE

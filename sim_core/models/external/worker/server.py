@@ -19,7 +19,15 @@ from contextlib import suppress
 from typing import IO, TYPE_CHECKING, NoReturn, Union
 
 from . import opened
-from .ending import end_program, files_being_written, release_model
+from .ending import (
+    THREAD_STOPPED,
+    end_program,
+    files_being_written,
+    flush_files,
+    freeze_objects,
+    release_model,
+    wait_for_threads,
+)
 from .libraries import copy, import_from_copy
 from .loading import ImportedTwice, parts_of
 from .protocol import WORKER, Values, format_error
@@ -74,7 +82,8 @@ def model_of(target: str) -> Model:
 
 def isolate(model: PythonModel, request: Values, responses: IO[bytes]) -> None:
     """Answer in a child process. If that dies, die in the same way, for the engine to report."""
-    gc.freeze()  # or the child's first collection would copy all memory
+    flush_files()  # or each child would write it again
+    freeze_objects()
     child = os.fork()
     if child == 0:
         if request["isolation"] == "fork":
@@ -113,10 +122,13 @@ def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoRe
     """
     before = files_being_written()
     last = answer(model, request, responses)
+    has_ended = wait_for_threads()
     end_program()
+    if not has_ended and "warnings" in last:
+        last["warnings"].append(THREAD_STOPPED)
     if "opened" in last:
         last["opened"] = opened.report()
-    if files_being_written() <= before:
+    if not has_ended or files_being_written() <= before:
         send(responses, last)
         os._exit(ANSWERED)
     send(responses, last, end=b"")
@@ -127,7 +139,9 @@ def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoRe
 def answer_and_stay(model: Model, request: Values, responses: IO[bytes]) -> None:
     """Answer in this process, which later runs use too."""
     last = answer(model, request, responses)
-    if request and isinstance(model, PythonModel) and len(files_being_written()) > OWN_FILES:
+    if not request:  # the model is imported now
+        freeze_objects()
+    elif isinstance(model, PythonModel) and len(files_being_written()) > OWN_FILES:
         release_model()
     send(responses, last)
 

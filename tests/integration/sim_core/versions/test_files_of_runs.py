@@ -108,7 +108,13 @@ def test_running_the_model_by_hand_makes_no_new_version(program):
 
 
 @pytest.mark.parametrize(
-    ("code", "reused"), [("echo 2 > n", 1), ("echo 2 >> n", 0), ("a=$(cat n); echo 2$a > n", 0)]
+    ("code", "reused"),
+    [
+        ("echo 2 > n", 1),
+        ("echo 2 >> n", 1),
+        ("f=n; echo 2 >> $f", 0),
+        ("a=$(cat n); echo 2$a > n", 0),
+    ],
 )
 def test_file_of_another_language_is_an_output_only_if_overwritten_unread(code, reused):
     if os.statvfs(private_folder()).f_flag & os.ST_NOATIME:

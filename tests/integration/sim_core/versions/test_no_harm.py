@@ -240,3 +240,40 @@ def test_file_names_that_are_no_text_are_copied_and_delivered():
     )
     assert results(model) == ([7], 0)
     assert Path(os.fsdecode(b"r\xe9sum\xe9")).read_text() == "1"
+
+
+@pytest.mark.parametrize(
+    "target", ["{project}/results", "{project}/../alias/results", "../alias/results"]
+)
+def test_link_that_leads_back_into_the_project_leads_into_the_copy(project, target):
+    write({"results/r.txt": "precious"})
+    Path("../alias").symlink_to(project)
+    Path("out").symlink_to(target.format(project=project))
+    model = function("return open('out/r.txt', 'w').write('new')")
+    assert command(model, "--dry-run").code == 0
+    assert Path("results/r.txt").read_text() == "precious"
+    results(model)
+    assert Path("results/r.txt").read_text() == "new"
+    assert list(contents("workspace/replaced").values()) == [b"precious"]
+
+
+def test_exit_handler_of_the_import_runs_and_an_endless_thread_is_named():
+    write(
+        {
+            "m.py": """
+        import atexit, threading
+        atexit.register(lambda: open("last.txt", "w").write("end"))
+        def f():
+            threading.Timer(600, print).start()
+            return 1
+    """
+        }
+    )
+    assert "still running" in run("m.py:f").findings.warnings[0]
+    assert Path("last.txt").read_text() == "end"
+
+
+def test_private_file_that_a_run_only_touches_stays_out_of_the_workspace():
+    write({".env": "secret"})
+    results(function("pathlib.Path('.env').touch()", "return 1"))
+    assert b"secret" not in contents("workspace").values()

@@ -44,7 +44,7 @@ class Watch:
                 functions.add(os.stat)
 
     def note(self, kind: str, path: str, stamp: list[int] | None = None) -> None:
-        """Record an event. A file that is read has its size and time as a stamp."""
+        """Record an event. A file that exists has its size and time as a stamp."""
         if (kind, path) not in self._noted and os.access(self.journal, os.W_OK):
             self._noted.add((kind, path))
             with open(self.journal, "ab") as file:  # as text, it might import a codec first
@@ -106,7 +106,7 @@ class Watch:
                 self.note(MISS, path)
         if access != os.O_RDONLY:
             kind = APPEND if flags & os.O_APPEND else WRITE if flags & os.O_TRUNC else UPDATE
-            self.note(kind, path)
+            self.note(kind, path, [found.st_size, found.st_mtime_ns] if found else None)
 
 
 def _is_own(path: str) -> bool:
