@@ -23,6 +23,6 @@ def check_resumes(model, python, *overrides, every=5, steps=16):
     host_of(spec.config).process().close()  # SIGKILL
     running.close()
     *_, last = simulate(spec, first.checkpoint)
-    assert last.details == whole.details  # so no warning that it started over
+    assert last.details == whole.details, last.details  # so no warning that it started over
     assert (last.metrics, last.head) == (whole.metrics, whole.head)
     assert last.files.get("agents.csv") == whole.files.get("agents.csv")

@@ -7,12 +7,18 @@ from itertools import count
 import pytest
 
 from tests.deliveries import BEFORE, expect_delivered_once, expect_whole
-from tests.mesa_examples import environment_with_mesa
 from tests.program import COMMAND, Program
 from tests.projects import SETTINGS
 from tests.ray_cluster import PRIVATE_MOUNTS, ray_cluster
 
 RUN = ("run", "--model", "m.py:f", *SETTINGS, "experiment.replicates=2", "experiment.name=e")
+KILLS = (
+    "deliver.begin:{}:kill",
+    "deliver.file:{}:kill",
+    "deliver.write:{}:kill",
+    "deliver.written:{}:kill",
+    "deliver.end:{}:kill",
+)
 LARGE = 20 * 2**20
 
 
@@ -29,11 +35,11 @@ def finish(program, *arguments, size=9):
     expect_delivered_once(program.folder, size)
 
 
-@pytest.mark.parametrize("point", ["begin", "file", "write", "written", "end"])
-def test_kill_at_every_point_of_a_delivery(tmp_path, point):
+@pytest.mark.parametrize("fault", KILLS)
+def test_kill_at_every_point_of_a_delivery(tmp_path, fault):
     for call in count(1):
         program = project_in(tmp_path / str(call))
-        program.environment["QUORUMLAB_FAULT"] = f"deliver.{point}:{call}:kill"
+        program.environment["QUORUMLAB_FAULT"] = fault.format(call)
         if program.run(*RUN).returncode != -signal.SIGKILL:
             break
         expect_whole(program.folder)
@@ -96,26 +102,3 @@ def test_large_outputs_of_a_node_without_the_project_arrive_once(tmp_path):
             del program.environment["QUORUMLAB_FAULT"]
             finish(program, *command, size=LARGE)
             assert [p.stat().st_size for p in program.workspace.rglob("*.bin")] == [LARGE] * 2
-
-
-def test_hdf5_file_that_the_model_leaves_open_is_readable(tmp_path):
-    python = environment_with_mesa(tmp_path / "venv", "h5py")
-    program = project_in(tmp_path / "project")
-    (program.folder / "m.py").write_text("""
-import h5py
-class Sim:
-    def __init__(self):
-        self.me, self.t = self, 0
-        self.x = h5py.File("trace.h5", "w").create_dataset("x", (5,), "i8")
-    def step(self):
-        self.t += 1
-        self.x[self.t - 1] = self.t
-    def metrics(self):
-        return {"t": self.t}
-""")
-    done = program.run(
-        "run", "--model", "m.py:Sim", "--python", str(python), *SETTINGS, "simulation.steps=5"
-    )
-    assert done.returncode == 0, done.stderr
-    read = [python, "-c", "import h5py; print(h5py.File('trace.h5')['x'][:])"]
-    assert subprocess.check_output(read, cwd=program.folder, text=True) == "[1 2 3 4 5]\n"

@@ -6,16 +6,15 @@ import re
 from typing import Any
 
 from quorumlab.flows.config import overrides, sweeps
-from quorumlab.sim_core import run_row, yaml_limits
+from quorumlab.sim_core import outputs, run_row, yaml_limits
 from quorumlab.sim_core.analysis import designs
 from quorumlab.sim_core.analysis.tables import cells, formats, sizes
 from quorumlab.sim_core.config.experiment import LimitsConfig
-from quorumlab.sim_core.models.external import outputs
 from quorumlab.sim_core.models.external.worker import protocol, report, snapshots, text
 from quorumlab.sim_core.models.network import dry_run, model
 from quorumlab.sim_core.network.settings import SimulationConfig
 from quorumlab.sim_core.network.settings.traffic import TableTraffic
-from quorumlab.sim_core.versions import fingerprints, freeze
+from quorumlab.sim_core.versions import delivery, fingerprints, freeze, layout
 from tests.pages import ROOT
 
 UNITS = {"": 1, " MiB": 2**20, " GiB": 2**30}
@@ -48,7 +47,8 @@ def test_page_has_the_limits_of_the_code() -> None:
         "Your model's printed output": [text.MAX_BYTES],
         "Its `collect.file`": [text.MAX_BYTES],
         "Its result": [report.MAX_DEPTH, report.MAX_NESTED, report.MAX_SERIES],
-        "Its files kept per run": [outputs.MAX_KEPT_BYTES],
+        "Its outputs kept in the workspace": [outputs.MAX_SMALL_BYTES, delivery.MAX_LARGE_BYTES],
+        "Each worker's copy of its project": [layout.MAX_ENTRIES, layout.MAX_BYTES],
         "Its checkpoint": [snapshots.MAX_BYTES],
         "One answer of its process": [protocol.MAX_LINE_BYTES],
         "Its project": [fingerprints.MAX_FILES, freeze.MAX_PROJECT_BYTES],

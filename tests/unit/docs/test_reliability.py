@@ -26,7 +26,9 @@ def test_the_matrix_reaches_every_fault_point_of_the_code() -> None:
         for part in ("flows", "tasks", "sim_core")
         for path in (ROOT / part).rglob("*.py")
     )
-    matrix = (FAULTS / "test_matrix.py").read_text("utf-8")
+    matrix = "".join(
+        (FAULTS / f"test_{name}.py").read_text("utf-8") for name in ("matrix", "deliveries")
+    )
     points = set(re.findall(r'^ +fault_point\("(.+)"\)', code, re.MULTILINE))
     points -= {"upgrade.copied", "upgrade.migrated"}  # see tests/integration/releases
     assert points
