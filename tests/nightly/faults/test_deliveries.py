@@ -52,7 +52,9 @@ def test_two_commands_at_once_deliver_once(tmp_path):
     for attempt in range(5):
         program = project_in(tmp_path / str(attempt))
         rivals = [program.start(*RUN) for _ in range(2)]
-        if 0 not in [rival.wait() for rival in rivals]:
+        for rival in rivals:
+            rival.communicate()
+        if all(rival.returncode for rival in rivals):
             program.run("resume", "e")
         expect_delivered_once(program.folder)
 
