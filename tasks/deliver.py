@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 from quorumlab.sim_core.ledger.store import Claim, Ledger
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_files import KEY_DIGITS, RunFiles
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.versions.delivery import Delivery
 from quorumlab.sim_core.versions.pending import DeliveryRecord
@@ -25,6 +26,15 @@ def keep_files(ledger: Ledger, claim: Claim, segment: Segment) -> None:
     with record.locked():
         if ledger.is_running(claim):  # or another command has the run, and may have delivered it
             record.add(files.keep(segment, claim.epoch).name, segment.outputs)
+
+
+def remove_files(workspace: Path, run_keys: Collection[str]) -> None:
+    """Delete the files of runs from the workspace. What is pending of them is never delivered."""
+    record, starts = DeliveryRecord(workspace), {key[:KEY_DIGITS] for key in run_keys}
+    for run in record.pending_runs():
+        if run[:KEY_DIGITS] in starts:
+            record.finish(run)
+    RunFiles(workspace).remove(run_keys)
 
 
 @contextmanager

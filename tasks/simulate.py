@@ -86,7 +86,9 @@ def simulate(
                 is_checked = True
                 n_executed += len(missing)
             current = next_round(session, current, search, n_executed)
-        deliver_pending(session.ledger, session.name, delivery)
+        if delivery.record.pending_runs():
+            session.listener.stage("delivering outputs")
+            deliver_pending(session.ledger, session.name, delivery)
         if dispatcher is not None:
             dispatcher.finish()
     remove_garbage(session.ledger, session.checkpoints, session.name)

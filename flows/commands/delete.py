@@ -26,8 +26,8 @@ from quorumlab.sim_core.ledger.retention import (
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.workspace import Workspace
+from quorumlab.tasks.deliver import remove_files
 
 
 def delete_named(
@@ -94,7 +94,7 @@ def _delete(
         place.unlink()
     elif place.is_dir():
         shutil.rmtree(place)
-    RunFiles(workspace.folder).remove(own_run_keys(ledger, name))
+    remove_files(workspace.folder, own_run_keys(ledger, name))
     checkpoints = CheckpointFolder(workspace.checkpoints)
     for file in delete_experiment(ledger, name):
         checkpoints.remove(file)

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.external.reuse import changed_inputs
 from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.delivery import is_delivered
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import version_of
+from quorumlab.sim_core.versions.version import Kind, Version
 from quorumlab.sim_core.workspace import Workspace
 
 OF_THE_VERSION = ("code", "frozen")
@@ -33,16 +37,27 @@ def continued(config: ExperimentConfig, points: Sequence[Point]) -> ExperimentCo
             if experiment.state in ENDED or not _is_same(experiment, config, points):
                 continue
             then = version_of(place.folder, experiment.config)
-            if then is None or (then.root, then.libraries) != (today.root, today.libraries):
+            if then is None or not _differ_by_outputs(ledger, then, today):
                 continue
-            differing = {*then.meanings.items()} ^ {*today.meanings.items()}
-            paths = [today.root / name for name, _ in differing]
-            paths += [
-                absolute(n, today.start) for n in changed_inputs(ledger, then.code, today.start)
-            ]
-            if all(is_delivered(place.folder, path) for path in paths):
+            has_results = all(row.has_result for row in ledger.runs_of(experiment.name))
+            if has_results or not outdated(then, then.root):
                 return config.with_settings({key: experiment.config[key] for key in OF_THE_VERSION})
     return config
+
+
+def _differ_by_outputs(ledger: Ledger, then: Version, today: Version) -> bool:
+    """Return whether deliveries explain all that has changed in a project."""
+    if (then.root, then.libraries) != (today.root, today.libraries) or then.layout is None:
+        return False
+    names = {name for name, _ in {*then.meanings.items()} ^ {*today.meanings.items()}}
+    changed = {*then.layout} ^ {*today.entries(today.root)}
+    entries = {entry.name for entry in changed if entry.kind != Kind.FOLDER}
+    names |= entries - {*today.outputs, os.path.relpath(ledger.workspace, today.root)}
+    paths = [absolute(name, today.root) for name in names]
+    paths += [
+        absolute(name, today.start) for name in changed_inputs(ledger, then.code, today.start)
+    ]
+    return all(is_delivered(ledger.workspace, path) for path in paths)
 
 
 def _is_same(experiment: Experiment, config: ExperimentConfig, points: Sequence[Point]) -> bool:

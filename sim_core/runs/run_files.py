@@ -10,7 +10,6 @@ from pathlib import Path
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.workspace import write_whole
 
 PRINTED = "printed.txt"
@@ -109,10 +108,6 @@ class RunFiles:
     def remove(self, run_keys: Iterable[str]) -> None:
         """Delete the files of runs, at all horizons."""
         starts = {key[:KEY_DIGITS] for key in run_keys}
-        record = DeliveryRecord(self.folder.parent)
-        for run in record.pending_runs():
-            if run[:KEY_DIGITS] in starts:
-                record.finish(run)
         for folder in list(self.folder.glob("*-*")):
             if folder.name[:KEY_DIGITS] in starts:
                 shutil.rmtree(folder)

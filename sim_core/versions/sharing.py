@@ -28,8 +28,8 @@ def shared_paths(version: Version, named: Iterable[str] = ()) -> list[str]:
 def shared_in_words(version: Version, who: str) -> str:
     """Return what to know before runs start whose files are not meant to stay."""
     names = shared_paths(version)
-    places = f"{listed(names)}, or to any other path" if names else "a path"
-    return f"{who} works in a copy of your folder. What the model writes to {places} outside that copy is written for real"
+    places = f"{listed(names)}, and other files" if names else "files"
+    return f"{who} works in a copy of your folder. The model can still change {places} outside that copy"
 
 
 def too_large_in_words(version: Version) -> str | None:

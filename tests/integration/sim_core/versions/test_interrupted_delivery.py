@@ -89,3 +89,17 @@ def test_edit_after_an_interruption_is_not_taken_for_an_output():
     assert "count.txt changed" in command(*RUN).err
     assert "changed while the run" in call("resume", "e", columns=400).out
     assert Path("count.txt").read_text() == "100"
+
+
+def test_file_that_is_added_after_an_interruption_is_seen(monkeypatch):
+    def interrupt(point):
+        if point == "step":
+            raise KeyboardInterrupt
+
+    write({"m.py": "import glob\ndef f(): return len(glob.glob('*.m' + 'd'))"})
+    with monkeypatch.context() as patch:
+        patch.setattr(fault_points, "actions", [interrupt])
+        assert command(*RUN).code != 0
+    write({"a.md": ""})
+    assert command(*RUN).code == 0
+    assert list(load("e").runs["result"]) == [1, 1]
