@@ -95,7 +95,7 @@ class RunFolder:
     def at_end(self, opened: Opened, *, may_write: bool, is_lasting: bool) -> Collected:
         """Return the run's outputs, and warnings about its files.
 
-        `is_lasting` says that the run's process goes on to the next run.
+        `is_lasting` says that the run's process goes on to the next run, and may have files open.
         """
         checkout, changes = self._checkout, []
         opened = opened.with_targets(checkout)

@@ -190,8 +190,7 @@ class ExternalRun:
     def _finish(self, done: Values) -> tuple[Values, Collected]:
         """Return the details and files of the run, and repeat it if it is the one to be checked."""
         opened = Opened(**done["opened"])
-        kind = self._description["kind"]
-        is_lasting = kind == "program" or (kind != "command" and self._isolation == "none")
+        is_lasting = self._description["kind"] == "program" or "holds_files" in done
         collected = self._folder.at_end(
             opened, may_write=self._answer is None, is_lasting=is_lasting
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ast
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -79,6 +79,13 @@ def forget() -> None:
     written.clear()
     for files in _searched.values():
         files.clear()
+
+
+def forget_written(paths: Iterable[str]) -> None:
+    """Forget files that an earlier run of this process has written."""
+    for path in paths:
+        del written[path]
+        _extended.pop(path, None)
 
 
 def note_output(path: Path, *, is_appended: bool = False) -> None:

@@ -138,11 +138,15 @@ def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoRe
 
 def answer_and_stay(model: Model, request: Values, responses: IO[bytes]) -> None:
     """Answer in this process, which later runs use too."""
+    of_import = set(opened.written)
     last = answer(model, request, responses)
     if not request:  # the model is imported now
         freeze_objects()
-    elif isinstance(model, PythonModel) and len(files_being_written()) > OWN_FILES:
-        release_model()
+    elif isinstance(model, PythonModel):
+        opened.forget_written(opened.written.keys() - of_import)
+        if len(files_being_written()) > OWN_FILES:
+            release_model()
+            last["holds_files"] = True
     send(responses, last)
 
 
