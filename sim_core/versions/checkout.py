@@ -160,21 +160,8 @@ class Checkout:
         """
         try:
             for path in list(self._touched(str(self.top))):
-                if path in self.held and not path.is_symlink() and path.is_file():
-                    os.truncate(path, self.first[path].size if path in self.first else 0)
-                    os.utime(path, ns=(LONG_AGO_NS, LONG_AGO_NS))
-                    self._note(str(path.parent), path.name, path)
-                    self._finish_folder(path.parent)
-                    continue
                 path.parent.chmod(0o700)
-                is_held = path in self._from_import and not path.is_symlink() and path.is_file()
-                if path.is_dir() and not path.is_symlink() and path in self._entries:
-                    self._reset_folder(path)
-                elif not is_held:  # the model may hold it open
-                    remove(path)
-                self._stamps[str(path.parent)].pop(path.name, None)
-                if path.name in self._entries[path.parent]:
-                    self._place(path)
+                self._reset_entry(path)
                 self._finish_folder(path.parent)
         except OSError as error:
             raise FileWriteError(place=self.top, reason=error.strerror) from error
@@ -213,15 +200,18 @@ class Checkout:
         if path != self.top:
             self._entries[path.parent][path.name] = entry
 
-    def _reset_folder(self, folder: Path) -> None:
-        """Empty a folder that is placed again, but for the files that the model may hold open."""
-        folder.chmod(0o700)
-        for path in list(folder.iterdir()):
-            if (
-                not any(held.is_relative_to(path) for held in self._from_import)
-                or path.is_symlink()
-            ):
+    def _reset_entry(self, path: Path) -> None:
+        """Put one path back. A file that the model may have open stays the same file."""
+        is_file = not path.is_symlink() and path.is_file()
+        if is_file and path in self.held:
+            os.truncate(path, self.first[path].size if path in self.first else 0)
+            os.utime(path, ns=(LONG_AGO_NS, LONG_AGO_NS))
+        else:
+            if not (is_file and path in self._from_import):
                 remove(path)
+            if path.name in self._entries[path.parent]:
+                self._place(path)
+        self._note(str(path.parent), path.name, path)
 
     def _place_entries(self, folder: Path) -> None:
         self._stamps[str(folder)] = {}
@@ -239,7 +229,7 @@ class Checkout:
         """Create an entry with all that is below it. One that the project has lost is left out."""
         entry, original = self._entries[path.parent][path.name], self.original(path)
         if entry.kind == Kind.FOLDER:
-            path.mkdir(exist_ok=True)
+            path.mkdir()
             self._place_entries(path)
         elif entry.kind == Kind.FILE:
             self._place_file(path, entry.mode)
@@ -298,7 +288,9 @@ class Checkout:
             if not name or (was and not is_changed and stat.S_ISLNK(was.mode)):
                 continue
             now = stamp_of(path)
-            if was and now and stat.S_ISDIR(was.mode) and now.mode == was.mode:
+            if was and now and stat.S_ISDIR(was.mode) and stat.S_ISDIR(now.mode):
+                if now.mode != was.mode:  # which is no output
+                    Path(path).chmod(was.mode)
                 yield from self._touched(path)
             elif now != was:
                 n_found += 1

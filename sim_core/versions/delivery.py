@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import codecs
 import errno
 import os
-import re
 import shutil
 import stat
 import time
@@ -20,6 +18,7 @@ from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.outputs import MAX_SMALL_BYTES, Output, Outputs
 from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
+from quorumlab.sim_core.versions.databases import database_of, is_open_database, unclosed_databases
 from quorumlab.sim_core.versions.fingerprints import fingerprint, sha256_of
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.pending import DeliveryRecord
@@ -28,6 +27,7 @@ from quorumlab.sim_core.versions.placing import (
     append,
     copy_from,
     position_after,
+    repeated_header,
     replacing,
     sha256_after,
     write_to_disk,
@@ -37,13 +37,8 @@ from quorumlab.sim_core.versions.written import ANY_CONTENT, LINK, WrittenFiles
 
 MAX_LARGE_BYTES = 2**30
 """Size of the large outputs of one command that the workspace keeps although they are delivered."""
-JOURNALS = ("-wal", "-journal", ".wal")
-"""What SQLite and DuckDB add to the name of a database for changes that are not yet in it."""
-INDEX = "-shm"
 EXTENDED = "extended "
 """Marks the hash of a user's file to which quorumlab has only added."""
-NUMBER = re.compile(rb'(^|[,;\t])[ "]*-?\d')
-"""A cell that begins with a number."""
 RETRIED = (errno.ENOSPC, errno.EDQUOT, errno.EIO)
 
 CHANGED = "your file changed while the run was going"
@@ -149,7 +144,7 @@ class Delivery:
 
     def _deliver(self, run: _Run) -> None:
         start, delivered = self._start(run.outputs.version), []
-        path, unclosed = start, _unclosed_databases(run.outputs, start)
+        path, unclosed = start, unclosed_databases(run.outputs, start)
         try:
             fault_point("deliver.begin")
             self.record.announce("replay" if run.only_missing else "run", run.name)
@@ -183,7 +178,7 @@ class Delivery:
         Raises:
             _Left: it has, but that could do harm.
         """
-        found, database = stamp_of(path), _database_of(output, run.outputs, path)
+        found, database = stamp_of(path), database_of(output, run.outputs, path)
         if output.is_unchanged or (run.only_missing and found is not None):
             return False
         if (database or path) in unclosed:
@@ -204,7 +199,7 @@ class Delivery:
         ):
             self._remember(run, output, path)
             return False
-        if _is_open_database(path):
+        if is_open_database(path):
             raise _Left(IN_USE)
         is_writable = found is None or (found.mode & 0o222 and os.access(path, os.W_OK))
         if output.has_content and not is_writable:
@@ -269,7 +264,7 @@ class Delivery:
     def _append(self, run: _Run, output: Output, path: Path) -> None:
         source = run.files / output.stored_name
         if str(path) not in run.appended:
-            begin = _repeated_header(output, source, path)
+            begin = repeated_header(output, source, path)
         elif (interrupted := run.appended[str(path)]) is not None:
             begin = position_after(source, interrupted[1], path, interrupted[0])
         else:
@@ -323,47 +318,3 @@ def _content_of(output: Output) -> str:
 
 def _content_at(path: Path) -> str:
     return LINK + str(path.readlink()) if path.is_symlink() else sha256_of(path)
-
-
-def _repeated_header(output: Output, source: Path, path: Path) -> int:
-    """Return the length of what a run wrote only because it found no file, if the file has it.
-
-    That is a byte order mark, or a line of names above numbers. Outside a table, it also takes
-    the run's asking whether the file exists.
-    """
-    with source.open("rb") as added, path.open("rb") as file:
-        first, second, existing = added.readline(), added.readline(), file.readline()
-    if not existing or output.before is not None:
-        return 0
-    is_names = (
-        first == existing
-        and first != second
-        and not NUMBER.search(first.removeprefix(codecs.BOM_UTF8))
-    )
-    is_table = path.suffix in (".csv", ".tsv") and (not second or NUMBER.search(second))
-    if is_names and (is_table or output.was_looked_for):
-        return len(first)
-    return len(codecs.BOM_UTF8) * first.startswith(codecs.BOM_UTF8)
-
-
-def _database_of(output: Output, outputs: Outputs, path: Path) -> Path | None:
-    """Return the database to which an output belongs, if it is its journal or its index."""
-    for ending in (*JOURNALS, INDEX):
-        if output.has_content and output.name.endswith(ending) and path.name != ending:
-            database, name = Path(str(path).removesuffix(ending)), output.name.removesuffix(ending)
-            if database.is_file() or any(e.name == name and e.has_content for e in outputs.entries):
-                return database
-    return None
-
-
-def _unclosed_databases(outputs: Outputs, start: Path) -> set[Path]:
-    """Return the databases that a run has left with changes in a journal."""
-    journals = (each for each in outputs.entries if each.size and each.name.endswith(JOURNALS))
-    found = (_database_of(each, outputs, absolute(each.name, start)) for each in journals)
-    return {database for database in found if database is not None}
-
-
-def _is_open_database(path: Path) -> bool:
-    """Return whether the user's file has a journal. An empty write-ahead log shows a reader."""
-    stamps = {ending: stamp_of(f"{path}{ending}") for ending in JOURNALS}
-    return any(stamp and (stamp.size or "wal" in ending) for ending, stamp in stamps.items())

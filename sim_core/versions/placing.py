@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import codecs
 import fcntl
 import hashlib
 import os
+import re
 import shutil
 import uuid
 from collections.abc import Iterator
@@ -12,10 +14,13 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from quorumlab.sim_core.fault_points import fault_point
+from quorumlab.sim_core.outputs import Output
 from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY, sha256_of_part
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 
+NUMBER = re.compile(rb'(^|[,;\t])[ "]*-?\d')
+"""A cell that begins with a number."""
 MAX_WRITTEN_AT_ONCE = 2**20
 COPIED_PER_BYTE = 16
 """A larger addition goes into a copy of the file, unless that file is this many times as large."""
@@ -119,3 +124,24 @@ def position_after(source: Path, begin: int, path: Path, size: int) -> int:
     ):
         return begin + n_added
     return begin
+
+
+def repeated_header(output: Output, source: Path, path: Path) -> int:
+    """Return the length of what a run wrote only because it found no file, if the file has it.
+
+    That is a byte order mark, or a line of names above numbers. Outside a table, it also takes
+    the run's asking whether the file exists.
+    """
+    with source.open("rb") as added, path.open("rb") as file:
+        first, second, existing = added.readline(), added.readline(), file.readline()
+    if not existing or output.before is not None:
+        return 0
+    is_names = (
+        first == existing
+        and first != second
+        and not NUMBER.search(first.removeprefix(codecs.BOM_UTF8))
+    )
+    is_table = path.suffix in (".csv", ".tsv") and (not second or NUMBER.search(second))
+    if is_names and (is_table or output.was_looked_for):
+        return len(first)
+    return len(codecs.BOM_UTF8) * first.startswith(codecs.BOM_UTF8)

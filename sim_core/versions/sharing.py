@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable
+from pathlib import Path
 
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.versions.layout import MAX_BYTES, MAX_ENTRIES
@@ -16,7 +17,9 @@ def shared_paths(version: Version, named: Iterable[str] = ()) -> list[str]:
     layout = {absolute(entry.name, version.root): entry for entry in version.entries(version.root)}
     paths = [path for path, entry in layout.items() if entry.kind in (Kind.IGNORED, Kind.LARGE)]
     links = (path for path, entry in layout.items() if entry.kind == Kind.LINK)
-    paths += [path for path in links if not path.resolve().is_relative_to(version.root)]
+    paths += [
+        path for path in links if not Path(os.path.realpath(path)).is_relative_to(version.root)
+    ]
     names = [os.path.relpath(path, version.start) for path in paths]
     for name in sorted({*version.named, *named}):
         path = absolute(name, version.start)

@@ -277,3 +277,8 @@ def test_private_file_that_a_run_only_touches_stays_out_of_the_workspace():
     write({".env": "secret"})
     results(function("pathlib.Path('.env').touch()", "return 1"))
     assert b"secret" not in contents("workspace").values()
+
+
+def test_link_to_itself_is_copied_as_it_is():
+    Path("loop").symlink_to("loop")
+    assert results(function("return len(os.readlink('loop'))"), "check_seed=true") == ([4], 0)
