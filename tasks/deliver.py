@@ -38,9 +38,9 @@ def remove_files(workspace: Path, run_keys: Collection[str]) -> None:
 
 
 @contextmanager
-def delivering(ledger: Ledger, warn: Callable[[str], None]) -> Iterator[Delivery]:
+def delivering(workspace: Path, warn: Callable[[str], None]) -> Iterator[Delivery]:
     """Yield the delivery of a command, and show its warnings however the block ends."""
-    delivery = Delivery(ledger.workspace)
+    delivery = Delivery(workspace)
     try:
         yield delivery
     finally:

@@ -125,7 +125,7 @@ def _restore_files(ledger: Ledger, last: Segment, console: Console) -> None:
         return
     with (
         tempfile.TemporaryDirectory(prefix="quorumlab-") as folder,
-        delivering(ledger, Terminal(console).warn) as delivery,
+        delivering(ledger.workspace, Terminal(console).warn) as delivery,
     ):
         files = RunFiles(Path(folder))
         for part in parts_of(last):

@@ -132,7 +132,7 @@ def resume_experiment(workspace: Path, name: str, console: Console | None = None
     is_over = has_ended or (has_detail and not may_ask_for_more)
     if is_over and all(row.has_result for row in rows):
         warn = Terminal(console or Console(highlight=False)).warn
-        with opened(workspace) as (_, ledger), delivering(ledger, warn) as delivery:
+        with opened(workspace) as (_, ledger), delivering(ledger.workspace, warn) as delivery:
             deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
     else:
