@@ -118,10 +118,11 @@ class Story:
         replicate = self.case.seed % self.case.replicates
         if (run := self.commands.runs().get(replicate)) is None:
             return
+        delivered = trees.snapshot(self.tree)  # without the inputs that links lead to
         own = [
             name
             for name, entry in self.by_hand[replicate].files.items()
-            if name not in self.before and entry.kind == "file" and (self.tree / name).is_file()
+            if name not in self.before and entry.kind == "file" and name in delivered
         ]
         lost = [name for name in own if fnmatch(name, "project/out/*[0-9].txt")][:1]
         for name in own:
