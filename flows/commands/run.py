@@ -13,7 +13,7 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
-from quorumlab.flows.commands.interrupted import continued
+from quorumlab.flows.commands.continued import continued
 from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_prefect_console
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server

@@ -39,6 +39,8 @@ MAX_LARGE_BYTES = 2**30
 """Size of the large outputs of one command that the workspace keeps although they are delivered."""
 EXTENDED = "extended "
 """Marks the hash of a user's file to which quorumlab has only added."""
+FOLDER = "folder"
+"""Stands for the content of a folder."""
 RETRIED = (errno.ENOSPC, errno.EDQUOT, errno.EIO)
 
 CHANGED = "your file changed while the run was going"
@@ -212,6 +214,7 @@ class Delivery:
         found, source = stamp_of(path), run.files / output.stored_name
         path.parent.mkdir(parents=True, exist_ok=True)
         if output.kind == "folder":
+            self.record.note_placed(path, FOLDER)
             path.mkdir(exist_ok=True)
             path.chmod(output.mode | 0o700 | path.stat().st_mode & stat.S_ISGID)
             return
@@ -303,11 +306,10 @@ class Delivery:
                     self._not_kept[output.name] = None
 
 
-def is_delivered(workspace: Path, path: Path) -> bool:
-    """Return whether a file is as the last delivery to it has left it."""
-    record = DeliveryRecord(workspace)
+def is_delivered(record: DeliveryRecord, path: Path) -> bool:
+    """Return whether a delivery has made a folder, or has left a file or link as it is."""
     if not (path.is_symlink() or path.is_file()):
-        return False
+        return path.is_dir() and record.has_placed(path, FOLDER)
     content = _content_at(path)
     return record.has_placed(path, content) or record.has_placed(path, EXTENDED + content)
 

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from quorumlab import load
 from tests.inline import call
 from tests.own_models import SEEDS
 from tests.program import COMMAND
@@ -282,3 +283,22 @@ def test_private_file_that_a_run_only_touches_stays_out_of_the_workspace():
 def test_link_to_itself_is_copied_as_it_is():
     Path("loop").symlink_to("loop")
     assert results(function("return len(os.readlink('loop'))"), "check_seed=true") == ([4], 0)
+
+
+def test_later_runs_and_replays_of_an_experiment_find_what_its_first_runs_found():
+    write({"old.txt": "old"})
+    model = function(
+        "os.mkdir('out'); os.remove('old.txt')", "return open('old.txt', 'w').write('new')"
+    )
+    for n in (1, 1, 2):
+        done = command(model, "experiment.name=e", f"experiment.replicates={n}")
+        assert done.code == 0, done
+    for run_id in load("e").runs["run_id"]:
+        assert call("replay", run_id).code == 0
+
+
+def test_folder_that_the_user_adds_after_a_failure_is_found():
+    model = (function("return open('o' + 'ut/a', 'w').write('1')"), "experiment.name=e")
+    assert command(*model).code == 1
+    Path("out").mkdir()
+    assert command(*model).code == 0
