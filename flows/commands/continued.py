@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from itertools import islice
 from typing import Any
 
 from quorumlab.sim_core.config import ExperimentConfig
@@ -15,6 +16,7 @@ from quorumlab.sim_core.run_row import ENDED
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.delivery import is_delivered
+from quorumlab.sim_core.versions.fingerprints import MAX_FILES, files_at
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import version_of
@@ -68,7 +70,8 @@ def _differ_by_outputs(ledger: Ledger, then: Version, today: Version) -> bool:
     paths += [
         absolute(name, today.start) for name in changed_inputs(ledger, then.code, today.start)
     ]
-    paths += [absolute(name, today.start) for name in {*today.named} - {*then.named}]
+    for name in {*today.named} - {*then.named}:
+        paths += islice(files_at(absolute(name, today.start)), MAX_FILES)
     record = DeliveryRecord(ledger.workspace)
     return all(is_delivered(record, path) for path in paths)
 

@@ -84,7 +84,7 @@ def freeze(
     whole = _list(project, ignore, unread, made_links)
     listing, declared = whole or _Listing(), _declared(project)
     required = {path for path in declared | mentions.sources if path.is_relative_to(root)}
-    named_inside, named = _named(project, mentions, listing.files)
+    named_inside, named = _named(project, mentions, listing.files | made_links)
     outputs = {
         root / name: history.replaced
         for name, history in histories.items()

@@ -115,7 +115,7 @@ class RunFolder:
         }
         self.delivered = {name: path.stat().st_size for name, path in appended.items()}
         checkout.held |= {path for path in appended.values() if str(path) in held}
-        written = [path for output, path in found.items() if output.has_content]
+        written = [path for output, path in found.items() if output.kind != "folder"]
         self.manifest |= self._inputs.manifest(opened, written)
         collected = Collected(warnings=self._inputs.warnings(self.manifest))
         collected.warnings += missed_outputs(checkout, opened)

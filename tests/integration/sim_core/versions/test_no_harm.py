@@ -302,3 +302,10 @@ def test_folder_that_the_user_adds_after_a_failure_is_found():
     assert command(*model).code == 1
     Path("out").mkdir()
     assert command(*model).code == 0
+
+
+def test_links_that_runs_make_are_no_inputs():
+    write({"data.txt": "1", "out/.keep": ""})
+    model = function("os.symlink('../data.txt', f'out/{seed}.link')", "return 1")
+    assert [results(model, f"experiment.replicates={n}")[1] for n in (1, 2, 3)] == [0, 1, 2]
+    assert len(list(Path("out").glob("*.link"))) == 3
