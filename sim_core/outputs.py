@@ -35,7 +35,7 @@ class Output:
     before: str | None = None
     """The SHA-256 of the file that the run found at this path, if there was one."""
     hiding: Literal["never", "unchanged", "always"] = "unchanged"
-    """When later runs do not see the file: never if it is also an input, while nobody else has
+    """When later runs do not see the file: never if it is also an input, while the user has not
     changed it, or always."""
     was_looked_for: bool = False
     """Whether the run would have noticed a file at this path."""
