@@ -10,6 +10,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager
 
 from quorumlab.flows.config.search import Search, is_optimisation
+from quorumlab.flows.other_files import expect_own_runs
 from quorumlab.flows.warm_up import finish_warm_up
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
@@ -66,6 +67,7 @@ def run_experiment(
             with session.telemetry.sampling():
                 effort = stages.run(simulate, session, plan, stages, _search(config))
             finish_warm_up()
+            expect_own_runs(session.ledger, plan.name)
             with preparing_publication(session, effort):
                 outcome = _report(session, stages, effort)
         if kept is not None and config.experiment.keep_old:

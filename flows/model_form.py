@@ -124,7 +124,8 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
             [default],
             text,
         )
-    if choices or (isinstance(default, str) and not is_word(default)):
+    is_code = key.partition(".")[0] in model.in_templates
+    if choices or (isinstance(default, str) and (is_code or not is_word(default))):
         one = literal[tuple(each for each in (default, *choices) if each is not None)]
         if {*choices} <= {default}:
             text = f"To offer other values, list them under choices.{key} in the model's file."
@@ -133,7 +134,7 @@ def _parameter_field(model: Registration, key: str, default: Any, text: str) -> 
         kind = type(default).__name__
         if default is None or (kind == "int" and model.types.get(key) == "float"):
             kind = model.types.get(key, kind)
-        one = TYPES.get(kind, one)
+        one = int | float | bool if is_code else TYPES.get(kind, one)
     annotation = one | Annotated[list[one], MANY]
     if key in model.needed:
         return FormField(f"parameters.{key}", annotation, inspect.Parameter.empty, text)

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import ClassVar
+
 from pydantic import Field
 
 from quorumlab.sim_core.schema import Frozen
@@ -16,6 +18,9 @@ class StepsSection(Frozen):
 
 class ModelSettings(Frozen):
     """Model settings. Together with seed and replicate, they determine a run's result."""
+
+    derived: ClassVar[tuple[str, ...]] = ()
+    """Settings that follow from the others, and so are not shown as differences between points."""
 
     model: str
     """Name of the model."""

@@ -366,6 +366,10 @@ class Model(ABC):
         """Yield (title, text) pairs for a dry run. Real runs show the texts that start with `WARNING: `."""
         yield from ()
 
+    def how_it_runs(self, config: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
+        """Return (title, text) pairs on how a stored experiment drives the model. Every run shows them."""
+        return ()
+
     def rehearse(self, settings: Any, seed: int, after_step: Callable[[int], None]) -> Rehearsal:
         """Simulate a few steps for a dry run."""
         simulation = self.start(settings, [Replicate(seed, 0)], ExecutionOptions())

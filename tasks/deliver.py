@@ -38,14 +38,18 @@ def remove_files(workspace: Path, run_keys: Collection[str]) -> None:
 
 
 @contextmanager
-def delivering(workspace: Path, warn: Callable[[str], None]) -> Iterator[Delivery]:
-    """Yield the delivery of a command, and show its warnings however the block ends."""
+def delivering(
+    workspace: Path, warn: Callable[[str], None], note: Callable[[str], None] | None = None
+) -> Iterator[Delivery]:
+    """Yield the delivery of a command, and show its warnings and notes however the block ends."""
     delivery = Delivery(workspace)
     try:
         yield delivery
     finally:
         for text in delivery.warnings():
             warn(text)
+        for text in delivery.notes():
+            (note or warn)(text)
 
 
 def deliver_pending(ledger: Ledger, name: str, delivery: Delivery, *, is_last: bool = True) -> None:

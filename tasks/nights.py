@@ -17,7 +17,7 @@ from pydantic import BaseModel, Field
 from quorumlab.sim_core.analysis.comparison.report import Question
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.regression import compare_versions
-from quorumlab.sim_core.analysis.results import collect_results, run_warnings
+from quorumlab.sim_core.analysis.results import collect_results, run_warnings, shared_units
 from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.escaping import for_markdown
@@ -34,7 +34,7 @@ from quorumlab.tasks.mlflow_owner import owner_of
 FILE = "regression.json"
 MAX_SENTENCES = 200
 MAX_TAG = 4_000
-OF_THE_VERSION = ("code", "frozen", "program", "python", "workspace", "extendable")
+OF_THE_VERSION = ("code", "frozen", "program", "python", "workspace", "extendable", "binding")
 """Settings whose changes are told by the names of files."""
 
 
@@ -128,9 +128,9 @@ def judge_night(
     after = collect_results(ledger, name).records
     night = Night(name=name, study=study, notes=tuple(run_warnings(after)))
     if (reference := _reference(workspace, ledger, study)) is not None:
-        before = collect_results(
-            ledger, reference, metrics=meanings_of(after).main(metric_names(after))
-        ).records
+        units = shared_units(ledger, [name, reference])
+        shown = meanings_of(after).main(metric_names(after))
+        before = collect_results(ledger, reference, metrics=shown, units=units).records
         found: dict[str, Any] = {"reference": reference}
         if _runs(before) != _runs(after):
             question = replace(Question.of(config), race=None)
@@ -142,7 +142,7 @@ def judge_night(
                 "changes": tuple(_changes(ledger, reference, name, before, after)),
                 "worse": tuple(worse),
                 "others": tuple(each.sentence for each in ranked if each.sentence not in worse),
-                "notes": (*night.notes, *regression.notes),
+                "notes": tuple(dict.fromkeys([*night.notes, *units.warnings(), *regression.notes])),
             }
         night = night.model_copy(update=found)
     _write(workspace, night)

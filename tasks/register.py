@@ -15,7 +15,7 @@ from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.tasks.machine import describe_environment
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.versions import version_notes
+from quorumlab.tasks.versions import unused_changes, version_notes
 
 
 def register(session: Session, plan: Plan) -> Plan:
@@ -36,8 +36,9 @@ def register(session: Session, plan: Plan) -> Plan:
         check_growth(existing, plan, config)
         if config.experiment.until is not None or config.optimise.factors:
             plan = plan_runs(config, plan.points, _replicates_so_far(session, plan))
+    unused = unused_changes(ledger, plan.name, config.model_dump(mode="json"))
     write_plan(session, plan, existing, began)
-    for note in version_notes(ledger, plan.name):
+    for note in (*unused, *version_notes(ledger, plan.name)):
         session.log.info("%s", note)
         session.listener.note(note)
     return plan

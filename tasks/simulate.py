@@ -59,7 +59,9 @@ def simulate(
     current: Plan | None = plan
     n_executed = 0
     with contextlib.ExitStack() as stack:
-        delivery = stack.enter_context(delivering(session.workspace.folder, session.warn))
+        delivery = stack.enter_context(
+            delivering(session.workspace.folder, session.warn, session.listener.note)
+        )
         deliver_pending(session.ledger, session.name, delivery, is_last=False)
         while current is not None:
             rows = session.ledger.runs_of(session.name, begun_only=True)

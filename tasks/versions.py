@@ -2,31 +2,48 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import PurePath
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.report import Question
 from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.regression import compare_versions
-from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.analysis.results import collect_results, shared_units
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.versions.fingerprints import MAX_FILES
 from quorumlab.sim_core.versions.sharing import shared_paths, too_large_in_words
 from quorumlab.sim_core.versions.store import VersionStore, changed_files, version_of
+from quorumlab.sim_core.versions.version import file_differences
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 
 MAX_SENTENCES = 12
 
 
+def unused_changes(ledger: Ledger, name: str, config: Mapping[str, Any]) -> list[str]:
+    """Return a note if an experiment keeps the runs of other files. Ask before it is registered."""
+    if (version := version_of(ledger.workspace, config)) is None:
+        return []
+    alike = [each for each in ledger.experiments() if each.config.get("code") == version.code]
+    last = next((each for each in alike if each.name == name), alike[0] if alike else None)
+    before = last and version_of(ledger.workspace, last.config)
+    changes = file_differences(before, version) if before else []
+    return [f"no stored run used these files: {listed(changes)}"] if changes else []
+
+
 def version_notes(ledger: Ledger, name: str) -> Iterator[str]:
     """Yield the notes on an experiment that was just registered. Only a user's model has any."""
-    config = find_experiment(ledger, name).config
+    experiment = find_experiment(ledger, name)
+    config = experiment.config
     if (version := version_of(ledger.workspace, config)) is None:
         return
+    if lines := how_it_runs(experiment):
+        yield "\n".join(f"{title:<9}{text}" for title, text in lines)
     if version.is_partial:
         yield (
             f"{version.root} has more than {MAX_FILES:,} files or 1 GiB, so only the files that the "
@@ -52,14 +69,21 @@ def version_notes(ledger: Ledger, name: str) -> Iterator[str]:
         yield f"new version of the model since {last.name}: {listed(changes)}"
 
 
+def how_it_runs(experiment: Experiment) -> Sequence[tuple[str, str]]:
+    """Return what the model says about how an experiment's first point is run."""
+    first: dict[str, Any] = next((point["settings"] for point in experiment.points), {})
+    return stored_model(experiment.config["model"]).how_it_runs(experiment.config | first)
+
+
 def compare_with_old(session: Session, outcome: Outcome, old: str) -> None:
     """Tell how each point's results differ from those of the experiment that had this name."""
     after, asked = outcome.findings.records, Question.of(session.config)
-    before = collect_results(session.ledger, old, metrics=meanings_of(after).named).records
+    units, named = shared_units(session.ledger, [session.name, old]), meanings_of(after).named
+    before = collect_results(session.ledger, old, metrics=named, units=units).records
     question = Question(metrics=asked.metrics, alpha=asked.alpha, smallest=asked.smallest)
     found = compare_versions(before, after, question)
     ranked = sorted(found.comparisons, key=lambda each: not each.is_finding)
-    lines = [*(each.sentence for each in ranked[:MAX_SENTENCES]), *found.lost]
+    lines = [*(each.sentence for each in ranked[:MAX_SENTENCES]), *found.lost, *units.warnings()]
     if len(ranked) > MAX_SENTENCES:
         lines.append(f"and {len(ranked) - MAX_SENTENCES} more comparisons")
     text = "\n  ".join([f"compared with {old}:", *(lines or ["no point and metric in common"])])

@@ -19,6 +19,7 @@ from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
 from quorumlab.sim_core.escaping import for_json, yaml_text
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.workspace import write_whole
 from quorumlab.tasks.execution.utilisation import trace
@@ -28,13 +29,24 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.page import Origin, ReportData, write_report
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.steps_table import STEPS, writing_steps
+from quorumlab.tasks.versions import how_it_runs
 
 if TYPE_CHECKING:  # they are slow to import
     import pandas as pd
 
     from quorumlab.tasks.charts.theme import Picture
 
-HIDDEN = {"number", "point_index", "config", "claimed_at", "published", "meanings", "further_steps"}
+HIDDEN = {
+    "number",
+    "point_index",
+    "config",
+    "claimed_at",
+    "published",
+    "meanings",
+    "scales",
+    "caveats",
+    "further_steps",
+}
 OPTIMISATION, RECORD = "optimisation.json", "made.json"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
@@ -119,8 +131,9 @@ def make_files(
         return steps_source(session)(records)
 
     seed, versions = session.config.experiment.seed, (environment["model_version"],)
+    how = how_it_runs(find_experiment(session.ledger, outcome.name))
     origin = Origin(
-        outcome.name, seed, versions, counts["finished"], counts["planned"], environment
+        outcome.name, seed, versions, counts["finished"], counts["planned"], environment, how
     )
     subject = ReportData(
         outcome.name,

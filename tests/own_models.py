@@ -1,5 +1,6 @@
 """Execute the runs of a user's model without a ledger."""
 
+import json
 import sys
 from contextlib import chdir
 from dataclasses import replace
@@ -41,3 +42,10 @@ class Project:
 
 def warnings_of(segment):
     return " ".join(segment.details.get("warnings", ()))
+
+
+def notebook(*cells):
+    """Return the text of a Jupyter notebook with these cells of code."""
+    empty = {"cell_type": "code", "metadata": {}, "outputs": [], "execution_count": None}
+    cells = [empty | {"source": cell.splitlines(keepends=True)} for cell in cells]
+    return json.dumps({"cells": cells, "metadata": {}, "nbformat": 4, "nbformat_minor": 4})

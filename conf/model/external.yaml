@@ -3,13 +3,18 @@
 # run quorumlab init --model FILE.py:NAME; see docs/guides/project.md
 model: external
 
-program: null # FILE.py:NAME, MODULE:NAME, a command with {parameters}, or a program
+program: null # FILE.py:NAME, MODULE:NAME, a script, a notebook, a command or a program
+run_as: null # command or program, for a command without braces; null: as a trial shows
 python: null # interpreter that has the model's dependencies; null: quorumlab's
 parameters: {} # model arguments; omitted ones keep their defaults
+parameter_file: null # a JSON, YAML, TOML, INI or Python file that the model reads its parameters from
+templates: [] # text files with {{name}} and {{seed}}
 classes: {} # what builds an argument from nested parameters, such as {scenario: Scenario}
 seed_parameter: null # the parameter that takes the seed; null: one with a usual name
 seed_type: null # int, int31, numpy, random or random_state; null: as annotated, or int
-check_seed: true # repeat one run in a fresh interpreter
+further_seeds: null # other parameters that each get a seed; null: those with a usual name
+stop_when: null # done, not running or never; null: not running, if that is a boolean
+check_seed: true # repeat one run by a plain script, and by the model's own run()
 isolation: null # fork, process or none; null: the fastest that is safe
 checkpoints: null # null: true for a class with step(); a program that can save its state needs true
 inputs: [] # further files or patterns that results depend on
@@ -24,8 +29,10 @@ resources: # of one run
 
 collect:
   attributes: [] # attributes of the model to read as metrics
-  names: [] # names for the values of a returned tuple
+  names: [] # names for the values of a returned tuple, or the columns of a table without a header
   file: null # CSV or JSON file of results that each run writes
+  patterns: {} # regular expressions for numbers in printed text or in the file, such as {ill: '(\d+) ill'}
+  again: null # read Mesa's reporters again after each step; null: if the model collects first
 
 simulation:
   steps: null # null: 100, or 1 for a function

@@ -192,12 +192,19 @@ def optimise(
 @app.command(rich_help_panel=PANEL)
 def resume(
     experiment: Annotated[str, Argument(help="Name of the experiment.")],
+    overrides: Annotated[
+        list[str] | None,
+        Argument(metavar="[KEY=VALUE]...", help="More replicates or steps, or another executor."),
+    ] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
-    """Continue an experiment after a crash or an interruption."""
+    """Continue or extend an experiment, with the files that it began with.
+
+    quorumlab resume steady experiment.replicates=20
+    """
     from quorumlab.flows.commands.run import resume_experiment
 
-    resume_experiment(workspace, experiment)
+    resume_experiment(workspace, experiment, overrides=overrides or ())
 
 
 @app.command(rich_help_panel=PANEL)

@@ -205,8 +205,16 @@ def verify(
 def replay(
     run: Annotated[str, Argument(help="Run ID, as shown by quorumlab status.")],
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+    script: Annotated[
+        bool, Option("--script", help="Only print a script that repeats it without quorumlab.")
+    ] = False,
 ) -> None:
     """Repeat one run to check or restore its stored results."""
+    if script:
+        from quorumlab.flows.commands.replay_script import script_of_run
+
+        print(script_of_run(workspace, run, Console(stderr=True, highlight=False)), end="")
+        return
     from quorumlab.flows.commands.replay import replay_run
 
     if not replay_run(workspace, run, Console(highlight=False)):

@@ -16,7 +16,7 @@ from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.frames import steps_in_parts
-from quorumlab.sim_core.analysis.results import RunRecord, collect_results
+from quorumlab.sim_core.analysis.results import RunRecord, collect_results, shared_units
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.meanings import merged
@@ -60,10 +60,13 @@ def compare_experiments(
     origins: list[Origin] = []
     labels: list[str] = []
     records: list[RunRecord] = []
+    from quorumlab.tasks.versions import how_it_runs
+
     experiments = {name: find_experiment(ledger, name) for name in names}
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
     settings = configs[names[0]].comparison
-    found = {name: collect_results(ledger, name, metrics=metrics) for name in names}
+    units = shared_units(ledger, names) if len(names) > 1 else None
+    found = {name: collect_results(ledger, name, metrics=metrics, units=units) for name in names}
     named = merged(results.meanings for results in found.values()).named
     runs = {name: with_expressions(ledger, found[name].records, named) for name in names}
     for name, experiment in experiments.items():
@@ -77,6 +80,7 @@ def compare_experiments(
                 finished=sum(record.state == "finished" for record in results.records),
                 planned=len(results.records),
                 environment=experiment.environment,
+                how_it_runs=how_it_runs(experiment),
             )
         )
         about.append(

@@ -19,6 +19,9 @@ from quorumlab.flows.config.registered import registration
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.escaping import yaml_text
 from quorumlab.sim_core.model_registry import model_names
+from quorumlab.sim_core.models.external.binding import Trial
+from quorumlab.sim_core.models.external.binding_words import binding_lines
+from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 
@@ -83,18 +86,22 @@ def _example(folder: Path) -> tuple[dict[str, str], list[str]]:
 def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str], list[str]]:
     """Return the files for a user's model by name, and the next steps."""
     parts = parts_of(model)
-    is_in_folder = parts is not None and (folder / parts[0]).is_file()
+    is_in_folder = os.path.isfile(folder / (parts[0] if parts else model))  # noqa: PTH113 - a command may be too long for a path
     with chdir(folder if is_in_folder else "."):
         found = registration(choose_model(model, python))
     if not isinstance(found.config, ExternalSettings):
         raise UserError(f"--model {model} is installed already. Name yours as FILE.py:NAME")
-    name = _model_name(parts[1] if parts else folder.resolve().name)
+    is_one_file = binding_of(found.config).kind == "script"
+    name = _model_name(
+        parts[1] if parts else Path(model).stem if is_one_file else folder.resolve().name
+    )
     needed = dict.fromkeys(found.needed)
     defaults = {key: value for key, value in found.parameters.items() if key not in needed}
     model_file = _render(
         "own_model.yaml",
         name=name,
         source=yaml_text(_source(found.config, folder.resolve())),
+        **_binding(found.config),
         needed=yaml_text(needed).rstrip() if needed else "",
         defaults=yaml_text(defaults) if defaults else "NAME: VALUE",
     )
@@ -120,12 +127,35 @@ def _source(settings: ExternalSettings, project: Path) -> dict[str, str]:
     source = {"program": settings.program}
     if (parts := parts_of(settings.program)) and parts[0].endswith(".py"):
         source["program"] = f"{os.path.relpath(parts[0], project)}:{parts[1]}"
+    elif binding_of(settings).kind == "script" and not (project / settings.program).is_file():
+        source["program"] = os.path.relpath(settings.program, project)
     python = Path(settings.python or sys.executable)
     if python.parent != Path(sys.executable).parent:
         source["python"] = str(
             python.relative_to(project) if python.is_relative_to(project) else python
         )
     return source
+
+
+def _binding(settings: ExternalSettings) -> dict[str, Any]:
+    """Return the binding in words, and as the keys that fix its guesses."""
+    binding = binding_of(settings)
+    trial = binding.trial or Trial()
+    keys: dict[str, Any] = {}
+    if trial.answers is not None and binding.kind != "script":
+        keys["run_as"] = binding.kind
+    if binding.seed_parameter is not None:
+        keys["seed_parameter"] = binding.seed_parameter
+        keys["further_seeds"] = list(binding.further_seeds)
+    if binding.stop_when is not None:
+        keys["stop_when"] = binding.stop_when
+    lines = [f"{title:<9}{text}" for title, text in binding_lines(settings, binding)]
+    is_read = binding.source == "collectors"
+    return {
+        "again": str(bool(binding.read_again)).lower() if is_read else "",
+        "binding_lines": "\n".join(lines).splitlines(),
+        "binding": yaml_text(keys) if keys else "",
+    }
 
 
 def _first_question(defaults: Mapping[str, Any]) -> dict[str, Any]:

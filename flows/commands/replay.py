@@ -14,7 +14,7 @@ from rich.console import Console
 from quorumlab.flows.commands.inspect import spec_of
 from quorumlab.flows.commands.run import say_what_is_shared
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.sim_core.compat.seeding import may_have_twin_streams
+from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
@@ -42,12 +42,14 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         UserError: no run, or several, begin with `start`.
     """
     with opened(folder) as (_, ledger):
-        experiment, row = _find_run(ledger, start)
+        experiment, row = find_run(ledger, start)
         key = row.run_key
         is_broken = row.state == State.QUARANTINED or verify_run(ledger, row) is not None
         is_older = not is_broken and row.model_version != model_of(row).version()
         spec = (
-            _today(ledger, experiment, row) if is_older else spec_of(ledger, key, [experiment.name])
+            as_today(ledger, experiment, row)
+            if is_older
+            else spec_of(ledger, key, [experiment.name])
         )
         spec = replace(spec, max_seconds=math.inf)
         if row.detail in DETAILS:
@@ -74,16 +76,23 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         console.print(
             f"run {key[:12]}: ledger head {head[:12]}, the record has {(row.head or 'none')[:12]}"
         )
-        agrees = head == row.head or (is_older and _has_same_results(row, last, console))
+        is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
+        agrees = head == row.head or (
+            (is_older or is_read_anew) and _has_same_results(row, last, console)
+        )
         if agrees and has_twins:
             _try_separate_streams(
-                replace(spec, config=_today(ledger, experiment, row).config), last, console
+                replace(spec, config=as_today(ledger, experiment, row).config), last, console
             )
     return agrees
 
 
-def _find_run(ledger: Ledger, start: str) -> tuple[Experiment, RunRow]:
-    """Return a run in the experiment where it is longest."""
+def find_run(ledger: Ledger, start: str) -> tuple[Experiment, RunRow]:
+    """Return a run in the experiment where it is longest.
+
+    Raises:
+        UserError: no run, or several, begin with `start`.
+    """
     uses = [(each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name)]
     longest = {use[1].run_key: use for use in sorted(uses, key=lambda use: use[1].horizon)}
     matching = [use for key, use in longest.items() if key.startswith(start)]
@@ -94,7 +103,7 @@ def _find_run(ledger: Ledger, start: str) -> tuple[Experiment, RunRow]:
     return matching[0]
 
 
-def _today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
+def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
     """Return a stored run as today's code would plan it, but with its stored key."""
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})

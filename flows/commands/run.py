@@ -14,8 +14,10 @@ from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
 from quorumlab.flows.commands.continued import continued
+from quorumlab.flows.commands.extend import extended, read_keys
 from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_prefect_console
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
+from quorumlab.flows.other_files import has_foreign_runs, with_own_keys
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.warm_up import begin_warm_up
@@ -116,27 +118,40 @@ def show_report(name: str, config: ExperimentConfig, console: Console | None = N
         return report_experiment(name, config, listener=terminal)
 
 
-def resume_experiment(workspace: Path, name: str, console: Console | None = None) -> None:
-    """Continue a stored experiment. If nothing is left to simulate, the model is not needed.
+def resume_experiment(
+    workspace: Path, name: str, console: Console | None = None, overrides: Sequence[str] = ()
+) -> None:
+    """Continue or extend a stored experiment. If nothing is left to simulate, the model is not needed.
 
     Raises:
-        UserError: there is no such experiment, or it cannot continue.
+        UserError: there is no such experiment, it cannot continue, or an override is refused.
         RunFailed: a run failed or is invalid.
     """
-    config = stored_config(workspace, name)
+    keys, config = read_keys(overrides), stored_config(workspace, name)
+    warn = Terminal(console or Console(highlight=False)).warn
     with opened(workspace) as (_, ledger):
-        has_ended = find_experiment(ledger, name).state in ENDED
-        rows = ledger.runs_of(name)
+        stored, rows = find_experiment(ledger, name), ledger.runs_of(name)
+        is_as_stored = not keys and not has_foreign_runs(ledger, name)
     may_ask_for_more = config.experiment.until is not None or bool(config.optimise.factors)
     has_detail = all(row.detail == config.ledger.detail for row in rows)
-    is_over = has_ended or (has_detail and not may_ask_for_more)
-    if is_over and all(row.has_result for row in rows):
-        warn = Terminal(console or Console(highlight=False)).warn
+    is_over = stored.state in ENDED or (has_detail and not may_ask_for_more)
+    if is_as_stored and is_over and all(row.has_result for row in rows):
         with opened(workspace) as (_, ledger), delivering(ledger.workspace, warn) as delivery:
             deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
-    else:
-        launch_experiment(*renewed(*stored_experiment(workspace, name)), console=console)
+        return
+    config, points = renewed(*stored_experiment(workspace, name))
+    if keys:
+        config, points = extended(config, points, keys)
+    with opened(workspace) as (_, ledger):
+        if apart := with_own_keys(ledger, config, points):
+            warn(f"another experiment has simulated runs of {name} with other files")
+            config, points = apart
+    if keys and name == f"{config.experiment.title}-{stored.key[:8]}":
+        # A name made from the settings stays with them, so that their command can be repeated.
+        section = config.experiment.model_copy(update={"name": None})
+        config = config.model_copy(update={"experiment": section})
+    launch_experiment(config, points, console=console)
 
 
 def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tuple[Plan, bool]:

@@ -7,6 +7,7 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
 from hydra.types import RunMode
@@ -170,6 +171,9 @@ def _base(
     """Load what the points share. If the sweep supplies the model or required values, load its start."""
     if any(key_of(word) == "model" and word not in common for word in first):
         return load_values(config_name, first)
+    if first != common:  # a model that is tried out gets these values, and not its defaults
+        with suppress(ConfigurationError):  # the point itself reports it
+            load_values(config_name, first)
     try:
         return load_values(config_name, common)
     except ConfigurationError:

@@ -23,9 +23,10 @@ from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.model_registry import model_names
-from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.loading import is_script, parts_of
 from quorumlab.sim_core.plugins import ENTRY_POINTS, offers
 
+STARTERS = {".r": "Rscript", ".jl": "julia", ".js": "node", ".sh": "sh", ".m": "octave"}
 MAX_CHARACTERS = 20_000
 MAX_NESTING = 20
 """Maximum depth of brackets and keys. The schema needs five."""
@@ -135,11 +136,10 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
         chosen = [] if model is None else [f"model={model}"]
         return [*chosen, f"python={quoted(str(interpreter(python)))}"] if python else chosen
     parts = parts_of(model)
-    if parts is None and "{" not in model and shutil.which(shlex.split(model)[0]) is None:
-        raise ConfigurationError(
-            f"--model {model}: there is no such program. Name a function or class of a Python file as "
-            "FILE.py:NAME"
-        )
+    is_file = os.path.isfile(model)  # noqa: PTH113 - a command may be too long for a path
+    is_command = parts is None and "{" not in model and not (is_file and is_script(model))
+    if is_command and shutil.which(shlex.split(model)[0]) is None and not _needs_a_shell(model):
+        raise ConfigurationError(f"--model {model}: {_no_program(model, is_file=is_file)}")
     if parts is not None and parts[0].endswith(".py"):
         path = Path(parts[0]).absolute()
         if not path.is_file():
@@ -152,6 +152,22 @@ def choose_model(model: str | None, python: Path | None = None) -> list[str]:
     if python is None:
         return chosen
     return [*chosen, f"python={quoted(str(interpreter(python)))}"]
+
+
+def _needs_a_shell(command: str) -> bool:
+    """Return whether a command may begin with something else than a program, as `cd src && make` does."""
+    return any(sign in command for sign in ("&&", ";", "|")) or "=" in shlex.split(command)[0]
+
+
+def _no_program(model: str, *, is_file: bool) -> str:
+    if is_script(model) and " " not in model:
+        return f"there is no file {Path(model).absolute()}"
+    if is_file:
+        starter = STARTERS.get(Path(model).suffix.lower(), "PROGRAM")
+        return (
+            f"this file is no program. Give the command that runs it: --model '{starter} {model}'"
+        )
+    return "there is no such program. Name a function or class of a Python file as FILE.py:NAME"
 
 
 def refuse_hostile(overrides: Iterable[Any], *, source: str = "") -> None:

@@ -7,8 +7,9 @@ from __future__ import annotations
 
 import logging
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import Path
 from typing import Any
 
 from quorumlab.flows.config.hydra_config import initialized
@@ -19,10 +20,13 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import expect_known, shown
 from quorumlab.sim_core.model_registry import experiment_config, load_model, model_names
-from quorumlab.sim_core.models.external.pool import described, host_of
+from quorumlab.sim_core.models.external.pool import host_of
+from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.project import project_folder
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.versions.moment import one_moment
+from quorumlab.sim_core.versions.store import version_of
 
 LOG = logging.getLogger("quorumlab.experiment")
 WORD = r"^[A-Za-z0-9 _.-]{0,100}$"
@@ -35,9 +39,12 @@ FROM_FORMS = {
     "frozen",
     "extendable",
     "seeding",
+    "binding",
     "workspace",
 }
-"""Other settings of a model name code or files. The version and the workspace are checked apart."""
+"""Other settings of a model name code or files. Version, binding and workspace are checked apart."""
+FOR_READERS = {"guessed", "trial", "source", "warnings", "if_untried"}
+"""The parts of a binding that change no run."""
 
 
 @dataclass(frozen=True)
@@ -53,6 +60,8 @@ class Registration:
     """The parameters that have no value yet."""
     types: Mapping[str, str]
     """Names of the plain types that parameters are annotated with."""
+    in_templates: Container[str] = ()
+    """The parameters whose values become part of a file's text, which may be code."""
 
     def check(self, name: str, value: Any) -> None:
         """Check the value that a form gives to a parameter.
@@ -66,7 +75,8 @@ class Registration:
         for key, part in leaves(value, name):
             if part in (defaults.get(key), *self.choices.get(key, ())):
                 continue
-            is_text = isinstance(part, str) and not is_word(part)
+            is_code = key.partition(".")[0] in self.in_templates
+            is_text = isinstance(part, str) and (is_code or not is_word(part))
             if is_text or is_path(defaults.get(key)) or key in self.choices or name in self.choices:
                 raise ConfigurationError(
                     f"parameters.{key}={shown(part)}: a form cannot choose this value. To allow it, list "
@@ -112,12 +122,15 @@ def registration(overrides: Sequence[str]) -> Registration:
             )
         expect_known("parameter", choices, list(parameters | dict(leaves(parameters))), "choices")
         config = experiment_config(values)
-        found: dict[str, Any] = (
-            described(host_of(config)) if isinstance(config, ExternalSettings) else {}
-        )
+        found: dict[str, Any] = {}
+        if isinstance(config, ExternalSettings):
+            binding = binding_of(config)
+            found = host_of(config).signature(config, binding.kind, binding.method)
     needed = [name for name in found.get("needed", []) if parameters.get(name, "") is None]
     choices = found.get("choices", {}) | choices
-    return Registration(config, parameters, choices, needed, found.get("types", {}))
+    return Registration(
+        config, parameters, choices, needed, found.get("types", {}), found.get("in_templates", ())
+    )
 
 
 def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) -> None:
@@ -151,10 +164,18 @@ def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
             registration([f"model={name}", f"workspace={config.workspace}"])
             for name in _models_of(program)
         ]
-        for settings in (each for each in everything if _program(each) == program):
-            objections = [_objection(settings, model) for model in models]
-            if all(objections):
-                raise ConfigurationError(objections[0])
+        with one_moment(config.workspace):
+            for settings in (each for each in everything if _program(each) == program):
+                objections = [_objection(settings, model) for model in models]
+                if all(objections):
+                    raise ConfigurationError(objections[0])
+
+
+def _is_same_version(settings: dict[str, Any], own: dict[str, Any]) -> bool:
+    """Return whether settings have a model's code and files. One code may stand for other files too."""
+    given, today = (version_of(Path(own["workspace"]), each) for each in (settings, own))
+    has_other_files = given is not None and today is not None and given.meanings != today.meanings
+    return bool(settings["code"] == own["code"]) and not has_other_files
 
 
 def _objection(settings: dict[str, Any], model: Registration) -> str | None:
@@ -165,7 +186,7 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
         return (
             f"{different[0]}: a form cannot change this. Set it in the model's file in conf/model"
         )
-    if settings.get("frozen") and settings["code"] != own["code"]:
+    if settings.get("frozen") and not _is_same_version(settings, own):
         return (
             "frozen: a form runs today's version of a model. Take it from quorumlab run --cfg job"
         )
@@ -180,7 +201,17 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
             model.check(name, value)
     except ConfigurationError as error:
         return str(error)
+    if not _has_own_binding(settings):
+        return "binding: a form cannot change this. Take it from quorumlab run --cfg job"
     return None
+
+
+def _has_own_binding(settings: dict[str, Any]) -> bool:
+    """Return whether settings have no binding, or the one that their model would get."""
+    if not settings.get("binding"):
+        return True
+    found = load_model(settings["model"]).complete(settings)["binding"]
+    return all(settings["binding"][key] == found[key] for key in found.keys() - FOR_READERS)
 
 
 def _settings(config: ExperimentConfig, points: Iterable[Point]) -> list[dict[str, Any]]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.escaping import as_text, fits_one_column
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX, under_own_names
 from quorumlab.sim_core.model_registry import stored_model
@@ -62,9 +63,9 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
         [(r.number, r.run_id, r.label, r.replicate, r.horizon) for r in records],
         columns=["run", "run_id", "label", "replicate", "horizon"],
     )
-    groups: dict[tuple[str, int], dict[int, int]] = {}
+    groups: dict[tuple[str, int], dict[int, RunRecord]] = {}
     for r in records:  # of several experiments, which may share runs
-        groups.setdefault((r.config["model"], r.horizon), {})[r.number] = r.horizon
+        groups.setdefault((r.config["model"], r.horizon), {})[r.number] = r
     steps = [_steps(ledger, model, own).assign(horizon=n) for (model, n), own in groups.items()]
     found = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
     frame = runs.merge(found, on=["run", "horizon"], how="inner")
@@ -91,15 +92,17 @@ def _parts(records: Sequence[RunRecord]) -> Iterator[Sequence[RunRecord]]:
             first, n_values = end, 0
 
 
-def _steps(ledger: Ledger, model: str, horizons: Mapping[int, int]) -> pd.DataFrame:
+def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.DataFrame:
     """Return the columns `run` and `step`, and one for each series of a model's runs."""
     import pandas as pd
 
     from quorumlab.sim_core.ledger.series import read_series
 
+    horizons = {number: record.horizon for number, record in records.items()}
     if (own := stored_model(model).step_metrics(ledger, list(horizons))) is not None:
         return own[own["step"] < own["run"].map(horizons)]
-    runs = dict(read_series(ledger, horizons))
+    stored = read_series(ledger, horizons)
+    runs = {run: converted_series(series, records[run].scales) for run, series in stored}
     lengths = np.array([max(map(len, own.values()), default=0) for own in runs.values()], dtype=int)
     starts, n_rows = np.cumsum(lengths) - lengths, int(lengths.sum())
     names = sorted({name for series in runs.values() for name in series})

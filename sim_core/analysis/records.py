@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from fractions import Fraction
 from typing import Any
 
 from quorumlab.sim_core.metrics.meanings import Meanings, merged
@@ -43,13 +44,18 @@ class RunRecord:
     """What its metrics mean. The runs of an experiment share it."""
     further_steps: int = 0
     """Steps beyond the horizon that another experiment has asked for. Its times include them."""
+    scales: Mapping[str, Fraction | None] = field(default_factory=dict, repr=False)
+    """What brings its stored series to the units of `metrics`, see `units.Scales`."""
+    caveats: tuple[str, ...] = field(default=(), repr=False)
+    """Those of its warnings that the analysis has added. They speak of all runs already."""
 
     def with_warnings(self, warnings: Sequence[str]) -> RunRecord:
         """Return the run with more sentences to show beside its results."""
         if not warnings:
             return self
         every = [*self.details.get("warnings", ()), *warnings]
-        return replace(self, details=self.details | {"warnings": every})
+        details = self.details | {"warnings": every}
+        return replace(self, details=details, caveats=(*self.caveats, *warnings))
 
 
 def metric_names(records: Sequence[RunRecord]) -> list[str]:

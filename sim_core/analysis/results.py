@@ -20,7 +20,8 @@ from quorumlab.sim_core.analysis.intervals import (
 )
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.run_warnings import are_copies, run_warnings
-from quorumlab.sim_core.analysis.stored_runs import Execution, run_records
+from quorumlab.sim_core.analysis.stored_runs import Execution, run_records, shared_units
+from quorumlab.sim_core.analysis.units import Units
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -45,6 +46,7 @@ __all__ = [
     "run_records",
     "run_warnings",
     "runs_frame",
+    "shared_units",
     "shown_metrics",
     "steps_frame",
 ]
@@ -92,11 +94,15 @@ def collect_results(
     executions: Mapping[str, Execution] | None = None,
     *,
     metrics: Sequence[str] = (),
+    units: Units | None = None,
 ) -> ExperimentResults:
-    """Return an experiment's results so far, with the expressions among `metrics`."""
+    """Return an experiment's results so far, with the expressions among `metrics`.
+
+    To compare experiments, read each with their `shared_units`.
+    """
     experiment = ledger.experiment(name)
     assert experiment is not None
     points = experiment.points
     labels, values = ([point[key] for point in points] for key in ("label", "values"))
-    records = run_records(ledger, name, labels, values, executions, metrics)
+    records = run_records(ledger, name, labels, values, executions, metrics, units)
     return ExperimentResults(records, points, ledger)

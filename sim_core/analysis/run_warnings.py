@@ -2,41 +2,108 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
+from quorumlab.sim_core.analysis.causes import as_sentence, one_for_each_cause
 from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.metrics.names import RESOURCES
+from quorumlab.sim_core.metrics.names import COST, RESOURCES
 from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.simulation import Metrics
 
-if TYPE_CHECKING:
-    pass
-
 
 def run_warnings(records: Sequence[RunRecord]) -> list[str]:
-    """Return the warnings that were stored with runs, each once, and one if they are copies."""
-    found = list(dict.fromkeys(text for r in records for text in r.details.get("warnings", ())))
+    """Return a warning for each cause that runs have met, and one if they are copies."""
+    caveats = dict.fromkeys(text for record in records for text in record.caveats)
+    every = (text for record in records for text in record.details.get("warnings", ()))
+    found = [*one_for_each_cause(text for text in every if text not in caveats), *caveats]
+    if doubts := one_for_each_cause(_open_doubts(records)):
+        found.append(" ".join([*map(as_sentence, doubts[:-1]), doubts[-1]]))
+    if cut_off := _cut_off(records):
+        found.append(
+            f"Some runs ended by themselves, but others were cut off at step {cut_off.horizon}, the "
+            "default. To choose the length, set simulation.steps."
+        )
+    if _vary_without_a_seed(records):
+        found.append(
+            f"The model gets no seed, so its runs cannot be repeated. {_seed_advice(records)}"
+        )
     if are_copies(records):
-        is_own = records[0].config.get("model") == "external"
-        advice = "name its seed: seed_parameter=NAME" if is_own else "check that it uses the seed"
+        advice = _seed_advice(records)
         found.append(
             "all replicates of each point gave identical results, so they say nothing about chance. "
-            f"If the model is random, {advice}"
+            f"If the model is random, {advice[0].lower()}{advice[1:]}"
         )
     return found
+
+
+def _cut_off(records: Sequence[RunRecord]) -> RunRecord | None:
+    """Return a run that was still going on at the default horizon, if others had reached their end."""
+    has_ended = any(r.details.get("length", r.horizon) < r.horizon for r in records)
+    return next((r for r in records if has_ended and r.details.get("is_cut_off")), None)
+
+
+def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:
+    """Return whether replicates differ although they get no seed, and the check has missed that."""
+    if not any(r.details.get("gets_no_seed") and r.details.get("reproducible") for r in records):
+        return False
+    first: dict[str, Metrics] = {}
+    finished = (record for record in records if record.state == State.FINISHED)
+    own = ((r.label, {k: v for k, v in r.metrics.items() if k not in RESOURCES}) for r in finished)
+    return any(first.setdefault(label, metrics) != metrics for label, metrics in own)
+
+
+def _seed_advice(records: Sequence[RunRecord]) -> str:
+    is_own = records[0].config.get("model") == "external"
+    usual = "name its seed: seed_parameter=NAME" if is_own else "check that it uses the seed"
+    return next(filter(None, (record.details.get("seed_advice") for record in records)), usual)
+
+
+def _open_doubts(records: Sequence[RunRecord]) -> list[str]:
+    """Return the doubts that a setting has an effect, unless the results show one."""
+    doubts = {key: text for r in records for key, text in r.details.get("doubts", {}).items()}
+    if any(record.details.get("reproducible") is False for record in records):
+        return list(doubts.values())  # its results differ anyway
+    return [text for key, text in doubts.items() if not _has_effect(key, records)]
+
+
+def _has_effect(key: str, records: Sequence[RunRecord]) -> bool:
+    """Return whether runs that differ in nothing but one setting have different results."""
+    other_settings: dict[str, str] = {}
+    first: dict[tuple[str, int, int, int], Metrics] = {}
+    for record in (each for each in records if each.state == State.FINISHED):
+        if record.label not in other_settings:
+            settings = dict(_settings({**record.config, **record.point})).items()
+            others = (each for each in settings if not f"{each[0]}.".startswith(f"{key}."))
+            other_settings[record.label] = repr(sorted(others))
+        place = (other_settings[record.label], record.seed, record.replicate, record.horizon)
+        ignored = (*RESOURCES, COST) if record.meanings.has_cost else RESOURCES
+        own = {name: value for name, value in record.metrics.items() if name not in ignored}
+        other = first.setdefault(place, own)
+        if any(own[name] != other[name] for name in own.keys() & other.keys()):
+            return True
+    return False
+
+
+def _settings(nested: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
+    for name, value in nested.items():
+        if isinstance(value, Mapping):
+            yield from _settings(value, f"{prefix}{name}.")
+        else:
+            yield f"{prefix}{name}", value
 
 
 def are_copies(records: Sequence[RunRecord]) -> bool:
     """Return whether there are replicates, and those of each point agree in every metric.
 
-    Metrics that are 0 or 1 may well agree by chance, so they do not suffice.
+    Metrics that are 0 or 1 may well agree by chance, so they do not suffice. Metrics that are
+    left out for their units do not agree.
     """
     first: dict[str, Metrics] = {}
     finished = [record for record in records if record.state == State.FINISHED]
     for record in finished:
         own = {name: value for name, value in record.metrics.items() if name not in RESOURCES}
-        if first.setdefault(record.label, own) != own:
+        if first.setdefault(record.label, own) != own or None in record.scales.values():
             return False
     return len(finished) > len(first) and not all(are_events(m.values()) for m in first.values())

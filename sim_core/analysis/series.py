@@ -10,6 +10,7 @@ from dataclasses import replace
 import numpy as np
 
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
 from quorumlab.sim_core.ledger.store import Ledger
@@ -40,7 +41,8 @@ def series_of(
                 int(rows["run"].iloc[0]): {c: by_step(rows["step"], rows[c]) for c in wanted}
                 for _, rows in table[table["step"] < table["run"].map(horizons)].groupby("run")
             }
-        yield from ((record, found.get(record.number, {})) for record in part)
+        for record in part:
+            yield record, converted_series(found.get(record.number, {}), record.scales)
 
 
 def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str]:
@@ -112,6 +114,9 @@ def _evaluate(
     found: Metrics = {}
     caveats = []
     for text, expression in expressions.items():
+        if record.scales.get(expression.series, 1) is None:  # the warning on units says why
+            found[text] = None
+            continue
         values = series.get(expression.series, np.empty(0))
         if horizon is not None:
             length = max(1, length_of(record, series))

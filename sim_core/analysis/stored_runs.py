@@ -10,6 +10,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.units import Scales, Units, common_units, converted
 from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_streams
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
@@ -51,11 +52,12 @@ def run_records(
     values: Sequence[Mapping[str, Any]],
     executions: Mapping[str, Execution] | None = None,
     metrics: Sequence[str] = (),
+    units: Units | None = None,
 ) -> list[RunRecord]:
     """Return the runs of an experiment in order of point and replicate.
 
     They have the expressions that its settings name, those among `metrics`, and `length` if a
-    run stopped early.
+    run stopped early. Their metrics are in one unit each; `units` are those of `shared_units`.
     """
     # Imported here, because it needs `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import with_expressions, with_hidden_peaks
@@ -70,11 +72,13 @@ def run_records(
     named = tuple(directed(chain(*settings.values(), metrics, [LENGTH] if has_stopped else [])))
     priced = tuple(metric for metric, price in weights.items() if price)
     declared = _declared(experiment, rows[0])
-    meanings = Meanings(declared, named, has_cost=bool(weights), cost_parts=priced)
+    units = units or common_units(rows, declared)
+    shown = under_own_names(units.shown, taken=())
+    meanings = Meanings(declared, named, has_cost=bool(weights), cost_parts=priced, units=shown)
     counts = ledger.row_counts([row.id for row in rows])
     records, known, reused = [], executions or {}, Execution()
     for row in rows:
-        executed = known.get(row.run_key, reused)
+        executed, scales = known.get(row.run_key, reused), units.scales(row)
         records.append(
             RunRecord(
                 run_id=row.run_key,
@@ -89,7 +93,7 @@ def run_records(
                 resumed_from_step=executed.resumed_from_step,
                 ledger_head=row.summary_head or row.head,
                 ledger_rows=counts[row.id],
-                metrics=_metrics(row, has_cost=bool(weights)),
+                metrics=_metrics(row, scales, has_cost=bool(weights)),
                 claimed_at=row.claimed_at or 0.0,
                 replicate=row.replicate,
                 seed=row.seed,
@@ -102,14 +106,31 @@ def run_records(
                 details=row.details,
                 meanings=meanings,
                 further_steps=row.steps - row.steps_done,
+                scales=scales,
             )
         )
+    if conflicts := units.warnings():
+        records = [record.with_warnings(conflicts) for record in records]
+    if untried := _untried_way(experiment, rows):
+        records = [record.with_warnings([untried]) for record in records]
     if may_have_twin_streams(experiment.config):
         records = [record.with_warnings([TWIN_STREAMS]) for record in records]
     records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
     if not any(metric.is_main for metric in meanings.declared.values()):
         records = with_hidden_peaks(ledger, records)
     return _with_infinities([_with_cost(r, weights) for r in records] if weights else records)
+
+
+def _untried_way(experiment: Experiment, rows: Sequence[RunRow]) -> str | None:
+    """Return the warning of a model that has a way of its own to run, unless a run has tried that."""
+    is_tried = any("own_way" in row.details for row in rows)
+    return None if is_tried else (experiment.config.get("binding") or {}).get("if_untried")
+
+
+def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
+    """Return the units in which experiments are compared. Those of the first one are preferred."""
+    first, rows = ledger.experiment(names[0]), [r for name in names for r in ledger.runs_of(name)]
+    return common_units(rows, _declared(first, rows[0]) if first and rows else {})
 
 
 def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
@@ -143,13 +164,16 @@ def _with_cost(record: RunRecord, weights: Mapping[str, float]) -> RunRecord:
     return replace(record, metrics=record.metrics | {COST: None if math.isnan(cost) else cost})
 
 
-def _metrics(row: RunRow, *, has_cost: bool) -> Metrics:
+def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
     """Return a run's metrics, or an empty dict if it has not finished."""
     if not row.has_result:
         return {}
-    seconds = row.wall_seconds
+    seconds, own = row.wall_seconds, dict(row.metrics)
+    for name, factor in scales.items():
+        if (value := own.get(name)) is not None:
+            own[name] = None if factor is None else converted(value, factor)
     return {
-        **under_own_names(row.metrics, (*RESOURCES, COST) if has_cost else RESOURCES),
+        **under_own_names(own, (*RESOURCES, COST) if has_cost else RESOURCES),
         "steps_per_minute": row.steps * 60 / seconds if seconds else None,
         "peak_rss_mb": row.peak_rss_mb,
         "cpu_seconds": row.cpu_seconds,

@@ -23,3 +23,8 @@ def may_have_twin_streams(config: Mapping[str, Any]) -> bool:
     """
     is_shared = config.get("model") == "external" and config.get("seeding", "shared") == "shared"
     return is_shared and IN_PYTHON.fullmatch(str(config.get("program"))) is not None
+
+
+def has_no_binding(config: Mapping[str, Any]) -> bool:
+    """Return whether a user's model was stored without the guesses by which it was run."""
+    return config.get("model") == "external" and not config.get("binding")

@@ -39,6 +39,8 @@ def why_start_over(
     for label, now in zip(plan.labels, map(result_relevant, plan.configs), strict=True):
         before = stored.get(label, now)
         keys = {key for key in before | now if before.get(key) != now.get(key)}
+        if "corrections" in keys and keys <= {"corrections", "parameters", "seeding"}:
+            return f"{existing.name} rests on a guess about the model that has been corrected"
         if keys - {"parameters"} == {"seeding"}:  # further seeds have left the parameters
             return f"{existing.name} gave all of the model's random generators the same seed"
         if keys and keys <= CODE_IN_SETTINGS.keys():
@@ -65,10 +67,16 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
         ExperimentConflict: anything else differs.
     """
     if existing.key != plan.key and (conflicts := _conflicts(existing, plan, config)):
+        way_out = (
+            ". To extend it with the files that it began with: "
+            f"quorumlab resume {plan.name} experiment.replicates=N"
+        )
+        has_other_files = changed_files(config.workspace, existing.config, config.model_dump())
         raise ExperimentConflict(
             f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
             "add points, replicates and steps. Change or omit experiment.name, or add "
             "experiment.keep_old=true to keep the old experiment under a dated name and compare with it"
+            + (way_out if has_other_files else "")
         )
 
 

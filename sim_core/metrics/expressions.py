@@ -21,7 +21,7 @@ OF_VALUES: dict[str, Callable[[Floats], Any]] = {
     "last": lambda values: values[-1],
 }
 OF_STEPS: dict[str, Callable[[Floats], Any]] = {"argmax": np.argmax, "argmin": np.argmin}
-FUNCTIONS = ("max", "min", "mean", "sum", "first", "last", *OF_STEPS)
+FUNCTIONS = ("max", "min", "mean", "sum", "std", "first", "last", *OF_STEPS)
 OPERATORS: dict[str, np.ufunc] = {
     "<=": np.less_equal,
     ">=": np.greater_equal,
@@ -121,12 +121,26 @@ class Expression:
         with np.errstate(over="ignore", invalid="ignore"):  # infinities are values
             if self.function in OF_VALUES:
                 found = float(OF_VALUES[self.function](series))
+            elif self.function == "std":
+                found = _standard_deviation(series, counts)
             else:
                 divisor = counts.sum() if self.function == "mean" else 1.0
                 found = float(np.sum(series * counts) / divisor)
                 if not math.isfinite(found):  # the sum may overflow where the mean does not
                     found = float(np.sum(series / divisor * counts))
         return None if math.isnan(found) else found
+
+
+def _standard_deviation(series: Floats, counts: Floats) -> float:
+    """Return the sample's standard deviation, as pandas does.
+
+    >>> _standard_deviation(np.array([1.0, 4.0]), np.array([1.0, 3.0]))
+    1.5
+    """
+    if (n := counts.sum()) < 2:
+        return math.nan
+    deviations = series - np.sum(series * counts) / n
+    return math.sqrt(np.sum(deviations**2 * counts) / (n - 1))
 
 
 def _later_steps(at: NDArray[Any], start: int, stop: int) -> range:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
+from functools import cached_property
 from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
@@ -60,6 +61,8 @@ class Meanings:
     has_cost: bool = False
     cost_parts: tuple[str, ...] = ()
     """The metrics that have a price in `cost`."""
+    units: Mapping[str, str] = field(default_factory=dict)
+    """The units of metrics that the model prints with one, after their conversion."""
 
     def of(self, name: str) -> Metric:
         """Return a metric's description. An undeclared one has no preferred direction.
@@ -73,15 +76,25 @@ class Meanings:
         if name in RESOURCE_METRICS:
             return RESOURCE_METRICS[name]
         for key in (name, name.removeprefix(PREFIX)):
-            if key in self.declared:
-                return self.declared[key]
-        expression = parse_expression(name, self.declared)
+            if key in self._described:
+                return self._described[key]
+        expression = parse_expression(name, self._described)
         return Metric() if expression is None else self._of_expression(expression)
+
+    @cached_property
+    def _described(self) -> dict[str, Metric]:
+        found = dict(self.declared)
+        for name, unit in self.units.items():
+            own = self.declared.get(name) or self.declared.get(name.removeprefix(PREFIX), Metric())
+            found[name] = own._replace(unit=unit)
+        return found
 
     def _of_expression(self, expression: Expression) -> Metric:
         if expression.is_step or expression.condition is not None:
             return Metric(is_share=expression.function == "mean")
-        series = self.declared.get(expression.series, Metric())
+        series = self._described.get(expression.series, Metric())
+        if expression.function == "std":
+            return Metric(unit=series.unit)
         if expression.function == "sum":
             return Metric(series.better)
         return Metric(series.better, is_share=series.is_share, unit=series.unit)
@@ -138,7 +151,9 @@ def merged(meanings: Iterable[Meanings]) -> Meanings:
         declared |= {name: m for name, m in each.declared.items() if name not in declared}
     named = dict.fromkeys(name for each in distinct for name in each.named)
     parts = dict.fromkeys(name for each in distinct for name in each.cost_parts)
-    return Meanings(declared, tuple(named), any(each.has_cost for each in distinct), tuple(parts))
+    units = {name: unit for each in reversed(distinct) for name, unit in each.units.items()}
+    has_cost = any(each.has_cost for each in distinct)
+    return Meanings(declared, tuple(named), has_cost, tuple(parts), units)
 
 
 def as_json(metrics: Mapping[str, Metric]) -> dict[str, dict[str, Any]]:

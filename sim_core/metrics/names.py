@@ -32,6 +32,16 @@ def stored_name(metric: str) -> str:
     return PREFIX + metric if own in RESERVED else metric
 
 
+def own_name(stored: str) -> str:
+    """Return the name that the model has given to a stored metric.
+
+    >>> own_name("metrics.state"), own_name("metrics.sheep")
+    ('state', 'metrics.sheep')
+    """
+    shorter = stored.removeprefix(PREFIX)
+    return shorter if stored_name(shorter) == stored else stored
+
+
 def under_own_names(stored: Mapping[str, Value], taken: Container[str]) -> dict[str, Value]:
     """Return metrics under their stored names and their own, except for names that are `taken`.
 

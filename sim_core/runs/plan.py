@@ -104,7 +104,9 @@ def plan_runs(
         name=section.name or f"{section.title}-{key[:8]}",
         configs=configs,
         labels=labels,
-        values=differing_settings([part.model_dump(mode="json") for part in configs]),
+        values=differing_settings(
+            [part.model_dump(mode="json", exclude=set(part.derived)) for part in configs]
+        ),
         runs=_planned_runs(
             config, configs, labels, counts or [section.first_replicates] * len(configs)
         ),

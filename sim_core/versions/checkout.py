@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import glob
+import hashlib
 import json
 import os
 import shutil
@@ -9,7 +11,7 @@ import stat
 import tempfile
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator, Mapping
 from functools import cached_property
 from itertools import islice
 from pathlib import Path
@@ -85,12 +87,15 @@ class Checkout:
         self._stamps: dict[str, dict[str, Stamp]] = {}
         """By folder and name. The empty name stands for the folder itself."""
         self._from_import: dict[Path, bytes] = {}
+        self._edited: dict[Path, bytes] = {}
         self._are_stamps_saved = False
         try:
             self._fill()
         except OSError as error:
             self.close()
             raise FileWriteError(place=self.top, reason=error.strerror) from error
+        self._unread = {path: n for path, n in self.covered.items() if Path(path) in self.first}
+        self._read: frozenset[str] = frozenset()
 
     def mirrored(self, original: Path) -> Path:
         """Return the place of an absolute path in the copy."""
@@ -130,6 +135,12 @@ class Checkout:
         """Return whether no program has read a file of the copy. Ask before you read it."""
         return path.lstat().st_atime_ns == LONG_AGO_NS and self._records_reading
 
+    def read_files(self) -> frozenset[str]:
+        """Return the covered files that a run has read in this copy, as far as access times tell."""
+        if read := [path for path in self._unread if _was_accessed(path)]:
+            self._read |= {self._unread.pop(path) for path in read}
+        return self._read
+
     @cached_property
     def _records_reading(self) -> bool:
         """Whether the file system keeps access times."""
@@ -165,6 +176,33 @@ class Checkout:
                 self._finish_folder(path.parent)
         except OSError as error:
             raise FileWriteError(place=self.top, reason=error.strerror) from error
+
+    def edit(self, contents: Mapping[str, bytes]) -> None:
+        """Give files of the version other contents, in place of earlier edits. They are no outputs.
+
+        Raises:
+            FileWriteError: the temporary folder is full.
+        """
+        if not contents and not self._edited:
+            return
+        earlier = self._edited
+        self._edited = {Path(os.path.realpath(self.root / n)): new for n, new in contents.items()}
+        try:
+            for path in earlier.keys() | self._edited.keys():
+                if earlier.get(path) != self._edited.get(path) and path.is_relative_to(self.top):
+                    path.parent.chmod(0o700)
+                    self._reset_entry(path)
+                    # Python trusts its bytecode if size and second are the same
+                    for cached in (path.parent / BYTECODE).glob(f"{glob.escape(path.stem)}.*.pyc"):
+                        cached.unlink()
+                    self._finish_folder(path.parent)
+        except OSError as error:
+            raise FileWriteError(place=self.top, reason=error.strerror) from error
+
+    def unread_edits(self, read: Container[str]) -> list[str]:
+        """Return the edited files that no program has read. Python is known to have `read` some."""
+        present = (path for path in self._edited if str(path) not in read and path.is_file())
+        return sorted(os.path.relpath(path, self.cwd) for path in present if self.is_unread(path))
 
     def release(self) -> None:
         """Let the next `reset` treat the held files as any others, since their process has ended."""
@@ -252,6 +290,10 @@ class Checkout:
         if path in self._from_import:
             path.write_bytes(self._from_import[path])
             modified_ns = LONG_AGO_NS
+        elif path in self._edited:
+            size = path.write_bytes(self._edited[path])
+            self.first[path] = Content(size, hashlib.sha256(self._edited[path]).hexdigest())
+            modified_ns = time.time_ns()  # newer than what a build tool has made of the original
         elif file is not None and file.is_copied:
             size = path.write_bytes(self._store.content(file.sha256))
             self.first[path], modified_ns = Content(size, file.sha256), file.modified_ns
@@ -315,6 +357,13 @@ def stamp_of(path: str | Path) -> Stamp | None:
     except (FileNotFoundError, NotADirectoryError):
         return None
     return Stamp(found.st_mode, found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns)
+
+
+def _was_accessed(path: str) -> bool:
+    try:
+        return os.lstat(path).st_atime_ns != LONG_AGO_NS
+    except OSError:  # the run has removed it, or locked its folder
+        return True
 
 
 def _tree(path: Path) -> Iterator[Path]:

@@ -121,13 +121,19 @@ class Delivery:
                 f"Outputs replaced your {listed([*self._replaced])}. "
                 f"The old content is in {self._workspace / 'replaced'}/"
             )
-        if shared := [name for name in self._overwritten if name not in self._not_kept]:
-            yield f"Several runs wrote {listed(shared)}, so your folder has only the last one's. {kept}"
         if self._not_kept:
             yield (
                 f"The workspace keeps only {MAX_LARGE_BYTES >> 30} GiB of a command's large outputs. "
                 f"{listed([*self._not_kept])}: only your folder has the later ones, and where runs "
                 "wrote the same name, all but the last are gone"
+            )
+
+    def notes(self) -> Iterator[str]:
+        """Yield what went as in a plain loop, and is still worth knowing."""
+        if shared := [name for name in self._overwritten if name not in self._not_kept]:
+            yield (
+                f"Several runs wrote {listed(shared)}, so your folder has only the last one's. "
+                f"Each run's own files are in {self._workspace / 'run_files'}"
             )
 
     def _complete_interrupted(self) -> None:

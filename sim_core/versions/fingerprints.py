@@ -6,6 +6,7 @@ import errno
 import glob
 import hashlib
 import importlib.util
+import json
 import os
 import subprocess
 import time
@@ -48,6 +49,21 @@ def meaning_of(name: str, content: bytes) -> str:
     if name.endswith(".py") and b"docopt" not in content:  # it takes defaults from docstrings
         return _meaning_of_code(content)
     return hashlib.sha256(content).hexdigest()
+
+
+def code_cells(notebook: bytes) -> list[str]:
+    """Return the code of a Jupyter notebook, cell by cell. A damaged one is one cell."""
+    try:
+        found = json.loads(notebook)
+        cells = [cell for sheet in found.get("worksheets") or [found] for cell in sheet["cells"]]
+        return ["".join(c.get("source", c.get("input"))) for c in cells if c["cell_type"] == "code"]
+    except (
+        ValueError,
+        LookupError,
+        TypeError,
+        AttributeError,
+    ):  # loading the model says what is wrong
+        return [notebook.decode(errors="replace")]
 
 
 @lru_cache(maxsize=MAX_FILES)

@@ -13,10 +13,12 @@ from pathlib import Path
 from pathspec import GitIgnoreSpec
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.versions.fingerprints import (
     CACHES,
     MAX_COPIED_BYTES,
     MAX_FILES,
+    code_cells,
     files_at,
     fingerprint,
     is_foreign,
@@ -58,6 +60,8 @@ class Project:
     inputs: Sequence[str] = ()
     ignore: Sequence[str] = ()
     is_command: bool = False
+    edited: Sequence[Path] = ()
+    """Files of which each run gets an edited copy, so the version must have their content."""
 
 
 @dataclass
@@ -100,6 +104,10 @@ def freeze(
     optional = {path for path in optional if made_links.isdisjoint(path.parents)}
     covered = required | {p for p in optional if not ignore.match_file(p.relative_to(root))}
     files, contents = _read(root, covered, declared)
+    for name in (os.path.relpath(path, root) for path in project.edited if path.suffix == ".ipynb"):
+        if name in files and files[name].is_copied:  # its outputs and texts do not count
+            meaning = content_hash(code_cells(contents[files[name].sha256]))
+            files[name] = files[name].model_copy(update={"meaning": meaning})
     parents = {root / parent for name in files for parent in Path(name).parents}
     folders = {root} | listing.folders | parents
     present = {path for folder in folders for path in folder.iterdir() if path.name not in CACHES}
@@ -119,6 +127,7 @@ def freeze(
         commit=commit,
         is_dirty=is_dirty,
         layout=_layout(project, mentions, ignore, hidden, files),
+        required=_names(required, root),
     )
     return version, contents
 
@@ -188,8 +197,8 @@ def _list(
 
 
 def _declared(project: Project) -> set[Path]:
-    """Return the files that `inputs` names."""
-    declared: set[Path] = set()
+    """Return the files that `inputs` names, and those that are edited for each run."""
+    declared = set(project.edited)
     for pattern in project.inputs:
         files = set(files_at(absolute(os.path.expanduser(pattern), project.start)))
         if not files:

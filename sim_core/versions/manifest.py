@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import re
 import tempfile
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import islice
 from pathlib import Path
@@ -48,6 +48,8 @@ class Opened:
     """Paths that the model's code asked about, and that did not exist then."""
     listed: Sequence[str] = ()
     """Folders whose entries it asked for."""
+    used: Sequence[str] | None = None
+    """All by which it may depend on the project, see `usage`. None if that was not reported."""
 
     @property
     def absent(self) -> set[Path]:
@@ -133,15 +135,17 @@ class RunInputs:
         for text in opened.read.keys() & covered.keys():
             record.add_input(covered[text])
 
-    def manifest(self, opened: Opened, changes: Iterable[Path]) -> dict[str, str]:
+    def manifest(
+        self, opened: Opened, changes: Iterable[Path], may_have_used: Callable[[str], bool]
+    ) -> dict[str, str]:
         """Return the hashes of the run's uncovered inputs so far.
 
         Raises:
-            ModelFailed: a file of the version that has no copy is different now.
+            ModelFailed: it may have used a file of the version that has no copy, and is different now.
         """
         checkout, version = self._checkout, self._checkout.version
         written = {*map(Path, opened.written), *changes}
-        if names := self._outdated(opened, written):
+        if names := list(filter(may_have_used, self._outdated(opened, written))):
             raise ModelFailed(no_copy_of(names))
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
         patterns: set[str] = set()

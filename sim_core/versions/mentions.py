@@ -14,7 +14,12 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES, files_at, is_foreign
+from quorumlab.sim_core.versions.fingerprints import (
+    MAX_COPIED_BYTES,
+    code_cells,
+    files_at,
+    is_foreign,
+)
 
 SCRIPTS = frozenset({".py", ".r", ".jl", ".sh", ".js", ".m", ".rb", ".pl", ".nlogo", ".sql"})
 SETTINGS = frozenset({".yaml", ".yml", ".toml", ".ini", ".cfg", ".json"})
@@ -26,6 +31,7 @@ SYSTEM = re.compile(
 WORD = re.compile(r"[\w~./*-]*[./][\w~./*-]+")
 QUOTED = re.compile(r"""["']([^"'\n]+)["']""")
 PLACEHOLDER = re.compile(r"(\{[^{}]*\}|%\d*[sd]|\*)+")
+MAGIC = re.compile(r"^([ \t]*)(?:[%!?].*|.*\?)$", re.MULTILINE)
 MAX_PATH = 1_000
 
 
@@ -55,6 +61,8 @@ def find_mentions(entries: Iterable[Path], start: Path) -> Mentions:
             found.sources.add(source)
         content = _searchable(source)
         tree = _tree(content) if source.suffix == ".py" else None
+        if source.suffix == ".ipynb":
+            tree = _tree_of_notebook(source)
         if tree is None:
             texts = words_in(content.decode(errors="replace"))
             candidates = {(text, base) for text in texts for base in (start, source.parent)}
@@ -131,6 +139,13 @@ def _tree(content: bytes) -> ast.Module | None:
             return ast.parse(content)
     except (SyntaxError, ValueError, RecursionError):
         return None
+
+
+def _tree_of_notebook(notebook: Path) -> ast.Module:
+    """Return the cells as one module, without the lines that only Jupyter reads."""
+    cells = code_cells(notebook.read_bytes())
+    trees = (_tree(cell.encode()) or _tree(MAGIC.sub(r"\1pass", cell).encode()) for cell in cells)
+    return ast.Module([node for tree in trees if tree for node in tree.body], [])
 
 
 def _imports(tree: ast.Module) -> Iterator[tuple[str, int]]:

@@ -92,6 +92,8 @@ class Version(Frozen):
     """Hash of all that can affect results. Versions with the same one share their runs."""
     layout: Added[tuple[Entry, ...] | None] = None
     """What a private copy holds. Versions of 0.2.0 have none, see `entries`."""
+    required: Added[tuple[Inside, ...]] = ()
+    """The files that every run counts as using: declared ones, and code that the model imports or names."""
 
     @cached_property
     def id(self) -> str:
@@ -128,15 +130,22 @@ def differences(old: Version, new: Version) -> list[str]:
     """Return what makes two versions different, such as `rate.txt changed`."""
     if old.code == new.code:
         return []
+    files = file_differences(old, new)
+    libraries = library_differences(old.libraries, new.libraries)
+    outside = _differing(old.outside, new.outside)
+    if files or libraries:  # `outside` may have started empty, and then says nothing about `old`
+        outside = [name for name in outside if name in new.outside and name not in new.meanings]
+    changes = [*files, *libraries, *(f"{name} changed" for name in outside)]
+    return changes or ["simulated again with fresh=true"]
+
+
+def file_differences(old: Version, new: Version) -> list[str]:
+    """Return the files that were added, changed or removed, whether or not a run used them."""
     before, after = old.meanings, new.meanings
-    files = [
+    return [
         f"{name} {'added' if name not in before else 'changed' if name in after else 'removed'}"
         for name in _differing(before, after)
     ]
-    libraries = library_differences(old.libraries, new.libraries)
-    # `outside` starts empty with other files or libraries, and then says nothing about `old`.
-    outside = [f"{name} changed" for name in _differing(old.outside, new.outside)]
-    return [*files, *libraries] or outside or ["simulated again with fresh=true"]
 
 
 def library_differences(old: Mapping[str, str], new: Mapping[str, str]) -> list[str]:

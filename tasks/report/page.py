@@ -80,6 +80,7 @@ class Origin(NamedTuple):
     finished: int
     planned: int
     environment: Mapping[str, Any]
+    how_it_runs: Sequence[tuple[str, str]] = ()
 
 
 @dataclass(frozen=True)

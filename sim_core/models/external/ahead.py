@@ -37,7 +37,8 @@ def look_ahead(
 
     def fits(run: tuple[ExternalSettings, Replicate]) -> bool:
         settings = run[0]
-        is_plain = description.get("is_stateless") and not settings.classes
+        is_plain = description.get("is_stateless") and settings.binding and not settings.classes
+        is_plain = is_plain and not (settings.parameter_file or settings.templates)
         return (
             bool(is_plain)
             and running_host(settings) is host

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 from collections.abc import Sequence
 from pathlib import Path
@@ -10,7 +11,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.pool import Host, adopt, described
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
-from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.loading import is_script, may_be_started, parts_of
 from quorumlab.sim_core.project import project_folder
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.fingerprints import fingerprint
@@ -27,7 +28,8 @@ from quorumlab.sim_core.versions.mentions import (
 )
 from quorumlab.sim_core.versions.moment import current_moment
 from quorumlab.sim_core.versions.store import VersionStore, hold
-from quorumlab.sim_core.versions.version import Version
+from quorumlab.sim_core.versions.use import Contents, Use
+from quorumlab.sim_core.versions.version import Kind, Version
 from quorumlab.sim_core.versions.written import WrittenFiles, is_redirected_output, note_own_files
 from quorumlab.sim_core.workspace import Workspace
 
@@ -41,7 +43,10 @@ def todays_version(source: ExternalSettings) -> Version:
     Raises:
         ConfigurationError: the model cannot be loaded, or `inputs` names no file.
     """
-    moment, key = current_moment(), source.model_dump_json(include=set(SOURCE_KEYS))
+    moment, key = (
+        current_moment(),
+        source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates"}),
+    )
     store = VersionStore(moment.workspace or source.workspace)
     return moment.once(key, lambda: _freeze(source, store))
 
@@ -51,14 +56,18 @@ def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
 
     start = project_folder().resolve()
     root, mentions = _explore(source.program, start)
-    is_command = parts_of(source.program) is None
-    project = Project(root, start, store.workspace, source.inputs, source.ignore, is_command)
+    script = _script_of(source.program, start)
+    is_command = parts_of(source.program) is None and script is None
+    edited = _edited_files(source, start)
+    project = Project(
+        root, start, store.workspace, source.inputs, source.ignore, is_command, edited
+    )
     histories = WrittenFiles(store.workspace, name_of(source.program)).histories()
     draft, contents = freeze(project, mentions, histories)
     hold(draft, contents)
     host = Host(source, draft, store)
     libraries = described(host)["libraries"] | executable_of(source.program)
-    version = identified(draft, libraries, fresh=source.fresh)
+    version = identified(draft, libraries, name_of(source.program), fresh=source.fresh)
     hold(version, {})
     adopt(host, version)
     return version
@@ -75,11 +84,34 @@ def moved_program(program: str, workspace: Path) -> str:
     return next((f"{place}:{name}" for place in places if place.is_file()), program)
 
 
+def _script_of(program: str, start: Path) -> Path | None:
+    """Return the file of a model that is a Python script or notebook, and could be nothing else."""
+    is_file = is_script(program) and os.path.isfile(start / program)  # noqa: PTH113 - it may be too long for a path
+    return absolute(program, start) if is_file and not may_be_started(program, start) else None
+
+
+def _edited_files(source: ExternalSettings, start: Path) -> list[Path]:
+    """Return the files of which each run gets an edited copy.
+
+    Raises:
+        ConfigurationError: one does not exist.
+    """
+    named = dict.fromkeys(source.templates, "templates")
+    named |= {source.parameter_file: "parameter_file"} if source.parameter_file else {}
+    for name, key in named.items():
+        if not (start / name).is_file():
+            raise ConfigurationError(f"{key}: there is no file {absolute(name, start)}")
+    script = _script_of(source.program, start)
+    return [*(absolute(name, start) for name in named), *filter(None, [script])]
+
+
 def _explore(program: str, start: Path) -> tuple[Path, Mentions]:
     """Return the folder to freeze, and what the model's code refers to."""
-    if (parts := parts_of(program)) is None:
+    if (parts := parts_of(program)) is None and _script_of(program, start) is not None:
+        parts = program, ""
+    elif parts is None:
         return start, _of_command(program, start)
-    if not parts[0].endswith(".py"):
+    elif not parts[0].endswith(".py"):
         return start, find_mentions(module_files(parts[0], start), start)
     file = absolute(parts[0], start)
     if not file.is_file():
@@ -121,12 +153,39 @@ def expect_unchanged(settings: ExternalSettings) -> None:
     """
     store = VersionStore(settings.workspace)
     version = store.version(settings.frozen)
-    names = outdated(version, store.root_of(version))
-    names += _changed_inputs(store, version, store.start_of(version))
+    root, start = store.root_of(version), store.start_of(version)
+    names = _in_use(store, version, name_of(settings.program), outdated(version, root))
+    changed = _changed_inputs(store, version, start)
+    names += [name for name in changed if not _is_not_in_copy(version, name, root, start)]
     executables = executable_of(settings.program).items()
     names += [name for name, found in executables if version.libraries.get(name) != found]
     if names:
         raise ConfigurationError(no_copy_of(names))
+
+
+def _in_use(store: VersionStore, version: Version, program: str, names: list[str]) -> list[str]:
+    """Return some files without those that the stored runs are known not to have used."""
+    from quorumlab.sim_core.ledger.access import opened
+    from quorumlab.sim_core.models.external.stored_use import records_of
+
+    if not names or not Workspace(store.workspace).has_ledger:
+        return names
+    with opened(store.workspace) as (_, ledger):
+        uses = [Use.of(record) for record in records_of(ledger, version.code, program)]
+    if not uses or None in uses:
+        return names
+    contents = Contents(version)
+    used = {name for use in filter(None, uses) for name in contents.files_of(use)}
+    return [name for name in names if name in used]
+
+
+def _is_not_in_copy(version: Version, name: str, root: Path, start: Path) -> bool:
+    """Return whether runs of a version find nothing at a path, whatever the project has there now."""
+    kinds = {absolute(entry.name, root): entry.kind for entry in version.layout or ()}
+    path = absolute(name, start)
+    nearest = next((kinds[part] for part in path.parents if part in kinds), None)
+    is_plain = not Path(name).is_absolute() and "*" not in name
+    return is_plain and path not in kinds and nearest == Kind.FOLDER
 
 
 def _expect_no_other_inputs(store: VersionStore, version: Version) -> None:

@@ -11,7 +11,10 @@ import numpy as np
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.ahead import look_ahead
+from quorumlab.sim_core.models.external.binding import Binding
+from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.cluster import needs_of, on_node
+from quorumlab.sim_core.models.external.detection.detect import detected, with_binding
 from quorumlab.sim_core.models.external.frozen import (
     SOURCE_KEYS,
     expect_unchanged,
@@ -19,10 +22,10 @@ from quorumlab.sim_core.models.external.frozen import (
     save_versions,
     todays_version,
 )
-from quorumlab.sim_core.models.external.parameters import call_of, missing, recorded, seeding_of
+from quorumlab.sim_core.models.external.parameters import given_parameters, missing
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.rehearsal import rehearse
-from quorumlab.sim_core.models.external.request import seed_of
+from quorumlab.sim_core.models.external.request import binding_of, edited_files, seed_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import (
     DEFAULT_STEPS,
@@ -30,8 +33,10 @@ from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     name_of,
 )
+from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.needs import Needs
 from quorumlab.sim_core.runs.signatures import signing_key
+from quorumlab.sim_core.schema import dump_for_key
 from quorumlab.sim_core.simulation import (
     STEP_METRIC,
     ExecutionOptions,
@@ -45,6 +50,16 @@ from quorumlab.sim_core.versions.moment import current_moment
 from quorumlab.sim_core.versions.version import Version
 
 __all__ = ["EXTERNAL", "External", "ExternalExperiment", "ExternalSettings", "seed_of"]
+NOT_IN_KEYS = {
+    *SOURCE_KEYS,
+    "check_seed",
+    "checkpoints",
+    "frozen",
+    "extendable",
+    "binding",
+    "run_as",
+}
+IN_KEYS = ExternalSettings.model_fields.keys() - NOT_IN_KEYS
 UNDEFINED = np.array(np.nan, "<f8").tobytes()[-2:]
 """The bytes that tell the NaN of a record from all numbers."""
 
@@ -69,45 +84,50 @@ class External(Model):
         """Return the version of the user's program."""
         return {identity["program"]: identity["code"]}
 
+    def how_it_runs(self, config: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
+        """Return the binding in words. Experiments from before 0.3.0 have none."""
+        if not config.get("binding"):
+            return ()
+        values = {key: config[key] for key in ExternalSettings.model_fields.keys() & config.keys()}
+        settings = validated(ExternalSettings, values)
+        return binding_lines(settings, binding_of(settings))
+
     def together(self, settings: ExternalSettings) -> int:
         """Return 1: runs are executed one after the other."""
         del settings
         return 1
 
     def complete(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Freeze the project, and add its version and the model's default parameters to the settings.
+        """Freeze the project, and add its version, its binding and its default parameters to the settings.
 
         Raises:
             ConfigurationError: the model cannot be loaded, or a parameter is unknown.
         """
         if not values.get("program"):
             raise ConfigurationError("model=external needs a model. Pass --model FILE.py:NAME")
-        source = validated(ExternalSettings, {k: values[k] for k in SOURCE_KEYS & values.keys()})
-        version = todays_version(source)
-        description = described(
-            host_of(
-                source.model_copy(update={"frozen": version.id, "workspace": version.workspace})
-            )
-        )
-        parameters = recorded(values, description)
-        steps = _steps(values, description)
+        given = _settings_in(values)
+        version = todays_version(given)
+        given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
+        found = _detected(given, values)
+        saves, steps = values["checkpoints"], found.simulation.steps
         return values | {
-            "parameters": parameters,
-            "simulation": values["simulation"] | {"steps": steps},
+            **_findings(found, values),
             "code": version.code,
             "frozen": version.id,
-            "extendable": _is_extendable(version, description, steps, values["checkpoints"]),
-            "seeding": seeding_of(values | {"parameters": parameters}, description),
+            "extendable": _is_extendable(version, binding_of(found), steps, saves),
         }
 
     def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
-        """Give an older experiment today's seeding, and today's project if it has no version."""
-        if values["frozen"] and values["seeding"] != "shared":
+        """Give an older experiment a binding, today's seeding, and today's project if it has no version."""
+        if values["binding"]:
             return values
+        if "{" not in values["program"] and parts_of(values["program"]) is None:
+            return values | self._renewed(values | {"run_as": "program"}) | {"run_as": None}
+        return self._renewed(values)
+
+    def _renewed(self, values: dict[str, Any]) -> dict[str, Any]:
         if values["frozen"]:
-            source = {key: values[key] for key in (*SOURCE_KEYS, "frozen")}
-            description = described(host_of(validated(ExternalSettings, source)))
-            return values | {"seeding": seeding_of(values, description)}
+            return values | _findings(_detected(_settings_in(values), values), values)
         if not values["checkpoints"]:  # its interval had no effect, and was stored all the same
             values = values | {"checkpoint": values["checkpoint"] | {"every": None}}
         program = moved_program(values["program"], Path(values["workspace"]))
@@ -145,9 +165,15 @@ class External(Model):
 
     def identity(self, settings: ExternalSettings) -> dict[str, Any]:
         """Return the settings without file paths. Include the horizon if runs cannot be extended."""
-        identity = super().identity(settings)
-        for key in (*SOURCE_KEYS, "check_seed", "checkpoints", "frozen", "extendable"):
-            del identity[key]
+        identity = dump_for_key(settings, include=IN_KEYS)
+        del identity["simulation"]["steps"]
+        if settings.stop_when in ("not running", "never"):  # as ever, or among the corrections
+            del identity["stop_when"]
+        if settings.binding is not None and settings.binding.confirmed:
+            identity["seed_parameter"] = None
+            del identity["further_seeds"]
+        if settings.binding is not None and settings.binding.corrections:
+            identity["corrections"] = list(settings.binding.corrections)
         if settings.isolation != "none":  # the others give the same results
             del identity["isolation"]
         if settings.seeding != "separate":  # the keys of earlier releases
@@ -161,13 +187,18 @@ class External(Model):
         """Check that required parameters are set and that the model's version can still be run.
 
         Raises:
-            ConfigurationError: a parameter is missing, or an input without a copy has changed.
+            ConfigurationError: a parameter is missing or cannot be written, or an input without a copy has changed.
         """
         current_moment().once(f"unchanged {settings.frozen}", lambda: expect_unchanged(settings))
-        description = described(host_of(settings))
-        if names := missing(call_of(settings, description), description):
+        host = host_of(settings)
+        described(host)
+        settings = with_binding(settings, host)
+        binding = binding_of(settings)
+        signature = host.signature(settings, binding.kind, binding.method)
+        if names := missing(host.call(settings), binding, signature):
             assignments = " ".join(f"parameters.{name}=..." for name in names)
             raise ConfigurationError(f"{name_of(settings.program)} needs values: {assignments}")
+        edited_files(settings, Replicate(0, 0), host)
 
     def start(
         self, settings: ExternalSettings, replicates: Sequence[Replicate], options: ExecutionOptions
@@ -198,31 +229,37 @@ class _FirstProtocol(External):
     digest = Model.digest
 
 
-def _is_extendable(version: Version, description: dict[str, Any], steps: Any, saves: Any) -> bool:
+def _is_extendable(version: Version, binding: Binding, steps: int, saves: Any) -> bool:
     """Return whether runs of different horizons can be one run in the ledger."""
     from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
 
-    if description["kind"] != "class":  # the others are told their number of steps
-        return description["kind"] == "program" and bool(saves)
+    if binding.kind != "steps":  # the others are told their number of steps
+        return binding.kind == "program" and bool(saves)
     horizons = current_moment().once(
         f"horizons {version.code}", lambda: unrepeatable_horizons(version)
     )
     return not horizons or steps in list(horizons)
 
 
-def _steps(values: dict[str, Any], description: dict[str, Any]) -> Any:
-    """Return the horizon of a run."""
-    steps = values["simulation"]["steps"]
-    if not description.get("is_stepwise"):
-        if steps not in (None, 1):
-            raise ConfigurationError(
-                f"simulation.steps={steps}: {name_of(values['program'])} has no steps that quorumlab "
-                "takes. Set the length of a run through the model's own parameters"
-            )
-        return 1
-    own = (values["parameters"] or {}).get("steps") if description["kind"] == "agentpy" else None
-    if own and steps and own != steps:
-        raise ConfigurationError(
-            f"parameters.steps={own}, but simulation.steps={steps}: set only one"
-        )
-    return steps or own or DEFAULT_STEPS
+def _settings_in(values: dict[str, Any]) -> ExternalSettings:
+    """Return the user's settings among composed values, in which the steps may still be open."""
+    given = {key: values[key] for key in ExternalSettings.model_fields.keys() & values.keys()}
+    simulation = values["simulation"]
+    steps = DEFAULT_STEPS if simulation["steps"] is None else simulation["steps"]
+    given |= {"parameters": given_parameters(values["parameters"]), "binding": None}
+    return validated(ExternalSettings, given | {"simulation": simulation | {"steps": steps}})
+
+
+def _detected(given: ExternalSettings, values: dict[str, Any]) -> ExternalSettings:
+    has_steps = values["simulation"]["steps"] is not None
+    return detected(given, host_of(given), has_steps=has_steps, experiment=values)
+
+
+def _findings(found: ExternalSettings, values: dict[str, Any]) -> dict[str, Any]:
+    """Return the values that detection has filled in."""
+    return {
+        "parameters": found.parameters,
+        "simulation": values["simulation"] | {"steps": found.simulation.steps},
+        "seeding": found.seeding,
+        "binding": binding_of(found).model_dump(mode="json"),
+    }

@@ -15,6 +15,7 @@ from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.models.external.settings import name_of
+from quorumlab.sim_core.models.external.usage import usage_of
 from quorumlab.sim_core.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
 from quorumlab.sim_core.versions.checkout import Content
 from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
@@ -23,8 +24,10 @@ from quorumlab.sim_core.versions.copies import remove
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.use import Record, Use
 
 MAX_PRINTED_BYTES = 2**18
+NOTHING = Use()
 
 
 @dataclass
@@ -66,6 +69,15 @@ class RunFolder:
         """What the run has found in the files that it appends to."""
         self.delivered = dict(saved.appended)
         """Up to which size each of them is the output of a horizon that the run has reached."""
+        self._usage = usage_of(host.checkout)
+        self._earlier = Use.of(saved.used) if saved.step else NOTHING
+        self.used: Record = {}
+        """What the run has used of its version."""
+        if saved.used and not self._usage.contents.agrees_with(saved.used):
+            raise ModelFailed(
+                "another command has continued this run with other files. quorumlab resume "
+                "simulates it with this experiment's own"
+            )
         start = host.checkout.start
         if names := [
             n for n, was in saved.inputs.items() if fingerprint(absolute(n, start)) != was
@@ -79,7 +91,8 @@ class RunFolder:
         """Note the inputs so far, and where the run's own part of each appended file begins."""
         opened = replace(opened, missed=(), listed=())  # the run may still write there
         opened = opened.with_targets(self._checkout)
-        self.manifest |= self._inputs.manifest(opened, ())
+        self._note_use(opened, self._checkout.read_files())
+        self.manifest |= self._inputs.manifest(opened, (), self._may_have_used)
         for path in map(Path, opened.appended):
             first = self._checkout.first.get(path, Content(0, UNCHECKED))
             self.beginnings.setdefault(os.path.relpath(path, self._checkout.cwd), first)
@@ -99,6 +112,7 @@ class RunFolder:
         """
         checkout, changes = self._checkout, []
         opened = opened.with_targets(checkout)
+        self._note_use(opened, checkout.read_files() if may_write else frozenset())
         if may_write:
             changes = checkout.changes()
             self._host.is_clean = checkout.was_untouched
@@ -116,7 +130,7 @@ class RunFolder:
         self.delivered = {name: path.stat().st_size for name, path in appended.items()}
         checkout.held |= {path for path in appended.values() if str(path) in held}
         written = [path for output, path in found.items() if output.kind != "folder"]
-        self.manifest |= self._inputs.manifest(opened, written)
+        self.manifest |= self._inputs.manifest(opened, written, self._may_have_used)
         collected = Collected(warnings=self._inputs.warnings(self.manifest))
         collected.warnings += missed_outputs(checkout, opened)
         collected.warnings += collisions(checkout, opened, self._began_ns)
@@ -133,6 +147,14 @@ class RunFolder:
             path for path in map(Path, opened.appended) if not self._checkout.is_private(path)
         )
         return sorted(str(self._checkout.original(path)) for path in shared)
+
+    def _note_use(self, opened: Opened, read: frozenset[str]) -> None:
+        events = None if self._earlier is None else opened.used
+        self.used = self._usage.record(events, read, self._earlier or NOTHING)
+
+    def _may_have_used(self, name: str) -> bool:
+        use = Use.of(self.used)
+        return use is None or name in self._usage.contents.files_of(use)
 
     def _held_open(self, changes: Sequence[Path], *, is_lasting: bool) -> set[str]:
         """Return the changed files that the model keeps open to append to, as it would a log."""

@@ -4,130 +4,66 @@ from __future__ import annotations
 
 import difflib
 import json
-import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import reduce
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.messages import expect_known
-from quorumlab.sim_core.models.external.settings import ExternalSettings, Seeding
+from quorumlab.sim_core.models.external.binding import Binding
+from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.signatures import names_of, nested, paths
 from quorumlab.sim_core.models.external.worker.arguments import NUMBER_KEYS, REPLACE, key_text
 
 Values = dict[str, Any]
-RESERVED_SEEDS = ("rng", "seed", "random_state")
-SEED_NAMES = (
-    *RESERVED_SEEDS, "random_seed", "rng_seed", "rand_seed", "rnd_seed", "rseed", "seed_value", "seed_val",
-    "seed_number", "main_seed", "master_seed", "base_seed", "sim_seed", "model_seed", "random_no_set",
-    "random_number_set", "random_number_seed", "prng",
-)  # fmt: skip
-"""Parameter names for the seed, in order of preference. Case and underscores do not matter."""
-REPLICATE_NAME = re.compile(r"(rep|replicate|replication|run|trial)(_?(no|num|number|id|index))?")
-"""Such a parameter takes the seed if the model's code makes a seed of it."""
-LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
-SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})
-"""Libraries with generators of their own, which quorumlab seeds."""
 SIMILAR = 0.8
+IN_A_FILE = "If it reads them from a file, set parameter_file=FILE, or templates=[FILE] with {{NAME}} in that file"
+WAYS_OUT = {
+    "script": f"A script's parameters are its constants. For arguments, use --model 'python FILE --NAME {{NAME}}'. {IN_A_FILE}",
+    "command": f"A command takes parameters in braces, as in {{NAME}}. {IN_A_FILE}. For the constants of a Python script, use --model FILE.py",
+}
 
 
 class Call(NamedTuple):
-    """What a model is given, apart from the seed's value."""
+    """What a model is given, apart from its seeds."""
 
     parameters: Values
-    seed_parameter: str | None
-    seed_type: str
     warnings: list[str]
-    further_seeds: dict[str, str]
-    """Other parameters that take a seed, with its type. Each gets a value of its own."""
+    doubts: dict[str, str]
+    """Why a parameter may have no effect, by its key. The results may show that it has."""
 
 
-def names_of(signature: Values) -> list[str]:
-    """Return the parameters that a model or one of its nested objects declares."""
-    return [name for kind in ("parameters", "needed", "others") for name in signature.get(kind, ())]
+def given_parameters(given: Any) -> Values:
+    """Return the user's parameters as JSON can hold them.
 
-
-def _nested(signature: Values, name: str) -> Values | None:
-    """Return the signature of a parameter that is an object or has a dictionary as its default."""
-    default = signature.get("parameters", {}).get(name)
-    if isinstance(default, dict):
-        return {"parameters": default, "takes_any": True, "is_data": True}
-    found: Values | None = signature.get("objects", {}).get(name)
-    return found
-
-
-def _paths(signature: Values, given: Any, prefix: str = "") -> Iterator[tuple[str, Values]]:
-    """Yield the dotted name and signature of all parameters, outer ones first."""
-    given = given if isinstance(given, dict) else {}
-    yield from ((prefix + name, signature) for name in names_of(signature))
-    for name in names_of(signature):
-        nested = _nested(signature, name)
-        if nested and (given.get(name) is not None or not nested.get("is_optional")):
-            yield from _paths(nested, given.get(name), f"{prefix}{name}.")
-
-
-def seed_parameters(description: Values, given: Values) -> list[str]:
-    """Return the dotted names of the usual parameters for a seed. The first takes the run's own."""
-    if description["kind"] == "command":
-        return ["seed"] if "seed" in description["needed"] else []
-    usual = [name.replace("_", "") for name in SEED_NAMES]
-    ranked = []
-    for path, signature in _paths(description, given):
-        name = path.rpartition(".")[2]
-        if (plain := name.replace("_", "").lower()) in usual:
-            ranked.append((path.count("."), usual.index(plain), path))
-        elif name in signature.get("generators", ()) or (
-            REPLICATE_NAME.fullmatch(name) and name in description.get("seed_words", ())
-        ):
-            ranked.append((path.count("."), len(usual), path))
-    paths, signatures = [path for *_, path in sorted(ranked)], dict(_paths(description, given))
-    return paths[:1] + [p for p in paths[1:] if _is_further_seed(p, signatures[p], paths)]
-
-
-def _is_further_seed(path: str, signature: Values, paths: list[str]) -> bool:
-    """Return whether a parameter needs a seed although the first of `paths` has the run's.
-
-    One that is None by default, beside the first or below it, usually falls back on that one.
+    Raises:
+        ConfigurationError: they are no mapping.
     """
-    name, first_owner = path.rpartition(".")[2], "".join(paths[0].rpartition(".")[:2])
-    is_optional = signature.get("parameters", {}).get(name, 0) is None
-    is_nested = any(path.startswith(f"{other}.") for other in paths)
-    may_fall_back = is_optional and path.startswith(first_owner)
-    return not (may_fall_back or is_nested or REPLICATE_NAME.fullmatch(name))
+    if not isinstance(given or {}, dict):
+        raise ConfigurationError("parameters takes names and values: parameters.NAME=VALUE")
+    return {key_text(name): _with_text_keys(value) for name, value in (given or {}).items()}
 
 
-def seeding_of(values: Values, description: Values) -> Seeding:
-    """Return whether a model may have generators that need seeds of their own."""
-    if description["kind"] in ("command", "program"):  # it seeds itself
-        return "single"
-    is_passed = values.get("seed_parameter") or seed_parameters(description, values["parameters"])
-    has_others = not SEEDED_LIBRARIES.isdisjoint(description["libraries"])
-    return "separate" if is_passed or has_others else "single"
-
-
-def recorded(values: Values, description: Values) -> Values:
+def recorded(
+    settings: ExternalSettings, signature: Values, kind: str, seeds: Sequence[str]
+) -> Values:
     """Return the parameters to store with an experiment: the given ones and the plain defaults.
 
     Raises:
-        ConfigurationError: a parameter is unknown, or is the seed.
+        ConfigurationError: a parameter is unknown.
     """
-    given, classes = values["parameters"] or {}, values.get("classes") or {}
-    if not isinstance(given, dict):
-        raise ConfigurationError("parameters takes names and values: parameters.NAME=VALUE")
-    given = {key_text(name): _with_text_keys(value) for name, value in given.items()}
-    named = values.get("seed_parameter")
-    seeds = [str(named)] if named else seed_parameters(description, given)
-    seed = next(iter(seeds), None)
-    if seed in given and (named or seed in RESERVED_SEEDS):
+    try:
+        _expect_declared(
+            settings.parameters | dict.fromkeys(settings.classes), signature, settings.program
+        )
+    except ConfigurationError as error:
+        if "did you mean" in str(error) or settings.parameter_file or settings.templates:
+            raise
         raise ConfigurationError(
-            f"parameters.{seed}: the seed is set per replicate. Use experiment.seed instead"
-        )
-    _expect_declared(given | dict.fromkeys(classes), description, values["program"])
-    if named and not description.get("takes_any"):
-        expect_known(
-            "parameter", [str(named).split(".")[0]], names_of(description), "seed_parameter"
-        )
-    defaults = dict.fromkeys(description.get("needed", [])) | description.get("parameters", {})
-    return dict(_merged(reduce(_without, seeds, defaults), given))
+            f"{str(error).rstrip('.')}. {WAYS_OUT.get(kind, IN_A_FILE)}"
+        ) from error
+    defaults = dict.fromkeys(signature.get("needed", [])) | signature.get("parameters", {})
+    return dict(_merged(reduce(_without, seeds, defaults), settings.parameters))
 
 
 def _without(values: Values, path: str) -> Values:
@@ -140,10 +76,10 @@ def _without(values: Values, path: str) -> Values:
 def _expect_declared(given: Values, signature: Values, place: str) -> None:
     for name, value in given.items():
         if name not in names_of(signature) and not signature.get("takes_any"):
-            known = [path for path, _ in _paths(signature, given)]
-            nested = [path for path in known if path.endswith(f".{name}")]
-            expect_known("parameter", [name], nested or known, place)
-        if isinstance(value, dict) and (inner := _nested(signature, name)):
+            known = [path for path, _ in paths(signature, given)]
+            deeper = [path for path in known if path.endswith(f".{name}")]
+            expect_known("parameter", [name], deeper or known, place)
+        if isinstance(value, dict) and (inner := nested(signature, name)):
             _expect_declared(value, inner, f"{place}, {name}")
 
 
@@ -195,75 +131,51 @@ def _changed(defaults: Values, values: Values) -> Values:
     return changed
 
 
-def call_of(settings: ExternalSettings, description: Values) -> Call:
-    """Return what the model is given: only what the user has set, and objects that it needs."""
-    given = _changed(description.get("parameters", {}), settings.parameters)
-    needed = description.get("objects", {}).keys() & set(description.get("needed", ()))
+def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> Call:
+    """Return what the model is given: only what the user has set, and objects that it needs.
+
+    `words` are those of the model's code, to doubt names that `**kwargs` would swallow.
+    """
+    given = _changed(signature.get("parameters", {}), settings.parameters)
+    needed = signature.get("objects", {}).keys() & set(signature.get("needed", ()))
     given |= {name: {} for name in (*sorted(needed), *settings.classes) if given.get(name) is None}
-    paths = dict(_paths(description, given))
-    named = settings.seed_parameter
-    seed, *others = [named] if named else seed_parameters(description, given) or [""]
-    is_shared = settings.seeding == "shared"
-    unset = [p for p in others if not is_shared and _value_at(settings.parameters, p) is None]
-    further = {path: _seed_type(path, paths) for path in unset}
-    warnings = list(_doubts(given, description, description.get("words", ()), "parameters."))
-    warnings += description.get("warnings", ())
-    if seed and not settings.seed_parameter and _value_at(settings.parameters, seed) is not None:
-        warnings.append(f"parameters.{seed} is set, so all replicates get the same {seed}.")
-        return Call(given, None, "int", warnings, further)
-    for path, signature in paths.items():
-        name = path.rpartition(".")[2]
-        is_fixed = type(signature.get("parameters", {}).get(name)) is int
-        if (
-            path not in (seed, *further)
-            and is_fixed
-            and (LIKE_A_SEED.fullmatch(name) or (not seed and REPLICATE_NAME.fullmatch(name)))
-            and not settings.seed_parameter
-        ):
-            warnings.append(
-                f"{path} is the same in all replicates. If it is the model's seed, set seed_parameter={path}."
-            )
-    kind = settings.seed_type or _seed_type(seed, paths)
-    return Call(given, seed or None, kind, warnings, further)
-
-
-def _seed_type(path: str, signatures: dict[str, Values]) -> str:
-    return str(signatures.get(path, {}).get("generators", {}).get(path.rpartition(".")[2], "int"))
-
-
-def _value_at(values: Any, path: str) -> Any:
-    for part in path.split("."):
-        values = values.get(part) if isinstance(values, dict) else None
-    return values
-
-
-def _doubts(given: Values, signature: Values, words: list[str], prefix: str) -> Iterator[str]:
-    """Yield warnings about values that the model accepts, but probably not as they were meant."""
-    known = names_of(signature)
-    for name, value in given.items():
-        default = signature.get("parameters", {}).get(name)
+    warnings, doubts = [], {}
+    for key, value, owner in _given(given, signature, "parameters."):
+        name = key.rpartition(".")[2]
+        default = owner.get("parameters", {}).get(name)
         if value == "None" or (isinstance(value, str) and isinstance(default, bool)):
-            yield f"{prefix}{name} is the text {value!r}. Did you mean true, false or null?"
-        if isinstance(value, str) and name in signature.get("callables", ()):
-            yield f"{prefix}{name} is the text {value!r}, but its default is a function or class."
-        if isinstance(value, dict) and (nested := _nested(signature, name)):
-            yield from _doubts(value, nested, words, f"{prefix}{name}.")
-        if name in (*known, REPLACE, NUMBER_KEYS) or not name.isidentifier() or not words:
-            continue
-        if name in words:
-            continue
-        may_be_built = name[-1].isdigit()  # as in f"x{i}"
-        similar = difflib.get_close_matches(name, known, 1, SIMILAR)
-        if may_be_built and not similar:
-            continue
-        if similar := similar or difflib.get_close_matches(name, words, 1, SIMILAR):
-            yield f"{prefix}{name} may have no effect: did you mean {similar[0]}?"
-        elif not signature.get("is_data") and not signature.get("has_config"):
-            yield f"{prefix}{name} may have no effect: the model's code does not mention it."
+            warnings.append(f"{key} is the text {value!r}. Did you mean true, false or null?")
+        if isinstance(value, str) and name in owner.get("callables", ()):
+            warnings.append(f"{key} is the text {value!r}, but its default is a function or class.")
+        if doubt := _doubt(name, owner, words):
+            doubts[key] = f"{key} may have no effect: {doubt}"
+    return Call(given, warnings, doubts)
 
 
-def missing(call: Call, description: Values) -> list[str]:
+def _given(given: Values, signature: Values, prefix: str) -> Iterator[tuple[str, Any, Values]]:
+    """Yield the key and value of each given parameter, and the signature that it belongs to."""
+    for name, value in given.items():
+        yield prefix + name, value, signature
+        if isinstance(value, dict) and (inner := nested(signature, name)):
+            yield from _given(value, inner, f"{prefix}{name}.")
+
+
+def _doubt(name: str, signature: Values, words: list[str]) -> str | None:
+    """Return why a name that the model accepts is probably not meant."""
+    known = names_of(signature)
+    if name in (*known, REPLACE, NUMBER_KEYS, *words) or not name.isidentifier() or not words:
+        return None
+    similar = difflib.get_close_matches(name, known, 1, SIMILAR)
+    if name[-1].isdigit() and not similar:  # the code may build it, as in f"x{i}"
+        return None
+    if similar := similar or difflib.get_close_matches(name, words, 1, SIMILAR):
+        return f"did you mean {similar[0]}?"
+    is_open = signature.get("is_data") or signature.get("has_config")
+    return None if is_open else "the model's code does not mention it."
+
+
+def missing(call: Call, binding: Binding, signature: Values) -> list[str]:
     """Return the parameters that have neither a default nor a value."""
-    seeds = {str(path).split(".")[0] for path in (call.seed_parameter, *call.further_seeds)}
-    needed = description.get("needed", ())
+    seeds = {str(path).split(".")[0] for path in (binding.seed_parameter, *binding.further_seeds)}
+    needed = signature.get("needed", ())
     return [name for name in needed if call.parameters.get(name) is None and name not in seeds]

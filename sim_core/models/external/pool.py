@@ -7,14 +7,16 @@ import os
 import sys
 import time
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
 from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.models.external.editing import EditedFiles
 from quorumlab.sim_core.models.external.parameters import Call, call_of
 from quorumlab.sim_core.models.external.process import ModelProcess
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.models.external.signatures import signature_of
 from quorumlab.sim_core.models.external.worker.libraries import COPY
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.versions.checkout import Checkout
@@ -47,7 +49,16 @@ class Host:
         self.answers: dict[tuple[int, int, int], tuple[ExternalSettings, dict[str, Any]]] = {}
         """Last responses of runs that were executed ahead; see `look_ahead`."""
         self.n_quick, self.may_look_ahead = 0, True
-        self._keeps_import = settings.isolation == "none"
+        self.bound: dict[int, tuple[ExternalSettings, ExternalSettings]] = {}
+        """Settings of earlier releases with their bindings; see `with_binding`."""
+        self._isolation = settings.isolation
+        self._edited: dict[tuple[Any, ...], EditedFiles] = {}
+        self._signatures: dict[tuple[Any, ...], dict[str, Any]] = {}
+        self._for_import: dict[str, bytes] = {}
+        if settings.templates and parts_of(settings.program):
+            self._for_import = EditedFiles(settings, version, store, None).for_import(
+                settings.parameters
+            )
         self._process: ModelProcess | None = None
         self._stop: Callable[[], object] = lambda: None
         self._calls: dict[int, tuple[ExternalSettings, Call]] = {}
@@ -62,17 +73,56 @@ class Host:
             self._stop()
             self.checkout.release()
             self.checkout.reset()
+            self.checkout.edit(self._for_import)
             began = time.monotonic()
             self._process, self.is_clean = self._start(), False
             self.description = self._process.description
             self.start_seconds = time.monotonic() - began
             self._stop = weakref.finalize(self, self._process.close)
-            if self._keeps_import:
+            if self._isolation == "none":
                 self.checkout.settle()
         if not self.is_clean:
             self.checkout.reset()
             self.is_clean = True
         return self._process
+
+    def ask(
+        self, request: dict[str, Any], poll: Callable[[], None], max_mb: float | None = None
+    ) -> Iterator[dict[str, Any]]:
+        """Put a request's `edits` into an unchanged copy, send it, and yield the responses.
+
+        Raises:
+            ModelFailed: the model has failed.
+        """
+        process, self.is_clean = self.process(), False
+        self.checkout.edit(request.get("edits", {}))
+        if request.get("saves") or request.get("resume"):
+            self.checkout.save_stamps()
+        return process.ask({k: v for k, v in request.items() if k != "edits"}, poll, max_mb)
+
+    def end_process(self) -> None:
+        """Stop the process and all that it has started. The next run gets a new one."""
+        self._stop()
+
+    def edited_files(self, settings: ExternalSettings, kind: str) -> EditedFiles:
+        """Return the files that hold the model's parameters.
+
+        Raises:
+            ConfigurationError: one cannot be edited.
+        """
+        key = kind == "script", settings.parameter_file, settings.templates
+        if key not in self._edited:
+            script = self.description["known"] if kind == "script" else None
+            self._edited[key] = EditedFiles(settings, self.checkout.version, self.store, script)
+        return self._edited[key]
+
+    def signature(self, settings: ExternalSettings, kind: str, method: str) -> dict[str, Any]:
+        """Return the parameters that the model takes if it is run in this way."""
+        key = kind, method, settings.parameter_file, settings.templates
+        if key not in self._signatures:
+            files = self.edited_files(settings, kind)
+            self._signatures[key] = signature_of(self.description, kind, method, files)
+        return self._signatures[key]
 
     def appending(self) -> set[str]:
         """Return the files that the model has open to append."""
@@ -83,7 +133,10 @@ class Host:
         if id(settings) not in self._calls:
             if len(self._calls) >= MAX_CALLS:
                 self._calls.clear()
-            self._calls[id(settings)] = settings, call_of(settings, self.description)
+            assert settings.binding is not None
+            signature = self.signature(settings, settings.binding.kind, settings.binding.method)
+            call = call_of(settings, signature, self.description.get("words", []))
+            self._calls[id(settings)] = settings, call
         return self._calls[id(settings)][1]
 
     def explained(self, error: ModelFailed) -> str:
@@ -103,8 +156,11 @@ class Host:
     def _start(self) -> ModelProcess:
         checkout, version = self.checkout, self.checkout.version
         root = str(checkout.project)
-        copy = json.dumps({"top": str(checkout.top), "root": root, "modules": version.modules})
-        variables = {COPY: copy, "PWD": str(checkout.cwd)}
+        copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
+        variables = {
+            COPY: json.dumps(copy | {"isolation": self._isolation}),
+            "PWD": str(checkout.cwd),
+        }
         python = self.python and (
             str(version.start / self.python) if "/" in self.python else self.python
         )
@@ -118,7 +174,7 @@ class Host:
         process.description |= {
             key: self._portable(value)
             for key, value in process.description.items()
-            if key != "known"
+            if key not in ("known", "words")
         }
         now = {name: found.get(name, was) for name, was in version.libraries.items()}
         if changes := library_differences(version.libraries, now):

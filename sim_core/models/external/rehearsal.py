@@ -7,10 +7,11 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from quorumlab.sim_core.models.external.parameters import call_of
-from quorumlab.sim_core.models.external.pool import described, host_of
+from quorumlab.sim_core.models.external.binding_words import binding_lines
+from quorumlab.sim_core.models.external.pool import host_of
+from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.run import ExternalRun
-from quorumlab.sim_core.models.external.settings import ExternalSettings, isolation_of, name_of
+from quorumlab.sim_core.models.external.settings import ExternalSettings, isolation_of
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.simulation import ExecutionOptions, Metrics, Progress, Rehearsal, Replicate
 
@@ -46,53 +47,58 @@ def rehearse(
     other = run(seed + 1, is_checked=False)
     seconds = time.perf_counter() - began
     one = run(seed, is_checked=True)
-    seed_note = _seed_note(one, other, call_of(settings, description).seed_parameter)
-    notes = [*_model_notes(settings, description), *_run_notes(one.results, one.details, seed_note)]
-    is_isolated = "isolation" in description and isolation_of(settings, description) != "none"
+    notes = [*_model_notes(settings), *_run_notes(one.results, one.details, _seed_note(one, other))]
+    is_isolated = (
+        binding_of(settings).kind not in ("command", "program")
+        and isolation_of(settings, description) != "none"
+    )
     would_pay = seconds < TINY_SECONDS or description.get("starts_slowly")
     if would_pay and is_isolated and settings.isolation is None:
-        notes.append(("speed", "isolation=none is faster, if runs change no global state"))
+        obstacle = description["obstacle_to_fork"]
+        why = f"each run starts a new interpreter, as {obstacle}. " if obstacle else ""
+        notes.append(("speed", f"{why}isolation=none is faster, if runs change no global state"))
     return Rehearsal(seconds, other.state, tuple(notes))
 
 
 def notes_without_rehearsal(settings: ExternalSettings, last: Segment | None) -> list[Note]:
     """Describe a model whose runs are too long to repeat, given the end of one if there was time."""
-    notes = _model_notes(settings, described(host_of(settings)))
+    notes = _model_notes(settings)
     if last is not None:
         notes += _run_notes(last.metrics, last.details, "not checked, because a run takes long")
     return notes
 
 
-def _model_notes(settings: ExternalSettings, description: dict[str, Any]) -> list[Note]:
+def _model_notes(settings: ExternalSettings) -> list[Note]:
+    binding = binding_of(settings)
+    signature = host_of(settings).signature(settings, binding.kind, binding.method)
     parameters = [
-        f"{name}={_format_value(value)}" for name, value in _shown(settings, description).items()
+        f"{name}={_format_value(value)}" for name, value in _shown(settings, signature).items()
     ]
-    return [("model", name_of(settings.program)), ("parameters", ", ".join(parameters) or "none")]
+    return [*binding_lines(settings, binding), ("parameters", ", ".join(parameters) or "none")]
 
 
 def _run_notes(results: Metrics, details: Mapping[str, Any], seed_note: str) -> list[Note]:
     metrics = [f"{k} undefined" if v is None else f"{k} {v:.4g}" for k, v in results.items()]
     warnings = [("note", f"WARNING: {text}") for text in details.get("warnings", ())]
-    return [("metrics", ", ".join(metrics)), ("seed", seed_note), *warnings]
+    return [("results", ", ".join(metrics)), ("check", seed_note), *warnings]
 
 
-def _shown(settings: ExternalSettings, description: dict[str, Any]) -> dict[str, Any]:
+def _shown(settings: ExternalSettings, signature: dict[str, Any]) -> dict[str, Any]:
     """Return the parameters, with the defaults of objects that are built for the model."""
     values: dict[str, Any] = dict(settings.parameters)
-    for name, nested in description.get("objects", {}).items():
-        if name in description.get("needed", ()) and isinstance(values.get(name), dict | None):
-            values[name] = nested["parameters"] | (values.get(name) or {})
+    for name, nested in signature.get("objects", {}).items():
+        if name in signature.get("needed", ()) and isinstance(values.get(name), dict | None):
+            values[name] = nested.get("parameters", {}) | (values.get(name) or {})
     return values
 
 
-def _seed_note(one: Progress, other: Progress, parameter: str | None) -> str:
-    how = f" (passed as {parameter})" if parameter else ""
+def _seed_note(one: Progress, other: Progress) -> str:
     if one.details.get("reproducible") is False:
-        return f"WARNING: two runs with the same seed differ{how}"
+        return "WARNING: two runs with the same seed differ"
     if _numbers(one) == _numbers(other):
-        return f"WARNING: another seed changes nothing, so all replicates may be identical{how}"
+        return "WARNING: another seed changes nothing, so all replicates may be identical"
     is_checked = "reproducible" in one.details
-    return ("two runs with the same seed agree" if is_checked else "not checked") + how
+    return "two runs with the same seed agree" if is_checked else "not checked"
 
 
 def _numbers(run: Progress) -> object:

@@ -5,9 +5,14 @@ from __future__ import annotations
 import hashlib
 from typing import Any
 
+from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.simulation import Replicate
+
+Values = dict[str, Any]
+FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed")
 
 
 def seed_of(seed: int, replicate: int) -> int:
@@ -20,28 +25,78 @@ def seed_of(seed: int, replicate: int) -> int:
     return int.from_bytes(digest[:4], "little")
 
 
+def binding_of(settings: ExternalSettings) -> Binding:
+    """Return the binding of settings that `detection` has completed."""
+    assert settings.binding is not None
+    return settings.binding
+
+
 def model_seed(settings: ExternalSettings, replicate: Replicate) -> int:
     """Return the seed that the model gets."""
     seed = seed_of(replicate.seed, replicate.number)
-    return seed % 2**31 if settings.seed_type == "int31" else seed
+    return seed % 2**31 if binding_of(settings).seed_type == "int31" else seed
+
+
+def seeds_of(settings: ExternalSettings, replicate: Replicate) -> dict[str, tuple[str, int]]:
+    """Return the type and value of the seed for each parameter that takes one."""
+    binding, seed = binding_of(settings), model_seed(settings, replicate)
+    further = {} if settings.seeding == "shared" else binding.further_seeds
+    seeds = {path: (str(kind), derived_seed(seed, f".{path}")) for path, kind in further.items()}
+    if binding.seed_parameter:
+        seeds[binding.seed_parameter] = binding.seed_type, seed
+    return seeds
+
+
+def edited_files(settings: ExternalSettings, replicate: Replicate, host: Host) -> dict[str, bytes]:
+    """Return the contents of the files that hold a run's parameters.
+
+    Raises:
+        ConfigurationError: a key is unknown, or a value cannot be written.
+    """
+    files = host.edited_files(settings, binding_of(settings).kind)
+    if not files.originals:
+        return {}
+    seeds = {path: seed for path, (_, seed) in seeds_of(settings, replicate).items()}
+    return files.contents(host.call(settings).parameters, settings.parameters, seeds)
+
+
+def prepared_request(
+    settings: ExternalSettings, replicate: Replicate, host: Host, isolation: str
+) -> Values:
+    """Return the request for a run, with the `edits` that `Host.ask` puts into the copy first."""
+    request, binding = request_for(settings, replicate, host, isolation), binding_of(settings)
+    if edits := edited_files(settings, replicate, host):
+        request |= {"edits": edits, "has_edits": True}
+    if binding.kind == "script":
+        files = host.edited_files(settings, binding.kind)
+        request["notebook"] = files.notebook and edits.pop(files.notebook).decode()
+        request["constants"] = [*settings.parameters, *seeds_of(settings, replicate)]
+    return request
 
 
 def request_for(
     settings: ExternalSettings, replicate: Replicate, host: Host, isolation: str
-) -> dict[str, Any]:
-    """Return the request for a run, without what concerns checkpoints."""
-    call = host.call(settings)
+) -> Values:
+    """Return the request for a run, without what concerns checkpoints and edited files."""
+    binding, seeds = binding_of(settings), seeds_of(settings, replicate)
+    of_files = host.signature(settings, binding.kind, binding.method).get("of_files", ())
     return {
-        "parameters": call.parameters,
+        "task": None,
+        "binding": {name: getattr(binding, name) for name in FOR_THE_WORKER},
+        "parameters": {
+            k: v for k, v in host.call(settings).parameters.items() if k not in of_files
+        },
         "classes": settings.classes,
         "seed": model_seed(settings, replicate),
-        "seed_parameter": call.seed_parameter,
-        "seed_type": call.seed_type,
-        "further_seeds": call.further_seeds,
+        "seeds": {
+            path: seed for path, seed in seeds.items() if path.partition(".")[0] not in of_files
+        },
+        "is_seed_passed": binding.seed_parameter is not None,
         "seeding": settings.seeding,
         "replicate": replicate.number,
         "steps": settings.simulation.steps,
         "collect": vars(settings.collect),
         "isolation": isolation,
-        "known": host.description.get("known"),
+        "has_edits": False,
+        "known": None if binding.kind == "script" else host.description.get("known"),
     }

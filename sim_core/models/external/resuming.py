@@ -30,6 +30,8 @@ class Saved:
     results: dict[str, float] = field(default_factory=dict)
     inputs: dict[str, str] = field(default_factory=dict)
     """The run's manifest so far."""
+    used: Values = field(default_factory=dict)
+    """The record of what it has used of its version so far."""
     appended: dict[str, int] = field(default_factory=dict)
     """The size of each file that the run appends to, as far as it is delivered at a shorter horizon."""
     beginnings: dict[str, tuple[int, str]] = field(default_factory=dict)
@@ -63,9 +65,7 @@ def prove(
     host.is_proved = True
     try:
         with closing(Host(settings, version, host.store)) as fresh:
-            process = fresh.process()
-            fresh.checkout.save_stamps()
-            for response in process.ask(request, poll):
+            for response in fresh.ask(request, poll):
                 if "resumed" in response:
                     break
     except ModelFailed as error:

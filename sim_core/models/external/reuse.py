@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import json
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from sqlalchemy import Text, cast, select
 
@@ -11,34 +13,88 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
+from quorumlab.sim_core.models.external.settings import name_of
+from quorumlab.sim_core.models.external.stored_use import codes_of, records_of, runs_of_other_files
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.use import Contents
 from quorumlab.sim_core.versions.version import Version
 from quorumlab.sim_core.workspace import Workspace
 
 
-def identified(version: Version, libraries: dict[str, str], *, fresh: bool) -> Version:
+def identified(
+    version: Version, libraries: dict[str, str], program: str, *, fresh: bool
+) -> Version:
     """Return a version with its libraries and its `code`, which run keys contain.
 
-    The code starts as a hash of files and libraries. If stored runs with that code cannot be
-    trusted, it is hashed again with the reason. So the same inputs always lead to the same runs.
+    The code starts as a hash of files and libraries. If a program has no runs with that code, it
+    keeps an earlier one whose runs used only what is still the same.
     """
+    version = Version(**version.model_dump() | {"libraries": libraries})
     code, outside = content_hash([version.meanings, libraries]), dict[str, str]()
     if Workspace(version.workspace).has_ledger:
         with opened(version.workspace) as (_, ledger):
-            while True:
-                renewed = content_hash([code, "fresh"])
-                if _has_runs(ledger, renewed):
-                    code = renewed
-                elif changed := changed_inputs(ledger, code, version.start):
-                    code, outside = content_hash([code, changed]), outside | changed
-                elif fresh and _has_runs(ledger, code):
-                    code = renewed
-                else:
-                    break
-    return Version(
-        **version.model_dump() | {"libraries": libraries, "outside": outside, "code": code}
-    )
+            codes = _Codes(ledger, Contents(version), program)
+            code, outside = codes.trusted(code)
+            if not _has_runs(ledger, code, program):
+                code, outside = codes.earlier() or (code, outside)
+            if fresh:
+                code = codes.trusted(code, fresh=True)[0]
+    return Version(**version.model_dump() | {"outside": outside, "code": code})
+
+
+def set_apart(ledger: Ledger, version: Version, program: str) -> Version:
+    """Return a stored version with a code under which no run has used other files."""
+    contents, code = Contents(version), version.code
+    while runs_of_other_files(ledger, contents, code, program):
+        code = content_hash([code, contents.hash])
+    return Version(**version.model_dump() | {"code": code})
+
+
+@dataclass(frozen=True)
+class _Codes:
+    """Finds the code of a version among those of a program's stored runs."""
+
+    ledger: Ledger
+    contents: Contents
+    program: str
+
+    def trusted(self, code: str, *, fresh: bool = False) -> tuple[str, dict[str, str]]:
+        """Return a code whose stored runs can be trusted, and the uncovered inputs that had changed.
+
+        Any other is hashed again with the reason. So the same inputs always lead to the same runs.
+        """
+        ledger, outside = self.ledger, dict[str, str]()
+        while True:
+            renewed = content_hash([code, "fresh"])
+            if _has_runs(ledger, renewed):
+                code = renewed
+            elif not _has_runs(ledger, code):
+                break
+            elif changed := changed_inputs(ledger, code, self.contents.version.start):
+                code, outside = content_hash([code, changed]), outside | changed
+            elif runs_of_other_files(ledger, self.contents, code, self.program):
+                code = content_hash([code, self.contents.hash])
+            elif fresh:
+                code = renewed
+            else:
+                break
+        return code, outside
+
+    def earlier(self) -> tuple[str, dict[str, str]] | None:
+        """Return the latest code whose runs are all known to agree with the version, or its successor."""
+        without_runs = None
+        for first in filter(self._agrees, codes_of(self.ledger, self.contents, self.program)):
+            code, _ = found = self.trusted(first)
+            if not _has_runs(self.ledger, code, self.program):
+                without_runs = without_runs or found
+            elif code == first or self._agrees(code):
+                return found
+        return without_runs
+
+    def _agrees(self, code: str) -> bool:
+        records = records_of(self.ledger, code, self.program)
+        return bool(records) and all(map(self.contents.agrees_with, records))
 
 
 def changed_inputs(ledger: Ledger, code: str, start: Path) -> dict[str, str]:
@@ -71,7 +127,19 @@ def unrepeatable_horizons(version: Version) -> set[int]:
         return set(connection.execute(horizons).scalars())
 
 
-def _has_runs(ledger: Ledger, code: str) -> bool:
+def stored_trials(version: Version, program: str) -> list[dict[str, Any]]:
+    """Return the trials that experiments with this code and this model have stored."""
+    if not Workspace(version.workspace).has_ledger:
+        return []
+    with opened(version.workspace) as (_, ledger):
+        configs = [each.config for each in ledger.experiments()]
+    own = (c for c in configs if c.get("code") == version.code and name_of(c["program"]) == program)
+    return [trial for config in own if (trial := (config.get("binding") or {}).get("trial"))]
+
+
+def _has_runs(ledger: Ledger, code: str, program: str | None = None) -> bool:
     runs = select(RUNS.c.id).where(RUNS.c.config["code"].as_string() == code).limit(1)
+    if program is not None:
+        runs = runs.where(RUNS.c.config["program"].as_string() == program)
     with ledger.reading() as connection:
         return connection.execute(runs).first() is not None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterator
 from dataclasses import replace
 from typing import Any
 
@@ -14,13 +14,13 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.models.external.ahead import note_time, take_answer
+from quorumlab.sim_core.models.external.check import Check
+from quorumlab.sim_core.models.external.detection.detect import with_binding
 from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, Collected, RunFolder
 from quorumlab.sim_core.models.external.pool import host_of
-from quorumlab.sim_core.models.external.repeat import Repeat
-from quorumlab.sim_core.models.external.request import model_seed, request_for
+from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.models.external.resuming import Saved, prove
 from quorumlab.sim_core.models.external.settings import (
-    DEFAULT_STEPS,
     ExternalSettings,
     isolation_of,
 )
@@ -36,6 +36,8 @@ PROOF_SHARE = 0.02
 """Share of a run's time so far that trying a default checkpoint in a fresh process may take."""
 KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
+MAX_SHOWN_PARAMETERS = 8
+"""Of more parameters, an error shows only those that the user has set."""
 SPLICED = (
     "Some runs gave other numbers when they started over, so their early steps are of another "
     "attempt than their results."
@@ -58,22 +60,24 @@ class ExternalRun:
         Raises:
             ModelFailed: the model cannot be loaded, or an input has changed since the checkpoint.
         """
+        self._host = host_of(settings)
+        self._process = self._host.process()
+        settings = with_binding(settings, self._host)
         self._settings, self._replicate, self._options = settings, replicate, options
+        self._binding = binding_of(settings)
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
         self._step, self._results = self._saved.step, self._saved.results
         self._seed = model_seed(settings, replicate)
         self._after_step: Callable[[int], None] = lambda _: None
-        self._host = host_of(settings)
-        self._process = self._host.process()
-        self._description = self._process.description
         self._call = self._host.call(settings)
         self._folder = RunFolder(self._host, settings.parameters, self._saved, is_dry=is_dry)
-        self._isolation = isolation_of(settings, self._description)
-        self._warnings = list(self._call.warnings)
+        self._isolation = isolation_of(settings, self._host.description)
+        self._warnings = [*self._call.warnings, *self._binding.warnings]
         self._saves = not is_dry and self._can_save()
         self._verdict, earlier = self._saved.verdict, self._saved.first_responses
         is_checked = earlier or (options.is_checked and replicate.state is None)
-        self._repeat = Repeat(earlier) if is_checked and settings.check_seed else None
+        is_checked = is_checked and settings.check_seed
+        self._check = Check(settings, replicate, self._host, earlier) if is_checked else None
         self._began = time.monotonic()
         self._answer = take_answer(self._host, settings, replicate)
         self._responses = self._run() if self._answer is None else iter([self._answer])
@@ -89,8 +93,8 @@ class ExternalRun:
         tables: list[Steps] = []
         saved, done = None, Values()
         for response in self._responses:
-            if self._repeat is not None:
-                self._repeat.note(response)
+            if self._check is not None:
+                self._check.note(response)
             self._step = response.get("step", horizon)
             if "checkpoint" not in response:
                 self._results = _results(response)
@@ -128,8 +132,8 @@ class ExternalRun:
 
     def _can_save(self) -> bool:
         """Return whether the run takes checkpoints. Warn if the user's interval has no effect."""
-        wanted, is_program = self._settings.checkpoints, self._description["kind"] == "program"
-        can_save = bool(wanted if is_program else self._description.get("is_stepwise"))
+        wanted, is_program = self._settings.checkpoints, self._binding.kind == "program"
+        can_save = bool(wanted) if is_program else self._binding.is_stepwise
         if not (can_save or wanted is False or self._options.times_checkpoints):
             needed = "checkpoints=true" if is_program else "a class with step()"
             self._warnings.append(
@@ -144,7 +148,7 @@ class ExternalRun:
         if saved.step and self._settings.checkpoints is not False:
             responses = self._ask(self._request(self._isolation, saved, saves=saves))
             try:
-                if self._description["kind"] != "program":
+                if self._binding.kind != "program":
                     next(responses)  # comes when the recorded steps have been repeated
             except ModelFailed as error:
                 reason = str(error).partition("\n")[0]
@@ -173,7 +177,7 @@ class ExternalRun:
         )
         is_cheap = self._host.start_seconds <= PROOF_SHARE * (time.monotonic() - self._began)
         is_due = is_cheap or not self._options.times_checkpoints
-        if is_due and self._description["kind"] != "program":
+        if is_due and self._binding.kind != "program":
             request = self._request(self._isolation, saved) | {"steps": saved.step}
             prove(self._host, self._settings, request, lambda: self._after_step(self._step))
         if self._host.cannot_resume is not None:
@@ -182,19 +186,26 @@ class ExternalRun:
         return replace(
             saved,
             inputs=dict(self._folder.manifest),
+            used=dict(self._folder.used),
             appended=dict(self._folder.delivered),
             beginnings=dict(self._folder.beginnings),
-            first_responses=self._repeat.expected[:KEPT_RESPONSES] if self._repeat else [],
+            first_responses=self._check.steps[:KEPT_RESPONSES] if self._check else [],
         )
 
     def _finish(self, done: Values) -> tuple[Values, Collected]:
         """Return the details and files of the run, and repeat it if it is the one to be checked."""
         opened = Opened(**done["opened"])
-        is_lasting = self._description["kind"] == "program" or "holds_files" in done
+        unread = [] if self._saved.step else self._host.checkout.unread_edits(opened.read)
+        is_lasting = self._binding.kind == "program" or "holds_files" in done
         collected = self._folder.at_end(
             opened, may_write=self._answer is None, is_lasting=is_lasting
         )
-        details: Values = {"seed": self._seed}
+        details: Values = {"seed": self._seed, "used": self._folder.used}
+        details |= {key: done[key] for key in ("source", "mesa_seed") if done.get(key) is not None}
+        if self._call.doubts:
+            details["doubts"] = self._call.doubts
+        if units := done.get("units"):
+            details["units"] = {stored_name(name): unit for name, unit in units.items()}
         if self._folder.manifest:
             details["inputs"] = self._folder.manifest
         outputs = collected.outputs.entries if collected.outputs else ()
@@ -204,45 +215,39 @@ class ExternalRun:
             collected.files[PRINTED] = printed
         collected.add_tables(done["tables"])
         warnings = [*self._warnings, *done["warnings"], *collected.warnings]
+        if unread:
+            warnings.append(
+                f"Runs did not read their edited copy of {listed(unread)}, so its parameters had no "
+                "effect. The model must open it by a relative path."
+            )
         if self._host.cannot_resume is not None:
             warnings.append(f"Interrupted runs start over: {self._host.cannot_resume}.")
         if (length := done.get("length", done.get("step"))) is not None:
             details["length"] = length
         if length == 0:
-            warnings.append("The model took no step, because `running` was false from the start.")
-        if length == DEFAULT_STEPS and done.get("is_running") and self._description["stops"]:
             warnings.append(
-                f"Some runs ended at step {length}, before the model stopped by itself. "
-                "For longer runs, raise simulation.steps."
+                "The model took no step, because it was at its end from the start. If it was not, set stop_when=never."
             )
-        if self._repeat is not None:
+        if done.get("is_running") and "steps" in self._binding.guessed:
+            details["is_cut_off"] = True
+        if self._check is not None:
             if twice := self._folder.appended_in_place(opened):
                 warnings.append(
                     f"The check of the seed repeated one run, which appended to {listed(twice)} "
                     "again. To avoid that, set check_seed=false."
                 )
-            repeated = self._ask(self._request("process"))
-            self._verdict = self._repeat.verdict(repeated, self._seed_advice())
+            self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
         details |= self._verdict
         warnings += details.get("warnings", [])
         return details | {"warnings": warnings} if warnings else details, collected
-
-    def _seed_advice(self) -> str:
-        if self._call.seed_parameter or self._description["kind"] == "program":
-            return (
-                "Look for a generator without a seed, the clock, or a loop over a set of objects."
-            )
-        if self._description["kind"] == "command":
-            return "Pass {seed} in the command."
-        return "Give the model a parameter `seed`, or name its own with seed_parameter=NAME."
 
     def _request(
         self, isolation: str, saved: Saved | None = None, *, saves: bool = False
     ) -> Values:
         options = self._options
-        by_default = PROGRAM_EVERY if self._description["kind"] == "program" else None
+        by_default = PROGRAM_EVERY if self._binding.kind == "program" else None
         every = by_default if options.times_checkpoints else options.checkpoint_every
-        return request_for(self._settings, self._replicate, self._host, isolation) | {
+        return prepared_request(self._settings, self._replicate, self._host, isolation) | {
             "checkpoint_every": every if saves else None,
             "saves": saves,
             "resume": None if saved is None else {"step": saved.step, "state": saved.state},
@@ -250,28 +255,36 @@ class ExternalRun:
 
     def _ask(self, request: Values) -> Generator[Values]:
         """Send a request and yield the model's responses."""
-        settings, call, isolation = self._settings, self._call, request["isolation"]
-        self._process, self._host.is_clean = self._host.process(), False
-        if request["saves"] or request["resume"]:
-            self._host.checkout.save_stamps()
+        self._process = self._host.process()
         try:
-            yield from self._process.ask(
+            yield from self._host.ask(
                 request, lambda: self._after_step(self._step), self._options.memory_mb
             )
         except ModelFailed as error:
-            values = {**settings.parameters, "seed": self._seed}
+            shown = self._settings.parameters
+            shown = shown if len(shown) <= MAX_SHOWN_PARAMETERS else self._call.parameters
+            values = {**shown, "seed": self._seed}
             text = f"{self._host.explained(error)}\n  with " + ", ".join(
                 f"{name}={value!r}" for name, value in values.items()
             )
-            if call.seed_parameter and "'int' object has no attribute" in text:
-                text += f"\n  If {call.seed_parameter} must be a generator, set seed_type=numpy or seed_type=random"
-            if "'dict' object has no attribute" in text:
-                text += (
-                    "\n  If an argument must be an object, name its class: classes.ARGUMENT=CLASS"
-                )
-            if isolation == "fork" and any(name in text for name in ("SIGSEGV", "SIGABRT", "fork")):
-                text += "\n  If a library does not survive a fork, set isolation=process"
-            raise ModelFailed(text) from error
+            ways_out = self._ways_out(text, request["isolation"])
+            raise ModelFailed("\n  ".join([text, *ways_out])) from error
+
+    def _ways_out(self, error: str, isolation: str) -> Iterator[str]:
+        """Yield the settings that may help against an error of the model."""
+        seed = self._binding.seed_parameter
+        if seed and "'int' object has no attribute" in error:
+            yield f"If {seed} must be a generator, set seed_type=numpy or seed_type=random"
+        if self._seed >= 2**31 and (
+            self._binding.kind in ("command", "program") or "Overflow" in error
+        ):
+            yield "If the seed is too large for the model, as for R or Java, set seed_type=int31"
+        if "'dict' object has no attribute" in error:
+            yield "If an argument must be an object, name its class: classes.ARGUMENT=CLASS"
+        if "'float' object cannot be interpreted as an integer" in error:
+            yield "If a parameter must be a whole number, write it as 10000, not as 1e4 or 10000.0"
+        if isolation == "fork" and any(name in error for name in ("SIGSEGV", "SIGABRT", "fork")):
+            yield "If a library does not survive a fork, set isolation=process"
 
 
 def _results(response: Values) -> dict[str, float]:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
-from typing import Any, ClassVar, Literal
+from typing import Annotated, Any, ClassVar, Literal
 
-from pydantic import Field, JsonValue
+from pydantic import AfterValidator, Field, JsonValue
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
+from quorumlab.sim_core.models.external.binding import STOP_WHEN, Binding
 from quorumlab.sim_core.models.external.worker.loading import parts_of
-from quorumlab.sim_core.schema import Frozen, Texts
+from quorumlab.sim_core.schema import Added, Frozen, Texts
 from quorumlab.sim_core.simulation import ModelSettings
 
 DEFAULT_STEPS = 100
@@ -19,28 +21,51 @@ Seeding = Literal["shared", "single", "separate"]
 has its own. `single` is for a model to which both give the same numbers, so its runs keep their keys."""
 
 
+def _with_one_group(pattern: str) -> str:
+    try:
+        n_groups = re.compile(pattern).groups
+    except re.error as error:
+        raise ValueError(f"is no regular expression ({error})") from error
+    if n_groups != 1:
+        raise ValueError(r"needs one pair of parentheses around the number, as in 'wait is (\S+)'")
+    return pattern
+
+
 class CollectSection(Frozen):
     """Where a model's results are, besides what it returns, collects or prints."""
 
     attributes: list[str] = Field(default_factory=list)
     """Attributes or methods of the model to read as metrics, such as `[served, queue.length]`."""
     names: list[str] = Field(default_factory=list)
-    """Names for the values of a returned tuple. Defaults to those in the `return` statement."""
+    """Names for the values of a returned tuple, or the columns of a table without a header."""
     file: str | None = None
     """A CSV or JSON file of results that each run writes. `*` and `**` match parts that vary."""
+    patterns: Added[dict[str, Annotated[str, AfterValidator(_with_one_group)]]] = Field({})
+    """Regular expressions by the name of a metric. Their group is the number, in printed text or in `file`."""
+    again: Added[bool | None] = None
+    """Whether Mesa's reporters are read again after each step. Defaults to true if a trial shows that
+    the model collects before anything else."""
 
 
 class ExternalSettings(ModelSettings):
     """Settings of a user's model."""
 
+    derived: ClassVar = ("binding",)
+
     model: Literal["external"] = "external"
     program: str = Field(min_length=1)
-    """`FILE.py:NAME` or `MODULE:NAME`: a function, or a class such as a Mesa model. Or a shell command with
-    `{parameters}`, or a program that implements the JSON lines protocol."""
+    """`FILE.py:NAME` or `MODULE:NAME`: a function, or a class such as a Mesa model. Or a Python script, a
+    notebook, a shell command, or a program that implements the JSON lines protocol."""
+    run_as: Added[Literal["command", "program"] | None] = None
+    """What a command without braces is. Defaults to `program` if it answers a request in a trial."""
     python: str | None = None
     """Python interpreter with the model's dependencies. Null is quorumlab's; `--model` takes the active virtual environment."""
     parameters: dict[str, JsonValue] = Field(default_factory=dict)
     """Arguments passed to the model, apart from the seed."""
+    parameter_file: Added[str | None] = None
+    """A JSON, YAML, TOML, INI or Python file that the model reads. Each run gets a copy with its parameters."""
+    templates: Added[Texts] = ()
+    """Text files in whose `{{name}}` and `{{seed}}` each run gets its values."""
     classes: dict[str, str] = Field(default_factory=dict)
     """For an argument, the class or function that builds it from nested parameters: `NAME` in the
     model's module, or `MODULE:NAME`. Defaults to the class of its annotation or default."""
@@ -49,12 +74,17 @@ class ExternalSettings(ModelSettings):
     seed_type: Literal["int", "int31", "numpy", "random", "random_state"] | None = None
     """Pass the seed as an integer below 2**32 or 2**31, a NumPy `Generator`, a `random.Random` or a `RandomState`.
     Defaults to the parameter's annotation, or an integer."""
+    further_seeds: Added[Texts | None] = None
+    """Other parameters that each get a seed of their own. Defaults to those with a usual name."""
+    stop_when: Added[str | None] = Field(None, pattern=STOP_WHEN)
+    """The attribute that ends a run of steps early: `done`, `not running`, or `never`. Defaults to
+    `not running` if that attribute is a boolean."""
     check_seed: bool = True
-    """Whether one run is repeated in a fresh interpreter, to check that its seed decides its result."""
+    """Whether one run is repeated by a plain script and by the model's own `run()`, to check its numbers."""
     collect: CollectSection = CollectSection()
     isolation: Literal["fork", "process", "none"] | None = None
     """Where a run starts: in a fork of the imported model, in a new interpreter, or in the process of
-    earlier runs. Defaults to `fork`, to `process` where forks are known to fail, and to `none` for a
+    earlier runs. Defaults to `fork`, to `process` if the import starts threads or holds sockets or locks, and to `none` for a
     function that provably keeps no state."""
     checkpoints: bool | None = None
     """Whether runs are saved, so that they can resume. Defaults to true for a class with `step()`."""
@@ -74,6 +104,8 @@ class ExternalSettings(ModelSettings):
     """Whether a longer run begins like a shorter one. Filled in automatically."""
     seeding: Seeding = Field("shared", json_schema_extra={"readOnly": True})
     """How the run's seed reaches the model's generators. Filled in automatically."""
+    binding: Added[Binding | None] = Field(None, json_schema_extra={"readOnly": True})
+    """How the model is called, seeded and read. Filled in automatically."""
 
 
 class ResourcesSection(Frozen):
@@ -112,6 +144,14 @@ def isolation_of(settings: ExternalSettings, description: dict[str, Any]) -> str
     """Return where the runs of a model start."""
     if settings.isolation is not None:
         return settings.isolation
-    if description.get("is_stateless") and not settings.classes:
+    has_edits = settings.parameter_file or settings.templates
+    if description.get("is_stateless") and not settings.classes and not has_edits:
         return "none"
-    return str(description.get("isolation", "fork"))
+    return fork_or_process(settings, description)
+
+
+def fork_or_process(settings: ExternalSettings, description: dict[str, Any]) -> str:
+    """Return where something starts that must leave no trace in later runs."""
+    if settings.isolation in ("fork", "process"):
+        return settings.isolation
+    return "process" if description.get("obstacle_to_fork") else "fork"

@@ -124,7 +124,9 @@ def project(tmp_path_factory):
 )
 def test_model_gives_what_a_direct_call_gives(project, command, expected):
     expected = expected if isinstance(expected, dict) else {"result": expected}
-    assert project.run(*command.split()).metrics == expected
+    found = project.run(*command.split(), is_checked=True)
+    assert found.metrics == expected
+    assert found.details["reproducible"], "its script gives other numbers"
 
 
 def test_series_are_kept_and_what_is_dropped_is_named(project):
@@ -136,10 +138,9 @@ def test_series_are_kept_and_what_is_dropped_is_named(project):
 
 
 def test_name_that_kwargs_would_swallow_gets_a_warning(project):
-    assert "did you mean infection?" in warnings_of(
-        project.run("m.py:typo", "parameters.infecton=0.9")
-    )
-    assert not warnings_of(project.run("m.py:typo", "parameters.extra=1"))
+    (doubt,) = project.run("m.py:typo", "parameters.infecton=0.9").details["doubts"].values()
+    assert "did you mean infection?" in doubt
+    assert "doubts" not in project.run("m.py:typo", "parameters.extra=1").details
     with pytest.raises(ConfigurationError, match="did you mean beds"):
         project.run("m.py:one_run", "parameters.scenario.bed=2")
 
@@ -243,10 +244,10 @@ def test_runs_share_neither_a_generator_nor_a_file_of_the_import(tmp_path):
 
 
 def test_what_stepping_leaves_out_is_named(project):
-    found = warnings_of(project.run("m.py:Unprepared"))
+    found = warnings_of(project.run("m.py:Unprepared", is_checked=True))
     for text in (
         "setup() is not called",
-        "run() does more than take steps",
+        "run() is not used, and a try failed: AttributeError",
         "after `done` was true",
     ):
         assert text in found

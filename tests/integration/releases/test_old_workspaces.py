@@ -20,8 +20,8 @@ from quorumlab.tasks.mlflow_client import mlflow_client
 from tests.inline import call
 from tests.integration.releases.write_workspaces import CLINIC, COMMON, KEY_FILE, ORIGIN, WALK
 from tests.projects import write
+from tests.replayed import MEASURED, numbers_of_script, stored_numbers
 
-MEASURED = {"steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds"}
 RELEASES = ("ab4ed16", "5c4aa13", "9c10224")
 ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
 
@@ -83,6 +83,22 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
         assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
 
 
+@pytest.mark.parametrize(
+    ("commit", "name", "is_continued"),
+    [("ab4ed16", "sweep", False), ("5c4aa13", "sweep", True), ("9c10224", "walk", True)],
+)
+def test_resume_adds_replicates(unpack, commit, name, is_continued):
+    old = unpack(f"{commit}-sqlite")
+    Path("walk.py").write_text("half an edit")
+    before, runs = stored(old, name), old.expected[name]
+    n_replicates = 2 + max(run["replicate"] for run in runs)
+    old.call("resume", name, f"experiment.replicates={n_replicates}")
+    found = quorumlab.load(name, workspace=old.folder).runs
+    assert len(found) == n_replicates * len({run["label"] for run in runs})
+    expect_numbers(found[found["replicate"] < n_replicates - 1], runs)
+    assert ({*before} < {*stored(old, name)}) == is_continued
+
+
 def test_interrupted_model_of_a_user_is_not_mixed_with_new_runs(unpack):
     old = unpack("5c4aa13-sqlite")
     before = stored(old, "shop-halted")
@@ -133,6 +149,16 @@ def test_replay_agrees_with_the_stored_runs(unpack, archive):
             assert said.count(runs[-1]["ledger_head"][:12]) == 2
             assert ("may be wrong" in said) == (name == "clinic")
             assert ("not affected" in said) == (name in ("shop", "walk"))
+
+
+@pytest.mark.parametrize(
+    ("release", "names"), [("5c4aa13", ["shop"]), ("9c10224", ["shop", "clinic", "walk"])]
+)
+def test_script_of_a_stored_run_gives_its_numbers(unpack, release, names):
+    old = unpack(f"{release}-sqlite")
+    for name in names:
+        run = old.expected[name][-1]
+        assert numbers_of_script(run) == stored_numbers(run)
 
 
 def test_runs_with_twin_streams_say_so_and_are_not_reused(unpack):

@@ -1,12 +1,8 @@
 """The scenarios of Mesa 4 make their generator before the model does."""
 
-import shutil
-import subprocess
-import sys
-
 import numpy as np
-import pytest
 
+from tests.interpreters import environment_with
 from tests.own_models import SEEDS, Project, warnings_of
 
 MODEL = """
@@ -24,14 +20,8 @@ class M(mesa.Model):
 
 
 def test_scenario_without_a_seed_gets_the_seed_of_its_replicate(tmp_path):
-    others = filter(None, map(shutil.which, ("python3.12", "python3.13")))
-    working = (p for p in others if not subprocess.run([p, "-V"], capture_output=True).returncode)
-    python = sys.executable if sys.version_info >= (3, 12) else next(working, None)
-    if python is None:
-        pytest.skip("Mesa 4 needs Python 3.12")
-    subprocess.run([python, "-m", "venv", tmp_path / "venv"], check=True)
-    subprocess.run([tmp_path / "venv/bin/pip", "install", "mesa==4.0.0a0", "networkx"], check=True)
-    project = Project(tmp_path / "project", {"m.py": MODEL}, tmp_path / "venv/bin/python")
+    python = environment_with(tmp_path / "venv", "mesa==4.0.0a0", "networkx", minor=12)
+    project = Project(tmp_path / "project", {"m.py": MODEL}, python)
     for n in (1, 2):
         runs = project.runs("m.py:M", f"parameters.n={n}", "simulation.steps=1", is_checked=True)
         assert [run.metrics["x"] for run in runs] == [

@@ -11,25 +11,42 @@ import json
 import sys
 import types
 import typing
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from inspect import Parameter
 from pathlib import PurePath
 from typing import Any
 
 from .hooks import is_from
 from .protocol import Unusable, Values
-from .source import source_of
+from .source import names_in
 
 Parameters = dict[str, Parameter]
+Make = Callable[..., Any]
+"""Calls its first argument with the others, as `make_object` does, or writes that call down."""
 EMPTY = Parameter.empty
 REPLACE = "_replace_"
 """Key of a dictionary that replaces its default, and is not merged into it."""
 NUMBER_KEYS = "_number_keys_"
 """Lists the keys of a dictionary that were not text before they became JSON."""
 MAX_DEPTH = 3
+LAZY_ANNOTATIONS: Values = {"annotation_format": 3} if sys.version_info >= (3, 14) else {}
+"""`Format.FORWARDREF`: an annotation may name what is imported for type checkers only."""
 SEED_TYPES = {"Generator": "numpy", "RandomState": "random_state", "Random": "random"}
 VALUE_MODULES = {"builtins", "typing", "collections", "inspect", "numpy", "pandas", "pathlib", "numbers", "decimal", "fractions", "datetime", "random", "os"}  # fmt: skip
 """Their classes are values, which are not built from nested parameters."""
+
+
+def make_object(factory: Any, /, *positional: Any, **keywords: Any) -> Any:
+    """Call a function or class."""
+    return factory(*positional, **keywords)
+
+
+def with_attributes(holder: Any, /, **values: Any) -> Any:
+    """Return a copy of an object, with other values."""
+    changed = copy.copy(holder)
+    for name, value in values.items():
+        setattr(changed, name, value)
+    return changed
 
 
 def parameters_of(factory: Any) -> Parameters:
@@ -39,7 +56,7 @@ def parameters_of(factory: Any) -> Parameters:
     if is_ordinary and inspect.isfunction(factory.__init__):  # not that of an inherited __new__
         function = types.MethodType(factory.__init__, factory)
     try:
-        found = inspect.signature(function).parameters.values()
+        found = inspect.signature(function, **LAZY_ANNOTATIONS).parameters.values()
     except ValueError:  # compiled code
         return {"keywords": Parameter("keywords", Parameter.VAR_KEYWORD)}
     names = getattr(sys.modules.get(getattr(function, "__module__", "")), "__dict__", {})
@@ -74,16 +91,16 @@ def _evaluated(annotation: Any, names: Values) -> Any:
 def inherited_by(factory: Any) -> list[str]:
     """Return the parameters of base classes that a class leaves to its `**kwargs`."""
     names: list[str] = []
-    source = ""
+    used: set[str] | None = None
     for base in getattr(factory, "__mro__", ()):
         if base.__module__ in ("builtins", "mesa.model", "typing"):
             break
         parameters = parameters_of(base).values()
-        if source:
-            names += [each.name for each in parameters if each.name not in source]
+        if used is not None:
+            names += [each.name for each in parameters if each.name not in used]
         if all(each.kind is not each.VAR_KEYWORD for each in parameters):
             break
-        source += source_of(base.__init__)
+        used = {*(used or ()), *names_in(base.__init__), *(each.name for each in parameters)}
     return names
 
 
@@ -129,6 +146,8 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
             found.setdefault("callables", []).append(name)
         if kind.__name__ in SEED_TYPES:
             found["generators"][name] = SEED_TYPES[kind.__name__]
+        if _is_unlike_a_seed(each.default, annotated):
+            found.setdefault("unlike_seeds", []).append(name)
         if _is_object(kind) and depth < MAX_DEPTH:
             nested = found["objects"][name] = describe(parameters_of(kind), depth + 1)
             nested["others"] += _settable(kind if each.default in (None, EMPTY) else each.default)
@@ -142,6 +161,13 @@ def describe(parameters: Parameters, depth: int = 0) -> Values:
     return found
 
 
+def _is_unlike_a_seed(default: Any, annotated: Any) -> bool:
+    """Return whether a parameter is a share, a switch, a text or a list, whatever its name."""
+    if default is None or default is EMPTY:
+        return annotated in (bool, float)
+    return annotated is float or isinstance(default, (bool, float, str, list, tuple, dict))
+
+
 def _settable(holder: Any) -> list[str]:
     """Return the attributes of a mere holder of settings: one without a constructor of its own."""
     kind = holder if inspect.isclass(holder) else type(holder)
@@ -151,23 +177,25 @@ def _settable(holder: Any) -> list[str]:
     return [name for name in dir(holder) if not name.startswith("_")]
 
 
-def call(factory: Any, parameters: Parameters, given: Values, classes: Values) -> Any:
+def call(
+    factory: Any, parameters: Parameters, given: Values, classes: Values, make: Make = make_object
+) -> Any:
     """Call a function or class with the given values. `classes` has makers of arguments by name."""
     arguments = {}
     for name, value in given.items():
         each = parameters.get(name) or Parameter("any", Parameter.KEYWORD_ONLY)
         if name in classes and not callable(classes[name]):  # an object that the module has made
-            arguments[name] = converted(value, classes[name]) if value else classes[name]
+            arguments[name] = converted(value, classes[name], make=make) if value else classes[name]
         elif name in classes:
-            arguments[name] = _build(classes[name], EMPTY, value)
+            arguments[name] = _build(classes[name], EMPTY, value, make)
         else:
-            arguments[name] = converted(value, each.default, each.annotation)
+            arguments[name] = converted(value, each.default, each.annotation, make)
     ordered = [each for each in parameters.values() if each.kind is each.POSITIONAL_ONLY]
     positional = [arguments.pop(each.name, each.default) for each in ordered]
-    return factory(*positional, **arguments)
+    return make(factory, *positional, **arguments)
 
 
-def converted(value: Any, default: Any, annotation: Any = EMPTY) -> Any:
+def converted(value: Any, default: Any, annotation: Any = EMPTY, make: Make = make_object) -> Any:
     """Return a JSON value as the type that its default or annotation has.
 
     >>> converted([[1, 2]], ((0, 0), (4, 4))), converted({"2": 0.9}, {1: 0.2, 2: 0.5})
@@ -177,9 +205,15 @@ def converted(value: Any, default: Any, annotation: Any = EMPTY) -> Any:
         default = default.default_factory()
     kind = class_of(annotation, default)
     if type(value) is dict:
-        return _build(kind, default, value) if _is_object(kind) else _mapping(value, default)
+        return (
+            _build(kind, default, value, make)
+            if _is_object(kind)
+            else _mapping(value, default, make)
+        )
     if type(value) is list:
-        return _sequence(value, kind, default, annotation)
+        return _sequence(value, kind, default, annotation, make)
+    if type(value) is float and value.is_integer() and class_of(annotation, EMPTY) is int:
+        return int(value)  # 1e4
     if issubclass(kind, enum.Enum) and value is not None:
         return kind[value] if value in kind.__members__ else kind(value)
     if isinstance(value, str) and issubclass(kind, dt.date):
@@ -188,23 +222,41 @@ def converted(value: Any, default: Any, annotation: Any = EMPTY) -> Any:
     return kind(str(value)) if is_from_text and value is not None else value
 
 
-def _sequence(values: list[Any], kind: Any, default: Any, annotation: Any) -> Any:
+def _sequence(values: list[Any], kind: Any, default: Any, annotation: Any, make: Make) -> Any:
     containers = (list, tuple, set, frozenset)
     examples = list(default) if isinstance(default, containers) else []
     hints = set(typing.get_args(annotation)) - {..., type(None)}
     hint = hints.pop() if len(hints) == 1 else EMPTY
     if hint is not EMPTY and typing.get_origin(annotation) not in containers:  # Optional[...]
-        return _sequence(values, kind, default, hint)
+        return _sequence(values, kind, default, hint, make)
     example = examples[0] if len(set(map(type, examples))) == 1 else EMPTY
     if example is not EMPTY and not isinstance(example, containers):
-        example, hint = EMPTY, type(example)  # an item takes the type, but no values
-    items = [converted(value, example, hint) for value in values]
+        kind_of_item = hint if type(example) is int else type(example)  # 2.0 stays a float
+        example, hint = EMPTY, kind_of_item  # an item takes the type, but no values
+    items = [converted(value, example, hint, make) for value in values]
     if is_from(kind, "numpy"):
         is_float = getattr(getattr(default, "dtype", None), "kind", "") == "f"
         return sys.modules["numpy"].array(items, dtype=default.dtype if is_float else None)
     if hasattr(kind, "_fields"):
         return kind(*items)
     return kind(items) if kind in containers else items
+
+
+def with_values(given: Values, values: Values) -> Values:
+    """Return nested parameters with other values at their dotted places.
+
+    >>> with_values({"ward": {"beds": 2}}, {"ward.seed": 7})
+    {'ward': {'beds': 2, 'seed': 7}}
+    """
+    found = dict(given)
+    for dotted, value in values.items():
+        *path, name = dotted.split(".")
+        place = found
+        for part in path:
+            place[part] = dict(place.get(part) or {})
+            place = place[part]
+        place[name] = value
+    return found
 
 
 def key_text(key: Any) -> str:
@@ -214,7 +266,7 @@ def key_text(key: Any) -> str:
     return str(getattr(key, "name", key))
 
 
-def _mapping(given: Values, default: Any) -> Any:
+def _mapping(given: Values, default: Any, make: Make) -> Any:
     known = default if isinstance(default, Mapping) else {}
     keys = {text: json.loads(text) for text in given.get(NUMBER_KEYS, ())}
     if known and all(type(key) is int for key in known):
@@ -227,29 +279,30 @@ def _mapping(given: Values, default: Any) -> Any:
     for text, value in given.items():
         if text not in (REPLACE, NUMBER_KEYS):
             key = keys.get(text, text)
-            merged[key] = converted(value, merged.get(key, EMPTY))
+            merged[key] = converted(value, merged.get(key, EMPTY), make=make)
     return merged
 
 
-def _build(kind: Any, default: Any, given: Values) -> Any:
+def _build(kind: Any, default: Any, given: Values, make: Make) -> Any:
     """Return an object with the given values, and otherwise those of the default object."""
     has_default = default is not None and default is not EMPTY
     if inspect.isclass(kind) and _settable(default if has_default else kind):
-        holder = copy.copy(default) if has_default else kind()
-        for name, value in given.items():
-            setattr(holder, name, converted(value, getattr(holder, name, EMPTY)))
-        return holder
+        holder = default if has_default else kind()
+        values = {k: converted(v, getattr(holder, k, EMPTY), make=make) for k, v in given.items()}
+        return make(with_attributes, default if has_default else make(kind), **values)
     parameters = parameters_of(kind)
     if not has_default:
-        return call(kind, parameters, given, {})
+        return call(kind, parameters, given, {}, make)
     kept = {name: getattr(default, name) for name in parameters if hasattr(default, name)}
     if _plain_state(kind(**kept)) != _plain_state(default):
         raise Unusable(
             f"cannot tell how the default {kind.__name__} was made, so it cannot be changed. To build a "
             f"new one from your values alone, set classes.PARAMETER={kind.__name__}"
         )
-    changed = {name: converted(value, kept.get(name, EMPTY)) for name, value in given.items()}
-    return kind(**{**kept, **changed})
+    changed = {
+        name: converted(value, kept.get(name, EMPTY), make=make) for name, value in given.items()
+    }
+    return make(kind, **{**kept, **changed})
 
 
 def _plain_state(holder: Any) -> Values:

@@ -1,15 +1,13 @@
-"""Read Mesa's DataCollectors as of the end of a step.
+"""Read Mesa's DataCollectors after a step.
 
-What a model collects after its agents have acted is taken as it is: it may reset counters next.
-If it collects before they act, its reporters are asked again after the step. Where the source
-leaves that open, the collected values count, with a warning if they are out of date.
+What a model has collected is taken as it is: it may reset its counters next. Only if the binding
+says that it collects before anything else are its reporters read again after the step.
 """
 
 from __future__ import annotations
 
 import copy
 import csv
-import inspect
 import io
 import random
 import sys
@@ -18,46 +16,26 @@ from contextlib import contextmanager
 from typing import Any
 
 from .generators import state_of
-from .hooks import before_call, when_imported
-from .protocol import WORKER, Values
-from .report import Report, summarise
-from .source import Position, position_of
+from .protocol import Values
+from .report import Report, attribute_of, summarise
 
-POSITION = "_quorumlab_position"
-"""Attribute of a collector: where in the step it last collected."""
-
-
-def watch_collectors() -> None:
-    """Let collectors note where in a step they are called."""
-    when_imported(
-        "mesa.datacollection", lambda module: before_call(module.DataCollector, "collect", _note)
-    )
-
-
-def _note(collector: Any, *_: Any, **__: Any) -> None:
-    frame, positions = inspect.currentframe(), [Position()]
-    while frame is not None:
-        file, module = frame.f_code.co_filename, frame.f_globals.get("__name__", "")
-        is_mesa = module.startswith("mesa.") and not module.startswith("mesa.examples")
-        if file.startswith(WORKER) and frame.f_code.co_name == "step":
-            setattr(collector, POSITION, tuple(map(any, zip(*positions))))
-            return
-        if not is_mesa and not file.startswith(WORKER):
-            positions.append(position_of(file, frame.f_lineno))
-        frame = frame.f_back
+NOT_FIRST = (
+    "The reporters of {} are read again after each step, but the model collected other values than "
+    "those. To take what it collects, set collect.again=false."
+)
 
 
 def collectors_of(model: Any) -> Values:
     """Return a model's collectors by attribute, also those in a dictionary or list."""
     found: dict[int, tuple[str, Any]] = {}
-    usual = {"datacollector": getattr(model, "datacollector", None)}
-    for name, value in {**usual, **getattr(model, "__dict__", {})}.items():
+    usual = {"datacollector": attribute_of(model, "datacollector")}
+    for name, value in {**usual, **attribute_of(model, "__dict__", {})}.items():
         parts = [(name, value)]
         if type(value) in (dict, list) and "collector" in name.lower():
             pairs = value.items() if isinstance(value, dict) else enumerate(value)
             parts = [(f"{name}.{key}", part) for key, part in pairs]
         for label, part in parts:
-            if "model_vars" in getattr(part, "__dict__", ()):
+            if "model_vars" in attribute_of(part, "__dict__", ()):
                 found.setdefault(id(part), (label, part))
     return dict(found.values())
 
@@ -80,6 +58,11 @@ def newest(collector: Any) -> Values:
             label = f"agents.{label}" if label in values else label
             values[label] = summarise([row[column] for row in rows])
     return values
+
+
+def numbers_of(collector: Any) -> dict[str, str]:
+    """Return the numbers that were last collected, as texts that are equal also for NaN."""
+    return {name: repr(value) for name, value in Report().flatten(newest(collector)).items()}
 
 
 def _generators(model: Any) -> tuple[list[Any], list[Any]]:
@@ -122,48 +105,41 @@ class Collector:
 
     def __init__(self, name: str, collector: Any, model: Any, report: Report) -> None:
         self.name, self.collector, self.model, self.report = name, collector, model, report
-        self.size = 0
+        self.mark: tuple[int, Any] = (0, None)
         self.current: Any = None
         """The collector, or a copy, with the values of the last step. None if it has none."""
-        self.may_have_changed = False
 
     def before_step(self) -> None:
         """Remember how much has been collected."""
-        self.size = self._size()
-        vars(self.collector).pop(POSITION, None)
+        self.mark = self._mark()
 
-    def _size(self) -> int:
-        records = getattr(self.collector, "_agent_records", ())
-        return sum(map(len, self.collector.model_vars.values())) + len(records)
+    def _mark(self) -> tuple[int, Any]:
+        """Return the number of values, and the newest rows of agents, which may replace older ones."""
+        tables = [rows for _, _, rows in _agent_tables(self.collector)]
+        return sum(map(len, self.collector.model_vars.values())), next(iter(tables), None)
 
-    def after_step(self) -> Values:
-        """Return the values at the end of the step, or none if the model did not collect in it."""
-        noted, previous = vars(self.collector).pop(POSITION, None), self.current
-        if noted is None and self._size() == self.size:
+    def after_step(self, *, is_read_again: bool) -> Values:
+        """Return the values of the step, or none if the model did not collect in it."""
+        (size, rows), previous = self._mark(), self.current
+        if size == self.mark[0] and rows is self.mark[1]:
             self.current = None
             return {}
-        position = Position(*noted or ())
-        is_first = position.is_step and position.works_after and not position.works_before
-        is_early = is_first or (position.agents_act_after and not position.calls_before)
-        self.may_have_changed = position.works_after and not is_early
-        if is_first and previous not in (None, self.collector):
-            self._expect_same(
-                previous,
-                "{} differed when it was read twice. If its reporter changes the model, "
-                "results are affected: collect at the end of step(), where it is read once.",
-            )
-        self.current = self._collect_now() if is_early else self.collector
+        self.current = self.collect_now() if is_read_again else self.collector
+        if is_read_again and previous not in (None, self.collector):
+            self._expect_to_have_collected_first(previous)
         return newest(self.current)
+
+    def _expect_to_have_collected_first(self, previous: Any) -> None:
+        before, collected = numbers_of(previous), numbers_of(self.collector)
+        if before != collected:
+            after = numbers_of(self.current)  # a reporter of the step's number has its new value
+            if any(v not in (before.get(name), after.get(name)) for name, v in collected.items()):
+                self.report.warn(NOT_FIRST.format(self.name))
 
     def final(self) -> Values:
         """Return the values at the end of the run, and keep the collector's tables."""
         if self.current is None:
-            self.current = self._collect_now()
-        elif self.may_have_changed:
-            self._expect_same(
-                self._collect_now(),
-                "{} is as the model collected it, and changed later in the step.",
-            )
+            self.current = self.collect_now()
         folder = "" if self.name == "datacollector" else f"{self.name}."
         for prefix, names, rows in _agent_tables(self.current):
             self._keep(f"{folder}{prefix}agents", ["Step", "AgentID", *names], rows)
@@ -176,14 +152,8 @@ class Collector:
         csv.writer(text).writerows([header, *rows])
         self.report.tables[f"{name.replace('/', '_')}.csv"] = text.getvalue()
 
-    def _expect_same(self, other: Any, warning: str) -> None:
-        ours, theirs = (Report().flatten(newest(each)) for each in (other, self.collector))
-        for name in theirs:
-            if repr(ours.get(name)) != repr(theirs[name]):
-                self.report.warn(warning.format(name))
-
-    def _collect_now(self) -> Any:
-        """Return a copy of the collector that has collected once."""
+    def collect_now(self) -> Any:
+        """Return a copy of the collector that has collected once, or itself if that fails."""
         spare = copy.copy(self.collector)
         empty = {name: [] for name in spare.model_vars}  # type: ignore[var-annotated]
         vars(spare).update(

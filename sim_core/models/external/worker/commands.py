@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import fcntl
 import json
 import os
 import re
+import select
 import shlex
 import string
 import subprocess
 import sys
+import termios
 from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import suppress
@@ -21,13 +24,19 @@ from .gathering import gathered
 from .libraries import library_versions
 from .protocol import MAX_LINE_BYTES, Unusable, Values
 from .report import Report
+from .seeds import with_seeds
 from .text import MAX_BYTES, ResultFile, parse_printed
 
 CHUNK_BYTES = 2**13
 REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
 APPENDS_TO = re.compile(r"""(?:>>|\btee -a) *(["']?)([\w./-]+)\1(?=[\s;&|)]|$)""")
 SHELL_SCRIPT = re.compile(r"[\w./-]+\.(?:ba)?sh\b")
-BRACES = "For a command that only prints or writes its results, put parameters in braces: {seed}"
+BRACES = (
+    "For a command that only prints or writes its results, put parameters in braces, as in {seed}, "
+    "or set run_as=command"
+)
+SILENT_SECONDS = 2.0
+"""What has read a request, and then works for this long without a word, is a program."""
 
 
 def fill(template: str, values: Values) -> tuple[str, dict[str, str]]:
@@ -51,6 +60,11 @@ def fill(template: str, values: Values) -> tuple[str, dict[str, str]]:
             text = {'"': "${%s}", "'": "'\"${%s}\"'"}.get(_open_quote(command), '"${%s}"') % name
         command += text
     return command, variables
+
+
+def command_of(template: str, request: Values) -> tuple[str, dict[str, str]]:
+    """Return what `fill` does for a run."""
+    return fill(template, with_seeds(converted(request["parameters"], EMPTY), request["seeds"]))
 
 
 def _formatted(field: str, form: str | None, values: Values) -> str:
@@ -90,7 +104,7 @@ class Command:
         names = {
             name.split(".")[0] for _, name, _, _ in string.Formatter().parse(self.text) if name
         }
-        return {"kind": "command", "needed": sorted(names), "libraries": library_versions()}
+        return {"form": "command", "fields": sorted(names), "libraries": library_versions()}
 
     def execute(self, request: Values) -> Iterator[Values]:
         """Run the command and yield its metrics.
@@ -98,21 +112,21 @@ class Command:
         Raises:
             Unusable: the command failed or reported no number.
         """
-        values = converted(request["parameters"], EMPTY)
-        values[request["seed_parameter"] or "seed"] = request["seed"]
         pattern, report = request["collect"]["file"], Report()
-        file = ResultFile(pattern) if pattern else None
-        command, variables = fill(self.text, values)
+        patterns = request["collect"]["patterns"]
+        file = ResultFile(pattern, request["collect"]["names"], patterns) if pattern else None
+        command, variables = command_of(self.text, request)
         files.forget()
         printed = _run(command, variables, report)
         for path in _only_appended_to(command):
             files.note_output(path, is_appended=True)
-        found = file.read(report) if file else parse_printed(printed, report)
+        found = file.read(report) if file else parse_printed(printed, report, patterns)
         metrics = report.flatten(found, has_series=True)
         if not metrics:
             raise Unusable(
                 'the command reported no number. Print a JSON object such as {"wait": 2.5} or lines such '
-                "as 'wait: 2.5', or name a CSV or JSON file that it writes: collect.file=results.csv"
+                "as 'wait: 2.5', or name a CSV or JSON file that it writes: collect.file=results.csv. "
+                "To find a number in any other text, set \"collect.patterns.NAME='text before ([0-9.]+)'\""
             )
         yield report.done(metrics)
 
@@ -157,10 +171,34 @@ class Program:
         self.text = text
         self.process: subprocess.Popen[bytes] | None = None
 
-    def describe(self) -> Values:
-        """Return the program's capabilities."""
-        found = {"kind": "program", "takes_any": True, "is_stepwise": True}
-        return {**found, "libraries": library_versions()}
+    def answers(self, request: Values) -> bool:
+        """Start the program once, and return whether it answers a request as the protocol says."""
+        reading, writing = os.pipe()
+        try:
+            process = subprocess.Popen(  # noqa: S603
+                shlex.split(self.text), stdin=reading, stdout=subprocess.PIPE
+            )
+        except (OSError, ValueError):  # only a shell can start it
+            return False
+        assert process.stdout is not None
+        os.set_blocking(writing, False)  # it may never read
+        size = os.write(
+            writing, json.dumps({key: request[key] for key in REQUEST_KEYS}).encode() + b"\n"
+        )
+        os.close(writing)
+
+        def has_read() -> bool:
+            unread = fcntl.ioctl(reading, termios.FIONREAD, bytes(4))
+            return int.from_bytes(unread, sys.byteorder) < size
+
+        while not select.select([process.stdout], [], [], SILENT_SECONDS)[0]:
+            if has_read():
+                return True
+        line = process.stdout.readline(MAX_LINE_BYTES)
+        if not line:
+            return has_read() and process.wait() != 0
+        answer = _answer_in(line)
+        return answer is not None and (has_read() or "done" in answer)
 
     def execute(self, request: Values) -> Iterator[Values]:
         """Yield the program's responses. Its process is reused, except with `isolation=process`.
@@ -168,6 +206,9 @@ class Program:
         Raises:
             Unusable: the program exited early or sent an invalid response.
         """
+        if request["task"] == "trial":
+            yield {"done": True, "trial": {"answers": self.answers(request)}}
+            return
         if request["isolation"] == "process":
             self._stop()
         report = Report()
@@ -206,13 +247,18 @@ class Program:
         self.process = None
 
 
-def _response(line: bytes, steps: int, report: Report) -> Values:
-    """Return a program's line as a response of the worker."""
+def _answer_in(line: bytes) -> Values | None:
     try:
         found = json.loads(line)
     except ValueError:
-        found = None
-    if not isinstance(found, dict) or found.keys().isdisjoint(("metrics", "checkpoint", "error")):
+        return None
+    keys = found.keys() if isinstance(found, dict) else set()
+    return None if keys.isdisjoint(("metrics", "checkpoint", "error")) else found
+
+
+def _response(line: bytes, steps: int, report: Report) -> Values:
+    """Return a program's line as a response of the worker."""
+    if (found := _answer_in(line)) is None:
         shown = line[:200].decode(errors="replace").strip()
         raise Unusable(
             f'expected an answer such as {{"done": true, "metrics": {{...}}}}, not {shown!r}. {BRACES}'

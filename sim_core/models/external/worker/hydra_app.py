@@ -38,18 +38,27 @@ def describe_app(main: Any) -> Values:
 
 def _signature(config: Values) -> Values:
     nested = {key: _signature(part) for key, part in config.items() if isinstance(part, dict)}
-    return {"others": list(map(str, config)), "objects": nested, "takes_any": True}
+    unlike = [str(key) for key, value in config.items() if isinstance(value, (bool, float))]
+    return {
+        "others": list(map(str, config)),
+        "objects": nested,
+        "takes_any": True,
+        "unlike_seeds": unlike,
+    }
 
 
-def run_app(main: Any, given: Values, description: Values) -> Any:
-    """Run an application with parameters as overrides, and return what its function returns."""
+def overrides_of(main: Any, given: Values, description: Values) -> list[str]:
+    """Return parameters as an application's overrides."""
     values, argument = converted(given, EMPTY), next(iter(inspect.signature(main).parameters))
     overrides: list[str] = []
     if argument not in description.get("others", ()) and isinstance(values.get(argument), dict):
         overrides += _overrides(values.pop(argument), "")
     overrides += _overrides(values, "")
-    if not description["has_config"]:
-        overrides = [f"++{each}" for each in overrides]
+    return overrides if description["has_config"] else [f"++{each}" for each in overrides]
+
+
+def run_app(main: Any, overrides: list[str]) -> Any:
+    """Run an application, and return what its function returns."""
     return _launch(main, main.__wrapped__, overrides)
 
 

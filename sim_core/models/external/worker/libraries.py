@@ -13,7 +13,8 @@ from pathlib import Path
 from .protocol import Values, is_own_file
 
 COPY = "QUORUMLAB_COPY"
-"""Variable with the copy's `top` folder, the project's own `root`, and the `modules` that it imports."""
+"""Variable with the copy's `top` folder, the project's own `root`, the `modules` that it imports, and the
+user's `isolation`."""
 MAX_HASHED_BYTES = 2**20
 """Larger files of a library count by their size."""
 AT_START = {name for name in sys.modules if name.startswith("_") or name.endswith("customize")}
@@ -28,12 +29,10 @@ def copy() -> Values:
 def import_from_copy() -> None:
     """Let PYTHONPATH and editable installations that lead into the project lead into its copy."""
     if found := copy():
-        sys.path[:] = [
-            found["top"] + entry
-            if f"{entry}/".startswith(f"{found['root']}/") and is_own_file(entry)
-            else entry
-            for entry in sys.path
-        ]
+        root = f"{found['root']}/"
+        moved = [each for each in sys.path if f"{each}/".startswith(root) and is_own_file(each)]
+        sys.path[:] = [found["top"] + each if each in moved else each for each in sys.path]
+        os.environ[COPY] = json.dumps(dict(found, moved=moved))
 
 
 def library_versions() -> dict[str, str]:
@@ -49,6 +48,16 @@ def library_versions() -> dict[str, str]:
         elif name not in sys.modules and is_own_file(str(place)):  # a command would load it unseen
             versions[name] = _hash_of(place)
     return versions
+
+
+def may_use_numpy() -> bool:
+    """Return whether NumPy is imported, or could be by a library that the model imports later."""
+    if "numpy" in sys.modules:
+        return True
+    later = (_place_of(name) for name in copy().get("modules", ()) if name not in sys.modules)
+    return any(place and place.parent.name.endswith("-packages") for place in later) and bool(
+        _place_of("numpy")
+    )
 
 
 def _place_of(name: str) -> Path | None:

@@ -35,6 +35,20 @@ def parts_of(target: str) -> tuple[str, str] | None:
     return (location, name) if is_module and all(map(str.isidentifier, name.split("."))) else None
 
 
+def is_script(target: str) -> bool:
+    """Return whether a target could be the path of a Python script or notebook.
+
+    >>> is_script("models/sim.py"), is_script("sim.py:run"), is_script("sim.py {seed} a.py")
+    (True, False, False)
+    """
+    return target.endswith((".py", ".ipynb")) and "{" not in target
+
+
+def may_be_started(target: str, folder: Path) -> bool:
+    """Return whether a script is also a command, as an executable `./model.py` is."""
+    return "/" in target and target.endswith(".py") and os.access(folder / target, os.X_OK)
+
+
 def locate(location: str) -> str:
     """Put the folders of a file or module on the import path, and return the module's name."""
     sys.argv = [location]  # the model may parse them
@@ -109,6 +123,12 @@ def own_modules(module_name: str) -> dict[str, str]:
         for name, file in files.items()
         if file and file.endswith(".py") and (is_own_file(file) or file.startswith(beside))
     }
+
+
+def is_own_module(name: str) -> bool:
+    """Return whether a loaded module is the user's code, and not a library."""
+    file = getattr(sys.modules[name], "__dict__", {}).get("__file__") or ""
+    return file.endswith(".py") and is_own_file(file)
 
 
 def forget(name: str) -> None:

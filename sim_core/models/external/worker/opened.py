@@ -13,11 +13,14 @@ from typing import Any
 from .libraries import copy
 from .protocol import WORKER
 from .startup._quorumlab_files import APPEND, JOURNAL, LIST, MISS, READ, UPDATE, WRITE, Watch
+from .startup._quorumlab_use import USES, Use
 
 _read: dict[str, list[int] | None] = {}
 _extended: dict[str, list[int]] = {}
 """Files that had content before the run appended to them, with their stamps then."""
 _searched: dict[str, set[str]] = {MISS: set(), LIST: set()}
+_used: dict[str, None] = {}
+"""The events of `Use` in their order, each as its kind, a colon and a name."""
 written: dict[str, str] = {}
 """The mode of each written file: `a` or `w`."""
 
@@ -32,7 +35,9 @@ class _RunWatch(Watch):
     def note(self, kind: str, path: str, stamp: list[int] | None = None) -> None:
         if self.is_paused:
             return
-        if os.getpid() != self.pid:
+        if kind in USES and (not self.pid or os.getpid() == self.pid):  # their order is free
+            _keep(kind, path, stamp)
+        elif os.getpid() != self.pid:
             super().note(kind, path, stamp)
         else:
             self.catch_up()
@@ -61,8 +66,13 @@ def install() -> None:
         folders = filter(None, (f"{WORKER}/startup", os.environ.get("PYTHONPATH")))
         os.environ["PYTHONPATH"] = os.pathsep.join(folders)
     _watch.install()
+    Use(_watch.note, _watch.may_be_of_project).install()
     if accessor := getattr(sys.modules["pathlib"], "_NormalAccessor", None):  # before Python 3.11
-        accessor.stat = os.stat
+        accessor.stat, accessor.lstat = os.stat, os.lstat
+    if hasattr(
+        globber := getattr(sys.modules.get("glob"), "_StringGlobber", None), "lstat"
+    ):  # 3.13
+        globber.lstat = staticmethod(os.lstat)  # type: ignore[union-attr]
 
 
 def begin() -> None:
@@ -76,6 +86,7 @@ def forget() -> None:
     """Forget the files of earlier runs."""
     _read.clear()
     _extended.clear()
+    _used.clear()
     written.clear()
     for files in _searched.values():
         files.clear()
@@ -103,6 +114,7 @@ def report() -> dict[str, Any]:
         "appended": {path: Path(path).stat().st_size for path in appended},
         "missed": sorted(_searched[MISS]),
         "listed": sorted(_searched[LIST]),
+        "used": list(_used),
     }
 
 
@@ -117,7 +129,9 @@ def unnoticed() -> Iterator[None]:
 
 
 def _keep(kind: str, path: str, stamp: list[int] | None) -> None:
-    if kind in _searched:
+    if kind in USES:
+        _used[f"{kind}:{path}"] = None
+    elif kind in _searched:
         _searched[kind].add(path)
     elif kind == READ:
         if path not in written or path in _extended:

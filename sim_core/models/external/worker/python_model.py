@@ -4,18 +4,19 @@ from __future__ import annotations
 
 import importlib
 import os
-import re
 import sys
 import traceback
 from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NoReturn
 
+from . import forking
+from .adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
 from .arguments import describe, parameters_of
-from .collectors import watch_collectors
+from .facts import facts_of
 from .gathering import gathered
-from .generators import derived_seed
-from .libraries import library_versions
+from .libraries import library_versions, may_use_numpy
 from .loading import (
     ImportedTwice,
     ImportWatch,
@@ -27,28 +28,20 @@ from .loading import (
     own_modules,
     parts_of,
 )
-from .protocol import WORKER, NeedsWrapper, Unusable, Values
+from .own_way import run_own_way
+from .protocol import PRINTED, WORKER, NeedsWrapper, Unusable, Values
 from .report import Report
 from .returned import metrics_of, unpacked
-from .seeds import Seeds, seed_as
-from .shapes import Finished, Function, shape_of
+from .seeds import Seeds, with_seeds
 from .snapshots import run_steps
-from .source import functions_in
+from .source import names_used_as_seeds, syntax_trees, words_in
 from .stateless import is_stateless
 from .stepping import Driver
 from .text import ResultFile, read_printed
+from .trial import protect_shared_files, try_out
 
-NOT_FORKED = ("duckdb", "grpc", "jax", "jpype", "juliacall", "mpi4py", "polars", "tensorflow")
-"""Libraries whose threads a fork would lose."""
-STOPS = re.compile(r"\.running = (?!True)|(?:self|model)\.stop\(\)")
-SEEDING = re.compile(
-    r"(?:seed|default_rng|random_no|\bRandom\b|RandomState)\w* ?[(=]([^,)\n]*)", re.IGNORECASE
-)
-"""Code that makes a seed of something."""
 EXIT_CODE = ("main", {"result": 0})
 """A function and its metrics, if it probably returns only that it has succeeded."""
-PRINTED = 2
-"""Descriptor of the file that takes what the model prints."""
 WRAPPER = """{reason}.
 A few lines can tell quorumlab how to run it. Adapt these, save them as {file}, and use --model {file}:run
 
@@ -66,104 +59,176 @@ class PythonModel:
     def __init__(self, target: str) -> None:
         self.target, self.folder = target, Path.cwd()
         self.location, self.name = parts_of(target) or ("", "")
-        self.module_name = ""
-        self.shape: Function | None = None
+        self.module_name = self.import_root = ""
+        self.module: Any = None
+        """The import that runs may share."""
         self.seeds = Seeds()
-        watch_collectors()
+        self._adapters: dict[tuple[str, str], Function] = {}
 
     def _load(self) -> Any:
-        self.module_name = self.module_name or locate(self.location)
+        if not self.module_name:
+            self.module_name, self.import_root = locate(self.location), sys.path[0]
         return load(self.location, self.module_name)
 
     def describe(self) -> Values:
-        """Import the model and return its parameters and capabilities.
+        """Import the model, and return the facts from which the engine chooses its binding.
 
         What is under `known` comes back with each request, because a fresh interpreter needs it.
         """
+        sockets = forking.sockets()
         with ImportWatch() as watch:
-            module = self._load()
+            self.module = self._load()
         own, used = own_modules(self.module_name), self.seeds.used()
         is_shared = not (used or watch.makers & own.keys() or watch.has_open_files())
+        factory, method = named_in(self.module, self.name)
         try:
-            self.shape = shape_of(module, self.name)
+            facts = facts_of(factory, method, self.name)
         except (NeedsWrapper, TypeError) as error:
             self._show_wrapper(error)
-        found = self.shape.describe()
-        if self.module_name in own:
-            functions_in(own[self.module_name])  # parsed once, and not in each fork
-        files = filter(Path.is_file, map(Path, own.values()))
-        source = "\n".join(file.read_text("utf-8", "replace") for file in files)
-        can_fork = sys.platform != "darwin" and sys.modules.keys().isdisjoint(NOT_FORKED)
+        obstacle, trees = forking.obstacle_to_fork(sockets), syntax_trees(own.values())
+        app = facts["signatures"][""] if facts["form"] == "hydra" else None
         return {
-            **found,
-            "known": dict(found.get("known", {}), used=used, anew=[] if is_shared else list(own)),
-            "isolation": "fork" if can_fork else "process",
-            "is_stateless": is_shared
-            and type(self.shape) is Function
-            and is_stateless(self.shape.factory),
-            "starts_slowly": not (can_fork and is_shared) or "numba" in sys.modules,
-            "words": sorted(set(re.findall(r"\w+", source))),
-            "seed_words": re.findall(r"\w+", " ".join(SEEDING.findall(source))),
-            "stops": bool(STOPS.search(source)),
+            **facts,
+            "known": {"app": app, "used": used, "own": list(own), "is_shared": is_shared},
+            "obstacle_to_fork": obstacle,
+            "is_stateless": is_shared and facts["form"] == "function" and is_stateless(factory),
+            "starts_slowly": bool(obstacle) or not is_shared or "numba" in sys.modules,
+            "words": words_in(trees),
+            "seed_words": names_used_as_seeds(trees),
             "libraries": library_versions(),
+            "may_use_numpy": may_use_numpy(),
         }
+
+    def expect(self, request: Values) -> None:
+        """Make the adapter of a request once, and not in each fork."""
+        key = request["binding"]["kind"], request["binding"]["method"]
+        if self.module is not None and key not in self._adapters:
+            self._adapters[key] = adapter_for(named_in(self.module, self.name)[0], *key)
 
     def _prepare(self, request: Values) -> Function:
         """Seed the generators, and import the model if this run cannot use an earlier import."""
-        is_passed, is_shared = bool(request["seed_parameter"]), request["seeding"] == "shared"
-        self.seeds.start(request["seed"], is_passed=is_passed, is_shared=is_shared)
-        known = request["known"]
-        if self.shape is not None and (not known["anew"] or request["isolation"] == "none"):
-            return self.shape
+        is_shared = request["seeding"] == "shared"
+        self.seeds.start(request["seed"], is_passed=request["is_seed_passed"], is_shared=is_shared)
+        known, key = request["known"], (request["binding"]["kind"], request["binding"]["method"])
+        may_share = known["is_shared"] or request["isolation"] == "none"
+        if self.module is not None and may_share and not request["has_edits"]:
+            self.expect(request)
+            return self._adapters[key]
         os.chdir(self.folder)
-        for name in known["anew"]:
+        for name in known["own"]:
             forget(name)
-        forget_log_handlers(known["anew"])
+        forget_log_handlers(known["own"])
         try:
             module = self._load()
         except Exception as error:
-            if self.shape is None:
+            if self.module is None or request["isolation"] == "none":
                 raise
             raise ImportedTwice from error
         self.seeds.after_import(known["used"])
-        return shape_of(module, self.name)
+        return adapter_for(named_in(module, self.name)[0], *key)
 
     def execute(self, request: Values) -> Iterator[Values]:
-        """Yield the metrics of each step and checkpoints, if the model has any, and its results."""
-        shape, collect = self._prepare(request), request["collect"]
-        file = ResultFile(collect["file"]) if collect["file"] else None
-        printed_from = os.fstat(PRINTED).st_size
+        """Yield the responses to a run, or to a `task` that prepares or checks runs."""
+        task = request["task"]
+        if task == "trial":
+            protect_shared_files()
+        adapter = self._prepare(request)
         classes = {name: self._find(place) for name, place in request["classes"].items()}
+        request = dict(request, classes=classes)
+        if task == "spell":
+            yield dict(self._spell(adapter, request), done=True)
+            return
+        given = with_seeds(request["parameters"], request["seeds"])
         try:
-            started = shape.start(_with_seed(request), dict(request, classes=classes))
-            if isinstance(started, Driver):
-                yield from gathered(run_steps(started, request, self.module_name))
-                report, metrics = started.report, started.final()
-                end = {"length": started.length, "is_running": started.running}
+            if task is None:
+                with _forgetting_mesa_models():
+                    yield from self._run(adapter, given, request)
+                return
+            driver = adapter.start(given, request)
+            assert isinstance(driver, Driver)
+            if task == "trial":
+                yield {"done": True, "trial": try_out(driver, request["steps"])}
             else:
-                report, end = Report(), {}
-                value = unpacked(started.value, collect["names"], shape.names)
-                metrics = metrics_of(
-                    value, started.model, collect["attributes"], shape.parameters, report
-                )
-            is_call = isinstance(started, Finished)
-            if file is not None:
-                metrics.update(report.flatten(file.read(report), has_series=is_call))
-            elif is_call and (not metrics or (self.name, metrics) == EXIT_CODE):
-                printed = read_printed(PRINTED, printed_from, report)
-                metrics = {**report.flatten(printed, has_series=True), **metrics}
-                if printed:
-                    report.warn(
-                        "The model returns no results, so they are read from what it prints."
-                    )
-            if not metrics:
-                raise NeedsWrapper(
-                    f"{self.name} reported no number. If its results are in attributes or in a file, "
-                    "set collect.attributes=[NAME,...] or collect.file=results.csv"
-                )
+                yield dict(run_own_way(driver, request["own_way"]), done=True)
         except (NeedsWrapper, TypeError) as error:
             self._show_wrapper(error)
-        yield {**report.done(metrics), **end}
+
+    def _run(self, adapter: Function, given: Values, request: Values) -> Iterator[Values]:
+        """Yield the metrics of each step and checkpoints, if the model has any, and its results."""
+        collect, printed_from = request["collect"], os.fstat(PRINTED).st_size
+        file = (
+            ResultFile(collect["file"], collect["names"], collect["patterns"])
+            if collect["file"]
+            else None
+        )
+        started = adapter.start(given, request)
+        end: Values = {}
+        if isinstance(started, Driver):
+            yield from gathered(run_steps(started, request, self.module_name))
+            report, metrics = started.report, started.final()
+            end = {"length": started.length, "is_running": started.running}
+        else:
+            report = Report()
+            names = [] if file is not None and started.value is None else collect["names"]
+            value = unpacked(started.value, names, request["binding"]["names"])
+            metrics = metrics_of(
+                value, started.model, collect["attributes"], adapter.parameters, report
+            )
+            is_object = hasattr(value, "__dict__") or started.model is not None
+            if is_object and not collect["attributes"] and _has_no_number(value):
+                end["source"] = "held"
+        is_call = isinstance(started, Finished)
+        if file is not None:
+            found = file.read(report)
+            if not is_call and isinstance(found, dict) and type(found.get("result")) is list:
+                found["result"] = found["result"][-1]  # a text of one number in each line
+            metrics.update(report.flatten(found, has_series=is_call))
+        elif is_call and (
+            collect["patterns"] or report.are_texts(metrics) or (self.name, metrics) == EXIT_CODE
+        ):
+            printed = read_printed(PRINTED, printed_from, report, collect["patterns"])
+            metrics = {**report.flatten(printed, has_series=True), **metrics}
+            end["source"] = "any" if "source" in end else "printed"
+        if not metrics:
+            raise NeedsWrapper(
+                f"{self.name} reported no number. If its results are in attributes or in a file, "
+                "set collect.attributes=[NAME,...] or collect.file=results.csv"
+            )
+        yield {**report.done(metrics), **end, "mesa_seed": self.seeds.of_mesa}
+
+    def _spell(self, adapter: Function, request: Values) -> Values:
+        """Return what a plain script needs to import the model and to call it."""
+        from .spelling import Code, Speller
+
+        factories = [adapter.factory, *([adapter.function] if isinstance(adapter, Method) else [])]
+        speller = Speller(sys.modules[self.module_name], factories, request["taken"])
+        given, code = with_seeds(request["parameters"], request["seeds"], speller.make), Values()
+        if isinstance(adapter, HydraApp):
+            code = {
+                "app": speller.text(adapter.factory),
+                "overrides": adapter.overrides(given, request),
+            }
+        elif isinstance(adapter, Steps) and (simulator := adapter.new_simulator(speller.make)):
+            code["simulator"] = simulator.text
+            code["call"] = adapter.make(given, request, speller.make, Code("simulator")).text
+        else:
+            code["call"] = adapter.make(given, request, speller.make).text
+        if isinstance(adapter, Method):
+            code["run"] = adapter.run(
+                Code(f"model.{adapter.method}"), given, request, speller.make
+            ).text
+        is_file = self.location.endswith(".py")
+        folders: list[Any] = [
+            self.import_root,
+            *([Path(self.location).absolute().parent, self.folder] if is_file else []),
+        ]
+        return {
+            **code,
+            "imports": speller.imports,
+            "folders": list(dict.fromkeys(os.path.relpath(each, self.folder) for each in folders)),
+            "location": os.path.relpath(self.location, self.folder) if is_file else self.location,
+            "drawn_at_import": self.seeds.drawn_at_import,
+        }
 
     def _find(self, place: str) -> Any:
         module, _, name = place.rpartition(":")
@@ -193,17 +258,16 @@ class PythonModel:
         )
 
 
-def _with_seed(request: Values) -> Values:
-    """Return the parameters with the seeds at their places, which may be nested."""
-    given: Values = request["parameters"]
-    seed, further = request["seed"], request["further_seeds"]
-    seeds = {name: seed_as(kind, derived_seed(seed, f".{name}")) for name, kind in further.items()}
-    if request["seed_parameter"]:
-        seeds[request["seed_parameter"]] = seed_as(request["seed_type"], seed)
-    for dotted, value in seeds.items():
-        *path, name = dotted.split(".")
-        place = given
-        for part in path:
-            place = place.setdefault(part, {})
-        place[name] = value
-    return given
+def _has_no_number(value: Any) -> bool:
+    report = Report()
+    return report.are_texts(report.flatten(value, has_series=True))
+
+
+@contextmanager
+def _forgetting_mesa_models() -> Iterator[None]:
+    """Let a run's models be freed. Mesa 3.3 keeps a counter of agents for each, in its class."""
+    counters = getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})
+    earlier = set(counters)
+    yield
+    for model in counters.keys() - earlier:
+        del counters[model]

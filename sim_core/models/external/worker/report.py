@@ -10,12 +10,30 @@ from numbers import Real
 from typing import Any
 
 from .protocol import Unusable, Values
+from .units import Quantity, common_factors, in_one_unit, returned_quantity, scaled
 
 MAX_DEPTH = 5
 MAX_NESTED = 200
 """Entries of a nested mapping. A larger one is data, not a set of metrics."""
 MAX_SERIES = 1_000_000
 MAX_LISTED = 8
+
+
+def attribute_of(value: Any, name: str, default: Any = None) -> Any:
+    """Return an attribute without asking `__getattr__`, which may raise or answer anything."""
+    try:
+        return object.__getattribute__(value, name)
+    except AttributeError:
+        return default
+
+
+def dimensions_of(value: Any) -> int | None:
+    """Return the number of dimensions of an array, or None for other values."""
+    shape = attribute_of(value, "shape")
+    if isinstance(shape, str) or not hasattr(type(shape), "__len__"):
+        return None
+    needed = ("__iter__", "__getitem__") if len(shape) else ("item", "__float__")
+    return len(shape) if any(hasattr(type(value), name) for name in needed) else None
 
 
 def number_of(value: Any) -> float | None:
@@ -25,10 +43,17 @@ def number_of(value: Any) -> float | None:
     kind = type(value).__name__
     if value is None or kind in ("NAType", "MaskedConstant"):
         return math.nan
-    if getattr(value, "shape", None) == () and kind not in ("datetime64", "timedelta64"):
-        value = value.item()
+    if dimensions_of(value) == 0 and kind not in ("datetime64", "timedelta64"):
+        value = value.item() if hasattr(value, "item") else value
     is_number = (isinstance(value, Real) and kind != "timedelta64") or kind == "Decimal"
     return float(value) if is_number else None
+
+
+def _reported_number(value: Any) -> float | None:
+    """Return a number as `number_of` does, or that in a text such as "500 ms" with its unit."""
+    if isinstance(value, str):
+        return returned_quantity(value)
+    return value if type(value) is Quantity else number_of(value)
 
 
 def listed(names: Sequence[str]) -> str:
@@ -52,6 +77,15 @@ class Report:
         self.warnings: list[str] = []
         self.tables: dict[str, str] = {}
         """CSV files to keep with the run, by name."""
+        self.units: dict[str, str] = {}
+        """The unit of each metric that was read from text, or "" if it had none."""
+
+    def __setstate__(self, state: Values) -> None:
+        vars(self).update(vars(Report()), **state)  # an older checkpoint has fewer attributes
+
+    def are_texts(self, metrics: Values) -> bool:
+        """Return whether no metric was given as a number, so that results may be elsewhere."""
+        return metrics.keys() <= self.units.keys()
 
     def warn(self, text: str) -> None:
         """Say something beside the results, once."""
@@ -72,13 +106,25 @@ class Report:
             if name in metrics:
                 raise Unusable(f"the model reports two metrics named {name!r}: rename one")
             if isinstance(found, float):
-                metrics[name] = found
+                metrics[name] = self._in_first_unit(name, found)
             elif found is not None and has_series:
-                self.series[name] = found or [math.nan]
+                if found and isinstance(found[-1], Quantity):
+                    self.units[name] = found[-1].unit
+                self.series[name] = list(map(float, found)) or [math.nan]
                 metrics[name] = self.series[name][-1]
             else:
                 self.dropped.add(name)
         return dict(sorted(metrics.items(), key=lambda item: item[0] in self.series))
+
+    def _in_first_unit(self, name: str, number: float) -> float:
+        """Return a step's value in the unit of the earlier steps, which have been sent already."""
+        if not isinstance(number, Quantity):
+            return number
+        first = self.units[name] = self.units.get(name) or number.unit
+        if found := common_factors([number], first):
+            return scaled(number, found[number.unit])
+        self.warn(f"Steps whose unit does not convert to that of the first have no value: {name}.")
+        return math.nan
 
     def done(self, metrics: Values) -> Values:
         """Return the last response of a run."""
@@ -90,7 +136,8 @@ class Report:
                 f"For all its values, ask for mean({long[-1]}) or max({long[-1]})."
             )
         extras = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
-        return {"done": True, "metrics": metrics, **extras}
+        units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
+        return {"done": True, "metrics": metrics, "units": units, **extras}
 
 
 def _is_plain(values: dict[Any, Any]) -> bool:
@@ -107,7 +154,7 @@ def _is_plain(values: dict[Any, Any]) -> bool:
 
 def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...], Any]]:
     """Yield each part's path with a number, a list of numbers, or None if it is neither."""
-    number = number_of(value)
+    number = _reported_number(value)
     if number is not None or len(path) > MAX_DEPTH:
         yield path, number
         return
@@ -117,9 +164,9 @@ def _leaves(value: Any, path: tuple[str, ...]) -> Iterator[tuple[tuple[str, ...]
         if items is None or len(items) > MAX_SERIES:
             yield path, None
             return
-        numbers = [number_of(item) for item in items]
+        numbers: list[Any] = [_reported_number(item) for item in items]
         if None not in numbers:
-            yield path, numbers
+            yield path, in_one_unit(numbers) if Quantity in map(type, numbers) else numbers
             return
         fields = _columns(items)
     if fields is None or (path and len(fields) > MAX_NESTED):
@@ -173,7 +220,7 @@ def is_label(key: Any) -> bool:
 
 
 def _items(value: Any) -> list[Any] | None:
-    is_array = len(getattr(value, "shape", None) or ()) == 1
+    is_array = dimensions_of(value) == 1
     return list(value) if is_array or isinstance(value, (list, tuple, deque, range)) else None
 
 

@@ -11,7 +11,7 @@ from .attributes import all_attributes, named_attributes
 from .collectors import collectors_of, newest
 from .hooks import is_from
 from .protocol import NeedsWrapper, Unusable, Values
-from .report import MAX_SERIES, Report
+from .report import MAX_SERIES, Report, attribute_of, dimensions_of
 from .stepping import FROM_ATTRIBUTES
 
 
@@ -32,11 +32,7 @@ def unpacked(value: Any, given: Sequence[str], in_source: Sequence[str]) -> Any:
         tables = [*value.get("variables", {}).values(), value.get("reporters", {})]
         return {name: part for table in tables for name, part in table.items() if name != "seed"}
     if given:
-        parts = (
-            list(value)
-            if isinstance(value, (tuple, list)) or getattr(value, "ndim", 0) > 0
-            else [value]
-        )
+        parts = list(value) if isinstance(value, (tuple, list)) or dimensions_of(value) else [value]
         if len(parts) != len(given):
             raise Unusable(
                 f"collect.names has {len(given)} names, but the model returned {len(parts)} values"
@@ -57,12 +53,27 @@ def metrics_of(
         report.flatten(named_attributes(holder, attributes), has_series=True) if attributes else {}
     )
     metrics.update(report.flatten(value, has_series=True))
+    is_chosen = bool(attributes and metrics)
     for each in (value, model):
-        if not metrics and hasattr(each, "__dict__"):
-            metrics = report.flatten(_held_by(each, parameters, report), has_series=True)
-    if hasattr(value, "__dict__"):
+        if not is_chosen and report.are_texts(metrics) and _has_attributes(each):
+            metrics = report.flatten(_held_by(each, parameters, report), has_series=True) | metrics
+    if _has_attributes(value):
         report.dropped.discard("result")
     return metrics
+
+
+def _has_attributes(value: Any) -> bool:
+    return attribute_of(value, "__dict__") is not None
+
+
+def _metrics_method(model: Any) -> Any:
+    """Return a model's `metrics`, also the method of an object that it passes questions on to."""
+    try:
+        passed_on = model.metrics
+    except Exception:  # noqa: BLE001 - `__getattr__` may say "there is none" with any error
+        passed_on = None
+    is_method = inspect.ismethod(passed_on) and passed_on.__name__ == "metrics"
+    return passed_on if is_method else attribute_of(model, "metrics")
 
 
 def _held_by(model: Any, parameters: Collection[str], report: Report) -> Any:
@@ -72,8 +83,8 @@ def _held_by(model: Any, parameters: Collection[str], report: Report) -> Any:
             report.warn(
                 "The Mesa model has taken no step. To have it stepped, name its class in --model."
             )
-    if callable(getattr(model, "metrics", None)):
-        return model.metrics()
+    if callable(own := _metrics_method(model)):
+        return own()
     collected = {
         name: {**newest(each), **each.model_vars} for name, each in collectors_of(model).items()
     }

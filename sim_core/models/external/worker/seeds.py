@@ -14,8 +14,10 @@ import sys
 from collections.abc import Collection
 from typing import Any
 
+from .arguments import Make, make_object, with_values
 from .generators import GENERATORS, derived_seed, is_loaded, state_of
 from .hooks import when_imported
+from .protocol import Values
 
 PLAIN = ("random", "numpy.random")
 """The generators that get the run's seed if the model does not."""
@@ -28,12 +30,15 @@ SEED_TYPES = {
 }
 
 
-def seed_as(kind: str, seed: int) -> Any:
-    """Return the seed, or a generator of the kind that `seed_type` names."""
-    if kind not in SEED_TYPES:
-        return seed
-    module, name = SEED_TYPES[kind]
-    return getattr(importlib.import_module(module), name)(seed)
+def with_seeds(given: Values, seeds: Values, make: Make = make_object) -> Values:
+    """Return parameters with seeds at their dotted places. Each has its `seed_type` and its value."""
+    values = {}
+    for dotted, (kind, seed) in seeds.items():
+        module, maker = SEED_TYPES.get(kind, ("", ""))
+        values[dotted] = (
+            make(getattr(importlib.import_module(module), maker), seed) if maker else seed
+        )
+    return with_values(given, values)
 
 
 class Seeds:
@@ -45,6 +50,9 @@ class Seeds:
         """What has the run's seed: `parameter`, `mesa` or `globals`."""
         self._is_shared = False
         self._states: dict[str, str] = {}
+        self.drawn_at_import: list[str] = []
+        self.of_mesa: int | None = None
+        """The seed for the run's first Mesa model, if any of its Mesa models had none."""
         for name in GENERATORS:
             when_imported(name, self._add)
         when_imported("mesa.model", self._seed_mesa)
@@ -56,6 +64,7 @@ class Seeds:
         """
         self._seed, self._is_shared, self._n_models = seed, is_shared, 0
         self._holder = "parameter" if is_passed else "globals"
+        self.drawn_at_import, self.of_mesa = [], None
         self._seed_globals()
 
     def used(self) -> dict[str, str]:
@@ -70,7 +79,7 @@ class Seeds:
         code sets a constant seed, which would make all replicates equal.
         """
         drawn = [name for name in self._states if name in used and state_of(name) != used[name]]
-        self._n_models = 0
+        self._n_models, self.drawn_at_import = 0, drawn
         self._seed_globals(keep=drawn)
 
     def _add(self, module: Any) -> None:
@@ -91,12 +100,16 @@ class Seeds:
     def _seed_for_mesa(self) -> int:
         """Return the seed of a Mesa model that has none. The first gets the run's, if that is free."""
         if self._n_models > 1:
+            self.of_mesa = (
+                derived_seed(self._seed, "mesa") if self.of_mesa is None else self.of_mesa
+            )
             return random.Random(f"{self._seed}:{self._n_models}").getrandbits(32)  # noqa: S311 # nosec B311
         if self._holder == "globals" and not self._is_shared and self._are_globals_unused():
             self._holder = "mesa"
             self._seed_globals(keep=self._states.keys() - PLAIN)
         is_free = self._holder == "mesa" or self._is_shared
-        return self._seed if is_free else derived_seed(self._seed, "mesa")
+        self.of_mesa = self._seed if is_free else derived_seed(self._seed, "mesa")
+        return self.of_mesa
 
     def _are_globals_unused(self) -> bool:
         if random.getstate() != random.Random(self._seed).getstate():  # noqa: S311 # nosec B311

@@ -16,7 +16,8 @@ import sys
 import tempfile
 import time
 from contextlib import suppress
-from typing import IO, TYPE_CHECKING, NoReturn, Union
+from pathlib import Path
+from typing import IO, NoReturn
 
 from . import opened
 from .ending import (
@@ -29,60 +30,55 @@ from .ending import (
     wait_for_threads,
 )
 from .libraries import copy, import_from_copy
-from .loading import ImportedTwice, parts_of
-from .protocol import WORKER, Values, format_error
-from .python_model import PythonModel
+from .loading import ImportedTwice
+from .protocol import PRINTED, WORKER, Values, format_error
+from .target import Target
 
-if TYPE_CHECKING:
-    from .commands import Command, Program
-
-Model = Union[PythonModel, "Command", "Program"]
 ANSWERED, ALMOST_ANSWERED = 117, 118
 """Exit codes of a run's process, see `answer_and_exit`. A model may itself exit with 0."""
 OWN_FILES = 2
 """Standard output and error, which go to a file."""
 REMOVE = 'sleep 1; chmod -R u+rwx "$0"; rm -rf "$0"'
 """Neither command follows the links in a folder."""
-ONCE = "--once"
+ONCE, UNLOADED = "--once", "--unloaded"
+"""Modes of a worker that has replaced another: it answers one request, or never imports the model."""
 SEVERAL_SECONDS = 0.25
 RSS_PER_MIB = 2**20 if sys.platform == "darwin" else 2**10
 
 
 def main(target: str, mode: str = "") -> None:
     """Answer requests until stdin ends. An empty request asks for the model's description."""
-    if mode != ONCE:
+    if not mode:
         start_watcher()
     responses, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), "rb")
     os.dup2(2, 1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     import_from_copy()
     opened.install()
-    model = model_of(target)
+    model = Target(target)
     for line in requests:
         request = json.loads(line)
         if mode == ONCE:
             answer_and_exit(model, request, responses)
         if "several" in request:
             send(responses, answer_several(model, request["several"], responses))
-        elif not request or not isinstance(model, PythonModel) or request["isolation"] == "none":
+        elif not request:
+            description = answer_and_stay(model, request, responses)
+            if copy().get("isolation") == "process" or (
+                description.get("obstacle_to_fork") and not copy().get("isolation")
+            ):
+                replace_worker(model, requests, responses, UNLOADED)  # runs may need what it holds
+        elif not model.is_python(request) or request["isolation"] == "none":
             answer_and_stay(model, request, responses)
         else:
             isolate(model, request, responses)
     remove_copy()
 
 
-def model_of(target: str) -> Model:
-    """Return the model that a target names, without loading it."""
-    if parts_of(target) is not None:
-        return PythonModel(target)
-    from .commands import Command, Program  # it imports `threading`, which slows every fork
-
-    return Command(target) if "{" in target else Program(target)
-
-
-def isolate(model: PythonModel, request: Values, responses: IO[bytes]) -> None:
+def isolate(model: Target, request: Values, responses: IO[bytes]) -> None:
     """Answer in a child process. If that dies, die in the same way, for the engine to report."""
     flush_files()  # or each child would write it again
+    model.expect(request)
     freeze_objects()
     child = os.fork()
     if child == 0:
@@ -102,19 +98,27 @@ def isolate(model: PythonModel, request: Values, responses: IO[bytes]) -> None:
         exit_like(status)
 
 
-def become_fresh_interpreter(model: PythonModel, request: Values, responses: IO[bytes]) -> NoReturn:
+def become_fresh_interpreter(model: Target, request: Values, responses: IO[bytes]) -> NoReturn:
     """Replace this process by a new worker that answers one request."""
     with tempfile.TemporaryFile() as file:
         send(file, request)
         file.seek(0)
-        os.dup2(file.fileno(), 0)
-        os.dup2(responses.fileno(), 1)
-        os.chdir(model.folder)  # the import may have left it
-        command = [sys.executable, "-u", f"{WORKER}/__main__.py", model.target, ONCE]
-        os.execv(sys.executable, command)  # noqa: S606 # nosec B606
+        replace_worker(model, file, responses, ONCE)
 
 
-def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoReturn:
+def replace_worker(model: Target, requests: IO[bytes], responses: IO[bytes], mode: str) -> NoReturn:
+    """Go on in a new interpreter, which has none of this one's threads, sockets and locks."""
+    os.dup2(requests.fileno(), 0)
+    os.dup2(responses.fileno(), 1)
+    for path in list(Path("/dev/fd").iterdir()):
+        with suppress(OSError):  # the listing's own descriptor
+            os.set_inheritable(int(path.name), int(path.name) <= PRINTED)
+    os.chdir(model.folder)  # the import may have left it
+    command = [sys.executable, "-u", f"{WORKER}/__main__.py", model.text, mode]
+    os.execv(sys.executable, command)  # noqa: S606 # nosec B606
+
+
+def answer_and_exit(model: Target, request: Values, responses: IO[bytes]) -> NoReturn:
     """Answer, and end as the model's own program would.
 
     Python's full shutdown is slow, so it happens only if a file is still open. The parent then
@@ -136,21 +140,22 @@ def answer_and_exit(model: Model, request: Values, responses: IO[bytes]) -> NoRe
     sys.exit(ALMOST_ANSWERED)
 
 
-def answer_and_stay(model: Model, request: Values, responses: IO[bytes]) -> None:
-    """Answer in this process, which later runs use too."""
+def answer_and_stay(model: Target, request: Values, responses: IO[bytes]) -> Values:
+    """Answer in this process, which later runs use too. Return the last response."""
     of_import = set(opened.written)
     last = answer(model, request, responses)
     if not request:  # the model is imported now
         freeze_objects()
-    elif isinstance(model, PythonModel):
+    elif model.is_python(request):
         opened.forget_written(opened.written.keys() - of_import)
         if len(files_being_written()) > OWN_FILES:
             release_model()
             last["holds_files"] = True
     send(responses, last)
+    return last
 
 
-def answer(model: Model, request: Values, responses: IO[bytes]) -> Values:
+def answer(model: Target, request: Values, responses: IO[bytes]) -> Values:
     """Send all responses to a request but the last, and return that."""
     used, last = cpu_seconds(), {}
     opened.begin()
@@ -164,7 +169,7 @@ def answer(model: Model, request: Values, responses: IO[bytes]) -> Values:
     return dict(last, cpu_seconds=cpu_seconds() - used, rss_mb=rss_mb, opened=opened.report())
 
 
-def answer_several(model: Model, requests: list[Values], responses: IO[bytes]) -> Values:
+def answer_several(model: Target, requests: list[Values], responses: IO[bytes]) -> Values:
     """Return the answers to the first requests: up to an error, or for as long as they are quick."""
     answers, end = [], time.monotonic() + SEVERAL_SECONDS
     for request in requests:

@@ -1,40 +1,81 @@
-"""What only a model's source code tells."""
+"""The names that a model's code uses. No signature has them."""
 
 from __future__ import annotations
 
 import ast
 import inspect
 import linecache
-import textwrap
-from functools import cache
-from typing import Any, NamedTuple
+import warnings
+from collections.abc import Iterable, Iterator
+from contextlib import suppress
+from pathlib import Path
+from types import CodeType
+from typing import Any
 
-ACTIVATIONS = {"step", "do", "shuffle_do", "advance", "step_type", "step_breed"}
-"""Methods by which Mesa models let their agents act."""
-
-
-def source_of(definition: Any) -> str:
-    """Return the source of a function or class, or nothing if it has none."""
-    try:
-        return textwrap.dedent(inspect.getsource(definition))
-    except (OSError, TypeError):
-        return ""
+SEEDING = ("seed", "default_rng", "randomstate", "random_no")
+"""Parts of the names of functions, keywords and variables that take a seed."""
 
 
-@cache
-def functions_in(file: str) -> list[tuple[range, ast.FunctionDef]]:
-    """Return a file's functions with their lines, outer ones first."""
-    found = []
-    for node in ast.walk(ast.parse("".join(linecache.getlines(file)))):
-        if isinstance(node, ast.FunctionDef):
-            first = node.decorator_list[0].lineno if node.decorator_list else node.lineno
-            found.append((range(first, (node.end_lineno or first) + 1), node))
-    return found
+def names_in(function: Any) -> set[str]:
+    """Return the attributes, globals and keywords that a function uses.
+
+    >>> sorted(names_in(lambda model: print(model.day, end="")))
+    ['', 'day', 'end', 'print']
+    """
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    return set() if code is None else set(_names(code))
 
 
-def _function_at(file: str, line: int) -> ast.FunctionDef | None:
-    """Return the innermost function around a line."""
-    return next((node for lines, node in reversed(functions_in(file)) if line in lines), None)
+def _names(part: Any) -> Iterator[str]:
+    if isinstance(part, str):
+        yield part
+    elif isinstance(part, (tuple, CodeType)):
+        for inner in part if isinstance(part, tuple) else (*part.co_names, *part.co_consts):
+            yield from _names(inner)
+
+
+def syntax_trees(files: Iterable[str]) -> list[ast.Module]:
+    """Return the trees of those files that exist and are Python."""
+    trees = []
+    for file in filter(Path.is_file, map(Path, files)):
+        with (
+            suppress(SyntaxError, ValueError),
+            warnings.catch_warnings(),
+        ):  # edited since its import
+            warnings.simplefilter("ignore")  # the import has shown them
+            trees.append(ast.parse(file.read_bytes()))
+    return trees
+
+
+def words_in(trees: Iterable[ast.AST]) -> list[str]:
+    """Return the names in code, and the words of its texts."""
+    words = set()
+    for node in (node for tree in trees for node in ast.walk(tree)):
+        text = getattr(node, "value", None) if isinstance(node, ast.Constant) else _name(node)
+        if isinstance(text, str):
+            words.update("".join(c if c.isalnum() or c == "_" else " " for c in text).split())
+    return sorted(words)
+
+
+def names_used_as_seeds(trees: Iterable[ast.AST]) -> list[str]:
+    """Return the names from which code makes a seed.
+
+    >>> names_used_as_seeds([ast.parse("random.seed(rep + 1); draw(size, seed=trial)")])
+    ['rep', 'trial']
+    """
+    values: list[ast.AST] = []
+    for node in (node for tree in trees for node in ast.walk(tree)):
+        if isinstance(node, ast.Call) and _takes_seed(node.func):
+            values += [*node.args[:1], *node.keywords[:1]]
+        elif (isinstance(node, ast.keyword) and _takes_seed(node)) or (
+            isinstance(node, ast.Assign) and any(map(_takes_seed, node.targets))
+        ):
+            values.append(node.value)
+    return words_in(values)
+
+
+def _takes_seed(node: ast.AST) -> bool:
+    return _name(node) == "Random" or any(part in _name(node).lower() for part in SEEDING)
 
 
 def returned_names(function: Any) -> list[str]:
@@ -53,36 +94,18 @@ def returned_names(function: Any) -> list[str]:
     return [name if names.count(name) == 1 else "" for name in names]
 
 
+def _function_at(file: str, line: int) -> ast.FunctionDef | None:
+    """Return the innermost function around a line."""
+    found = None
+    for node in ast.walk(ast.parse("".join(linecache.getlines(file)))):
+        if isinstance(node, ast.FunctionDef):
+            first = node.decorator_list[0].lineno if node.decorator_list else node.lineno
+            if first <= line <= (node.end_lineno or first):
+                found = node
+    return found
+
+
 def _name(node: ast.AST) -> str:
-    return str(getattr(node, "id", None) or getattr(node, "attr", ""))
-
-
-class Position(NamedTuple):
-    """What a function does around one of its lines."""
-
-    works_before: bool = False
-    works_after: bool = False
-    calls_before: bool = False
-    agents_act_after: bool = False
-    is_step: bool = False
-
-
-@cache
-def position_of(file: str, line: int) -> Position:
-    """Return what comes before and after a line in its function, apart from collecting data."""
-    definition = _function_at(file, line)
-    work = [
-        node
-        for statement in (definition.body if definition else ())
-        for node in ast.walk(statement)
-        if isinstance(node, (ast.Assign, ast.AugAssign, ast.AnnAssign))
-        or (isinstance(node, ast.Call) and _name(node.func) not in ("collect", "print"))
-    ]
-    after = [node for node in work if node.lineno > line]
-    return Position(
-        any(node.lineno < line for node in work),
-        bool(after),
-        any(isinstance(node, ast.Call) and node.lineno < line for node in work),
-        any(isinstance(node, ast.Call) and _name(node.func) in ACTIVATIONS for node in after),
-        definition is not None and definition.name == "step",
+    return str(
+        getattr(node, "id", None) or getattr(node, "attr", None) or getattr(node, "arg", None) or ""
     )

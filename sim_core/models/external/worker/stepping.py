@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
+from numbers import Real
 from typing import Any
 
 from .attributes import all_attributes, named_attributes
-from .collectors import Collector, collectors_of, random_state, undisturbed
+from .collectors import Collector, collectors_of, newest, random_state, undisturbed
 from .hooks import is_from
 from .protocol import NeedsWrapper, Values
+from .recorders import recorded, recorder_of
 from .report import Report, summarise
-from .source import source_of
 
 FROM_ATTRIBUTES = (
     "The model reports no metrics, so its numeric attributes are used. "
@@ -26,8 +26,10 @@ DRAWING_METRICS = (
     "metrics() draws random numbers and is called after every step, so results differ from those "
     "of a loop that calls it only at the end. Give it a generator of its own."
 )
-RUN_METHODS = ("run", "run_model", "simulate", "run_simulation")
-OWN_LENGTH = re.compile(r"\brange\((?:\d, *)?self\.([\w.]+)(?: *\+ *1)?\)")
+NO_FLAG = (
+    "`running` is not a boolean, so runs went on after it had become 0. If that means the end, "
+    "set stop_when='not running', and otherwise stop_when=never."
+)
 END_FLAGS = ("done", "finished", "terminated", "stopped", "is_done", "is_finished")
 
 
@@ -37,11 +39,16 @@ class Driver:
     def __init__(
         self,
         model: Any,
-        attributes: Sequence[str],
+        request: Values,
         parameters: Collection[str] = (),
         simulator: Any = None,
     ) -> None:
-        self.model, self.attributes, self.parameters = model, attributes, set(parameters)
+        self.model, self.parameters = model, set(parameters)
+        self.attributes, binding = request["collect"]["attributes"], request["binding"]
+        self.stop_when, self.read_again = binding["stop_when"], binding["read_again"]
+        self.looks_for_end = "stop_when" in binding["guessed"]
+        self.source = "attributes"
+        """Where the metrics of the last step came from."""
         held = [*getattr(model, "__dict__", {}).values(), simulator]
         self.simulator = next((each for each in held if _drives(each, model)), None)
         self.report = Report()
@@ -57,79 +64,91 @@ class Driver:
     @property
     def running(self) -> bool:
         """Whether the model wants to go on."""
-        return bool(getattr(self.model, "running", True))
+        if self.stop_when == "not running":
+            return bool(optional(self.model, "running", True))
+        if (
+            self.stop_when is None
+        ):  # the trial has seen no flag, but the model may set one at its end
+            value = optional(self.model, "running", True)
+            return bool(value) or not is_boolean(value)
+        if self.stop_when == "never":
+            return True
+        negation, _, name = self.stop_when.rpartition(" ")
+        return bool(named_attributes(self.model, [name], "stop_when")[name]) == bool(negation)
 
     def step(self) -> Values:
         """Take one step and return its metrics."""
-        if len(self.signals) > 1:
-            self.report.warn(
-                f"The model took steps after step() had returned {self.signals[1]}. "
-                "If that means the end, set `running` to false."
-            )
-        self._expect_no_end_flag()
+        if self.looks_for_end:
+            self._expect_no_end()
         for collector in (
-            self.collectors if self.length and self.collectors else self._find_collectors()
+            self.collectors if self.length and self.collectors else self.find_collectors()
         ):
             collector.before_step()
         if self.simulator is not None:
             self.simulator.run_for(1)
-        elif hasattr(self.model, "run_for") and is_from(type(self.model), "mesa"):
+        elif hasattr(type(self.model), "run_for") and is_from(type(self.model), "mesa"):
             self.model.run_for(1)
         else:
             returned = self.model.step()
             self.returned = (
                 returned if returned is not None and isinstance(returned, Mapping) else {}
             )
-            if returned is not None and _is_bool(returned) and returned not in self.signals:
+            if returned is not None and is_boolean(returned) and returned not in self.signals:
                 self.signals.append(bool(returned))
         self.length += 1
         self.reported = self._reported()
-        collectors = self._find_collectors()
+        collectors = self.find_collectors()
         if self.reported and not collectors:
             return self.reported
-        return self._metrics({each.name: each.after_step() for each in collectors})
+        again = {
+            each.name: each.name in self.read_again or "*" in self.read_again for each in collectors
+        }
+        return self._metrics(
+            {each.name: each.after_step(is_read_again=again[each.name]) for each in collectors}
+        )
 
     def final(self) -> Values:
         """Return the metrics at the end of the run."""
         if self.reported is None:
             self.reported = self._reported()
-        metrics = self._metrics({each.name: each.final() for each in self._find_collectors()})
+        metrics = self._metrics({each.name: each.final() for each in self.find_collectors()})
         if metrics.keys() == {"agents"} and not self.reported and not self._has_model_numbers():
             self.report.warn(ONLY_AGENTS)
-        if self.running:
-            self._expect_own_length()
         return metrics
 
-    def _expect_no_end_flag(self) -> None:
-        for name in END_FLAGS:
+    def readings(self) -> list[Values]:
+        """Return the metrics of a model that has run itself: as last collected, and as of now."""
+        collectors = self.find_collectors()
+        self.reported = self._reported()
+        last = {each.name: newest(each.collector) for each in collectors}
+        now = {each.name: newest(each.collect_now()) for each in collectors}
+        return [self._metrics(last), self._metrics(now)]
+
+    def _expect_no_end(self) -> None:
+        """Warn if the model shows a sign of its end that the binding does not follow."""
+        if len(self.signals) > 1:
+            self.report.warn(
+                f"The model took steps after step() had returned {self.signals[1]}. If that means "
+                "the end, name an attribute that says so: stop_when=NAME. Otherwise set stop_when=never."
+            )
+        for name in ("running", *END_FLAGS):
             try:
                 value = getattr(self.model, name, None)
             except Exception:  # noqa: BLE001 - a property that the model never asks in this state
                 value = None
-            if value is not None and _is_bool(value) and value:
+            if value is None:
+                continue
+            if name == "running" and isinstance(value, Real) and not value:
+                self.report.warn(NO_FLAG)
+            elif name != "running" and is_boolean(value) and value:
                 self.report.warn(
-                    f"The model took steps after `{name}` was true. To stop it, set `running` to false."
+                    f"The model took steps after `{name}` was true. If that means the end, set "
+                    f"stop_when={name}, and otherwise stop_when=never."
                 )
 
-    def _expect_own_length(self) -> None:
-        """Warn if a loop such as `for _ in range(self.days)` would take another number of steps."""
-        for name in RUN_METHODS:
-            method = getattr(type(self.model), name, None)
-            if "range" not in getattr(getattr(method, "__code__", None), "co_names", ()):
-                continue
-            for attribute in OWN_LENGTH.findall(source_of(method))[:1]:
-                own = self.model
-                for part in attribute.split("."):
-                    own = getattr(own, part, None)
-                if isinstance(own, int) and own != self.length:
-                    place = f"{type(self.model).__name__}.{name}"
-                    self.report.warn(
-                        f"Runs took {self.length} steps, but {place}() takes as many as `{attribute}` "
-                        f"says. Set simulation.steps to that, or name {place} in --model."
-                    )
-
-    def _find_collectors(self) -> list[Collector]:
-        if not callable(getattr(self.model, "metrics", None)):
+    def find_collectors(self) -> list[Collector]:
+        """Return the model's collectors, or none if it has `metrics()`."""
+        if not callable(optional(self.model, "metrics", None)):
             known = {id(each.collector): each for each in self.collectors}
             self.collectors = [
                 known.get(id(found)) or Collector(name, found, self.model, self.report)
@@ -138,20 +157,29 @@ class Driver:
         return self.collectors
 
     def _reported(self) -> Values:
-        own, values = getattr(self.model, "metrics", None), {}
+        own, values = optional(self.model, "metrics", None), {}
         if callable(own):
             is_checked = self.length % DRAWS_CHECKED_EVERY == 2  # the first call may import NumPy
             before = random_state(self.model) if is_checked else None
             returned = own()
             if is_checked and random_state(self.model) != before:
                 self.report.warn(DRAWING_METRICS)
-            values = self.report.flatten(returned)
+            values, self.source = self.report.flatten(returned), "metrics"
             if not values:
                 raise NeedsWrapper(
                     f"metrics(): expected a dict of numbers, such as {{'sheep': 120}}, not {returned!r:.100}"
                 )
         elif not self.collectors:
             values = self.report.flatten(own if isinstance(own, Mapping) else self.returned)
+            self.source = "step" if values else "attributes"
+            if (
+                not values
+                and hasattr(type(self.model), "run_for")
+                and (recorder := recorder_of(self.model))
+            ):
+                values, self.source = self.report.flatten(recorded(recorder)), "recorder"
+        else:
+            self.source = "collectors"
         if not self.attributes:
             return values
         return {**self.report.flatten(named_attributes(self.model, self.attributes)), **values}
@@ -175,12 +203,23 @@ class Driver:
             metrics = self.report.flatten(found)
             if metrics:
                 self.report.warn(FROM_ATTRIBUTES)
-        if hasattr(getattr(self.model, "agents", None), "__len__"):
+        if hasattr(optional(self.model, "agents", None), "__len__"):
             metrics["agents"] = float(len(self.model.agents))
         return metrics
 
 
-def _is_bool(value: Any) -> bool:
+def optional(model: Any, name: str, default: Any) -> Any:
+    """Return an attribute that a model may lack. Its `__getattr__` may say so with a `KeyError`."""
+    try:
+        return getattr(model, name, default)
+    except KeyError:
+        if hasattr(type(model), name):  # a property that has failed
+            raise
+        return default
+
+
+def is_boolean(value: Any) -> bool:
+    """Return whether a value is a boolean of Python or NumPy."""
     return type(value).__name__ in ("bool", "bool_")
 
 

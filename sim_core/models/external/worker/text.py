@@ -4,39 +4,57 @@ from __future__ import annotations
 
 import ast
 import csv
-import io
 import json
+import math
 import os
 import re
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import Any, Optional
 
 from . import opened
 from .ending import flush_files
 from .protocol import Unusable, Values
-from .report import MAX_NESTED, Report, is_label
+from .report import MAX_NESTED, Report
+from .tables import IS_NUMBER, blank_separated, csv_columns, numbers_in
+from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
 
+Patterns = Optional[Mapping[str, str]]
+"""The setting `collect.patterns`."""
 MAX_BYTES = 16 * 2**20
 """Most that is read of printed text or of a result file."""
 MAX_LINE = 1_000
-NUMBER = r"[-+]?(?:(?:\d+(?:\.\d*)?|\.\d+)(?:e[-+]?\d+)?|(?a:inf(?:inity)?)|nan)"
 SEPARATOR = re.compile(r"=|(?<!\d):|:(?!\d\d)")
 """What stands between a name and its value, unlike the colon in 12:30."""
-VALUE = re.compile(rf"[$€£]?({NUMBER})(?:\s*%|\.|s)?(?:\s+([^\d:=]*))?", re.IGNORECASE)
 END_OF_PAIR = re.compile(
-    rf"([:=]\s*{NUMBER}%?)(?:( [^\d:=,;|]*)?[,;|\t]\s*|\s+)(?=[^\W\d][^:=,]*[:=])", re.IGNORECASE
+    rf"([:=]\s*{NUMBER}(?:{UNIT})?)(?:( [^\d:=,;|]*)?[,;|\t]\s*|\s+)(?=[^\W\d][^:=,]*[:=])",
+    re.IGNORECASE,
 )
 """A value, and its unit, after which the line goes on with another name."""
-SPACED_PAIR = re.compile(rf"\s*([^\W\d][\w./-]*(?: [^\W\d][\w./-]*)*)\s+({NUMBER})(?=\s|$)")
-PLURAL = re.compile(r"(?<=\w\w)s\b")
+SPACED_NAME = r"[^\W\d][\w./-]*(?: [^\W\d][\w./-]*| \([^\W\d][\w./ -]*\))*"
+SPACED_PAIRS = [
+    re.compile(rf"\s*({SPACED_NAME})\s+((?i:{NUMBER}){unit})[,;]?(?=\s|$)")
+    for unit in ("", rf"(?: ?(?i:{UNIT}))?")
+]
+"""Without units first, because `min` is a name in `mean 3 min 1`."""
+DURATION = re.compile(rf"\b(?:in|after) {NUMBER} ?(?:ms|s|sec|second|min|minute)s?$")
+"""The end of a line such as `Done in 3 s`, which is not a result."""
 NUMPY_SCALAR = re.compile(r"np\.\w+\(([^()]*)\)")
 DECORATION = re.compile(r"\x1b\[[\d;]*m|^(?:\[[^\]]*\])+(?: -)? ")
 """Colours, and the prefixes of Hydra's log and R's print."""
-MISSING = ("", "NA", "N/A", "null", "None")
+NOISE = re.compile(
+    r"^\S[^\n]*:\d+: \w*Warning: .*\n?(?:  .*\n?)?|^.*\d%\|.*\| *\d+/\d+ \[.*\n?", re.MULTILINE
+)
+"""Python's warnings with their line of code, and the progress bars of tqdm."""
+THOUSANDS = re.compile(r"[-+]?[1-9]\d{0,2}(?:,\d{3})+(?:\.\d*)?")
+R_TEXTS = re.compile(r'^\[1\]((?: +"[^"\n]*")+)[ \r]*$', re.MULTILINE)
+R_ELEMENT = re.compile(r"^((?:\$[\w.]+)+)\r?\n\[1\] +(?=\S+\r?$)", re.MULTILINE)
+"""The name of a single value in a list that R prints."""
+R_VECTOR = re.compile(rf"(?:\[\d+\](?: +(?:{NUMBER}|NA))+\s*)+", re.IGNORECASE)
 
 
-def read_printed(descriptor: int, start: int, report: Report) -> Values:
+def read_printed(descriptor: int, start: int, report: Report, patterns: Patterns = None) -> Values:
     """Return the values in an open file of printed text, from a position on."""
     size = os.fstat(descriptor).st_size
     first = max(start if start <= size else 0, size - MAX_BYTES)
@@ -44,15 +62,53 @@ def read_printed(descriptor: int, start: int, report: Report) -> Values:
     if first != start:
         report.warn(f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.")
         text = text.partition("\n")[2]
-    return parse_printed(text, report)
+    return parse_printed(text, report, patterns)
 
 
-def parse_printed(text: str, report: Report) -> Values:
-    r"""Return the JSON object that ends a text, or else its last object and `name: value` lines.
+def parse_printed(text: str, report: Report, patterns: Patterns = None) -> Values:
+    r"""Return the named values in a text, or else its `name value` lines, or else its table.
 
     >>> parse_printed("Starting\nMean wait: 2.5 min\nday=1, ill=3\nday=2, ill=4", Report())
     {'Mean wait': 2.5, 'day': [1.0, 2.0], 'ill': [3.0, 4.0]}
     """
+    if patterns:
+        return _matched(text, patterns, report)
+    text = NOISE.sub("", text) if "Warning: " in text or "%|" in text else text
+    if named := _named(text, report):
+        return {**_table_at_end(text), **named}
+    return _spaced(text, report) or _printed_table(text)
+
+
+def _matched(text: str, patterns: Mapping[str, str], report: Report) -> Values:
+    r"""Return the numbers that patterns find. One that finds nothing is undefined, unless all do.
+
+    >>> _matched("1,200 ill, then 4 ill", {"ill": r"([\d,]+) ill", "dead": r"(\d+) dead"}, Report())
+    {'ill': [1200.0, 4.0], 'dead': None}
+
+    Raises:
+        Unusable: no pattern finds a number.
+    """
+    text = text.replace("\r\n", "\n")
+    pairs = [
+        (name, found.replace(",", "") if THOUSANDS.fullmatch(found) else found)
+        for name, pattern in patterns.items()
+        for found in map(str.strip, re.findall(pattern, text, re.MULTILINE))
+    ]
+    if not (values := _values(pairs, report)):
+        found = f"{pairs[0][1]!r:.60} is no number" if pairs else "nothing matches"
+        raise Unusable(f"collect.patterns: {found} in the text, which ends in {text[-200:]!r}")
+    return {name: values.get(name) for name in patterns}
+
+
+def _table_at_end(text: str) -> Values:
+    """Return the columns of a table with a header that ends a text."""
+    cells = text.rstrip().rpartition("\n")[2].replace(",", " ").split()
+    numbers = numbers_in(text) if len(cells) > 1 and all(map(IS_NUMBER, cells)) else None
+    return numbers.named() if numbers and numbers.header and len(numbers.columns[0]) > 1 else {}
+
+
+def _named(text: str, report: Report) -> Values:
+    """Return the JSON object that ends a text, or else its last object and `name: value` lines."""
     text, found, end = text.strip(), Values(), 0
     for start in [
         match.end() - 1 for match in re.finditer(r'^[ \t]*\{(?=\s*")', text, re.MULTILINE)
@@ -62,28 +118,48 @@ def parse_printed(text: str, report: Report) -> Values:
                 found, end = _object_at(text, start)
     if end == len(text):
         return found
-    lines = [DECORATION.sub("", line) for line in text.splitlines() if len(line) < MAX_LINE]
-    last = DECORATION.sub("", text.rpartition("\n")[2])
+    last = DECORATION.sub("", _unquoted(text.rpartition("\n")[2]))
     if last.startswith("{'"):  # print() of a dictionary
         with suppress(ValueError, SyntaxError, TypeError, RecursionError, MemoryError):
             return dict(ast.literal_eval(NUMPY_SCALAR.sub(r"\1", last)))
-    if re.fullmatch(NUMBER, last, re.IGNORECASE):
+    if re.fullmatch(NUMBER, last.strip(), re.IGNORECASE):
         found["result"] = float(last)
-    series: dict[str, list[float | None]] = {}
-    units: dict[str, set[str]] = {}
-    for name, printed in (pair for line in lines for pair in _pairs(line)):
-        value = VALUE.fullmatch(printed)
-        series.setdefault(name, []).append(float(value[1]) if value else None)
-        units.setdefault(name, set()).add(PLURAL.sub("", value[2] or "") if value else "")
+    text = R_ELEMENT.sub(lambda name: f"{name[1][1:].replace('$', '.')}: ", text)
+    return found | _values((pair for line in _lines(text) for pair in _pairs(line)), report)
+
+
+def _unquoted(text: str) -> str:
+    """Return a text without the quotes in R's `[1] "wait:" "2.5"`."""
+    return R_TEXTS.sub(lambda line: " ".join(["[1]", *line[1].replace('"', " ").split()]), text)
+
+
+def _lines(text: str) -> list[str]:
+    lines = _unquoted(text).splitlines()
+    return [DECORATION.sub("", line) for line in lines if len(line) < MAX_LINE]
+
+
+def _values(pairs: Iterable[tuple[str, str]], report: Report) -> Values:
+    """Return printed values by name. A repeated name is a series."""
+    series: dict[str, list[Quantity | None]] = {}
+    like_numbers = set()
+    for name, printed in pairs:
+        series.setdefault(name, []).append(printed_quantity(printed))
+        if printed.lstrip("+-$€£([~<>.")[
+            :1
+        ].isdigit():  # unlike "status: ok", it may be meant as a number
+            like_numbers.add(name)
     if len(series) > MAX_NESTED:
         report.warn(f"The model prints many named numbers. Only the last {MAX_NESTED} are kept.")
         series = dict(list(series.items())[-MAX_NESTED:])
+    found = Values()
     for name, values in series.items():
-        if set(values) == {None} or len(units[name] - {""}) > 1:
-            report.dropped.add(name)
+        numbers = in_one_unit([math.nan if value is None else value for value in values])
+        if numbers is None or set(values) == {None}:
+            report.dropped |= like_numbers & {name}
         else:
-            found[name] = values if len(values) > 1 else values[0]
-    return found or _spaced_pairs(last)
+            kept = [None if value is None else number for value, number in zip(values, numbers)]
+            found[name] = kept if len(kept) > 1 else kept[0]
+    return found
 
 
 def _object_at(text: str, start: int) -> tuple[Values, int]:
@@ -121,20 +197,43 @@ def _pairs(line: str) -> list[tuple[str, str]]:
     return pairs[:1] + [(heading + name, value) for name, value in pairs[1:]]
 
 
-def _spaced_pairs(line: str) -> Values:
-    """Return the values of a line that has nothing but names and numbers: `hits 58 misses 142`."""
-    if len(line) > MAX_LINE or SPACED_PAIR.sub("", line):
-        return {}
-    return {name: float(value) for name, value in SPACED_PAIR.findall(line)}
+def _spaced(text: str, report: Report) -> Values:
+    """Return the values of the lines that have only names and numbers: `hits 58 misses 142`."""
+    return _values((pair for line in _lines(text) for pair in _spaced_pairs(line.strip())), report)
+
+
+def _spaced_pairs(line: str) -> list[tuple[str, str]]:
+    for pattern in SPACED_PAIRS:
+        pairs, end = [], 0
+        while pair := pattern.match(line, end):
+            pairs.append((pair[1], pair[2]))
+            end = pair.end()
+        if end == len(line) and not DURATION.search(line):
+            return pairs
+    return []
+
+
+def _printed_table(text: str) -> Values:
+    """Return the vector of R or the table with a header that ends a text."""
+    vector = text[max(0, text.rfind("[1]")) :]
+    if R_VECTOR.fullmatch(vector):
+        cells = [cell for cell in vector.split() if not cell.startswith("[")]
+        return {"result": [None if cell.upper() == "NA" else float(cell) for cell in cells]}
+    numbers = numbers_in(text)
+    return numbers.named() if numbers and numbers.header else blank_separated(text)
 
 
 class ResultFile:
-    """The file that `collect.file` names. Make this before the run, to tell new files from old."""
+    """The file that `collect.file` names. Make this before the run, to tell new files from old.
 
-    def __init__(self, pattern: str) -> None:
+    `names` are for the columns of a table without a header.
+    """
+
+    def __init__(self, pattern: str, names: Sequence[str] = (), patterns: Patterns = None) -> None:
         if Path(pattern).is_absolute():
             raise Unusable(f"collect.file={pattern} must be relative, or runs would share the file")
-        self.pattern, self.folder = pattern, Path.cwd()
+        self.pattern, self.names, self.folder = pattern, names, Path.cwd()
+        self.patterns = patterns
         self.before = self._matches()
         self.old_content = b""
         if (self.folder / pattern).is_file():
@@ -164,7 +263,9 @@ class ResultFile:
         if not self._may_be_extended(path):
             opened.note_output(path)
         try:
-            return parse_file(path.read_bytes(), path.suffix.lower(), report)
+            return parse_file(
+                path.read_bytes(), path.suffix.lower(), report, self.names, self.patterns
+            )
         except RecursionError:
             raise Unusable(f"{key} is nested too deeply: write names with numbers") from None
         except (ValueError, csv.Error) as error:
@@ -179,50 +280,32 @@ class ResultFile:
         return content.startswith(self.old_content) and content != self.old_content
 
 
-def parse_file(content: bytes, suffix: str, report: Report) -> Any:
-    """Return the values in a JSON, CSV or text file."""
+def parse_file(
+    content: bytes,
+    suffix: str,
+    report: Report,
+    names: Sequence[str] = (),
+    patterns: Patterns = None,
+) -> Any:
+    """Return the values in a JSON, CSV or text file. `names` are for a table without a header."""
     try:
         text = content.decode(json.detect_encoding(content))
     except UnicodeDecodeError:
         text = content.decode("cp1252")
+    if patterns:
+        return _matched(text, patterns, report)
     if suffix == ".json":
-        return json.loads(text)
+        found = json.loads(text)
+        is_rows = type(found) is list and len(found) <= MAX_NESTED and {*map(type, found)} == {list}
+        return {f"result.{index}": row for index, row in enumerate(found)} if is_rows else found
     if suffix == ".jsonl":
         return [json.loads(line) for line in re.split(r"[\r\n]", text) if line.strip()]
-    return _table(text) if suffix in (".csv", ".tsv") else parse_printed(text, report)
-
-
-def _table(text: str) -> Values:
-    """Return the columns of a CSV file. If the first one has names, it names the rows."""
-    text = re.sub(r"\A# (?=.*\n[-\d])", "", text)  # the header of numpy.savetxt
-    text = re.sub(r"\A(?:\s*# .*\n)*\s*?(?=[\S\t])", "", text)
-    delimiter = max("\t;,", key=re.sub(r'"[^"]*"', "", text.partition("\n")[0]).count)
-    reader = csv.reader(io.StringIO(text, newline=""), delimiter=delimiter, skipinitialspace=True)
-    lines = [[cell.strip() for cell in row] for row in reader if "".join(row).strip()]
-    if not lines or any(len(row) != len(lines[0]) for row in lines):
-        raise ValueError("it is empty, or its rows differ in length")
-    header, rows = lines[0], [[_cell(cell, delimiter) for cell in row] for row in lines]
-    labels = [row[0] for row in rows[1:]]
-    has_labels = all(map(is_label, labels)) and len(set(labels)) == len(labels) <= MAX_NESTED
-    if has_labels and len(header) == 2 and is_label(header[0]) and isinstance(rows[0][1], float):
-        return {row[0]: row[1] for row in rows}
-    if (
-        all(isinstance(cell, float) for cell in rows[0])
-        or len(set(header)) < len(header)
-        or not labels
-    ):
-        raise ValueError("it needs a first row of different names, and rows of values")
-    columns = dict(zip(header, map(list, zip(*rows[1:]))))
-    if has_labels and len(labels) > 1:
-        named = {name: dict(zip(labels, columns[name])) for name in header[1:]}
-        return named[header[1]] if len(named) == 1 else named
-    return {name: values for name, values in columns.items() if name}
-
-
-def _cell(text: str, delimiter: str) -> Any:
-    if text in MISSING:
-        return None
-    number = text.replace(",", ".") if delimiter == ";" else text
-    if re.fullmatch(NUMBER, number, re.IGNORECASE):
-        return float(number)
-    return {"true": 1.0, "false": 0.0}.get(text.lower(), text)
+    if suffix in (".csv", ".tsv"):
+        return csv_columns(text, names)
+    named, numbers = _named(text, report), numbers_in(text)
+    is_single = numbers is not None and len(numbers.columns) == len(numbers.columns[0]) == 1
+    if numbers is not None and (names or not is_single):
+        if names:
+            named.pop("result", None)  # the last number of a single column
+        return named | numbers.named(names)
+    return named or _spaced(text, report) or _printed_table(text)

@@ -164,11 +164,11 @@ def test_script_keeps_its_own_modules_and_startup_code(monkeypatch, tmp_path):
 
 
 def test_refusal_for_an_added_file_says_how_to_go_on():
-    model("return 1")
-    results(FUNCTION, "experiment.name=a")
+    shell = ("echo result: 1 # {seed}", "experiment.name=a")
+    results(*shell)
     write({"results.csv": ""})
-    assert "ignore=[...]" in command(FUNCTION, "experiment.name=a").err
-    assert results(FUNCTION, "experiment.name=a", "ignore=[results.csv]") == ([1], 1)
+    assert "ignore=[...]" in command(*shell).err
+    assert results(*shell, "ignore=[results.csv]") == ([1], 1)
 
 
 def test_file_of_tee_counts_as_redirected_output():

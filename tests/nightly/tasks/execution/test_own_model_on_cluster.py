@@ -4,6 +4,7 @@ import zipfile
 
 import pytest
 
+from tests.own_models import SEEDS, notebook
 from tests.program import Program
 from tests.ray_cluster import ray_cluster
 
@@ -125,3 +126,35 @@ def test_request_that_no_node_can_serve_is_refused(project):
     assert refused.returncode == 3
     assert "a run needs 4 CPUs" in refused.stderr
     assert values(project, run(project, "x = 1", "resources.memory_mb=100")) == [1, 1]
+
+
+SCRIPT = "BEDS = 2\nSEED = 1\nprint('x:', 10 * BEDS)\nprint('got:', SEED)\n"
+READER = "import json\nc = json.load(open('c.json'))\nprint('x:', 10 * c['beds'])\nprint('got:', c['seed'])\n"
+WITHOUT_ARGUMENTS = {
+    "script": ({"sim.py": SCRIPT}, "sim.py", "parameters.BEDS=1,3"),
+    "notebook": ({"sim.ipynb": notebook(SCRIPT)}, "sim.ipynb", "parameters.BEDS=1,3"),
+    "parameter_file": (
+        {"sim.py": READER, "c.json": '{"beds": 2, "seed": 1}'},
+        "python sim.py",
+        "parameter_file=c.json",
+        "parameters.beds=1,3",
+    ),
+    "template": (
+        {"sim.sh": "echo x: {{beds}}0\necho got: {{seed}}\n"},
+        "sh sim.sh",
+        "templates=[sim.sh]",
+        "parameters.beds=1,3",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", WITHOUT_ARGUMENTS)
+def test_model_without_arguments_gets_its_edited_files_on_the_node(project, name):
+    files, *arguments = WITHOUT_ARGUMENTS[name]
+    for file, text in files.items():
+        write(project.folder / file, text)
+    done = project.run("run", "-m", "--model", *arguments, "executor=ray_cluster", *QUICK)
+    assert values(project, done) == [10, 10, 30, 30]
+    assert [each["metrics"]["got"] for each in project.summary()["runs"]] == [*SEEDS, *SEEDS]
+    assert {file: (project.folder / file).read_text() for file in files} == files
+    assert not any((project.on_node / file).exists() for file in files)

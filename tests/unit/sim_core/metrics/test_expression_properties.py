@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import operator
 import tracemalloc
-from statistics import fmean
+from statistics import fmean, stdev
 
 import pytest
 from hypothesis import given, settings
@@ -36,6 +36,7 @@ def reference(
         "min": min(values),
         "mean": fmean(values),
         "sum": sum(values),
+        "std": stdev(values) if len(values) > 1 else None,
         "first": values[0],
         "last": values[-1],
         "argmax": steps[values.index(max(values))],

@@ -18,6 +18,7 @@ WAVE = [1, 2, 3, 3, 1, 2]  # stops after 6 of 10 steps
         ("sum( x )", 12),
         ("argmax(x)", 2),
         ("argmin(x[1:])", 4),
+        ("std(x[:1])", None),
         ("first(x>2)", 2),
         ("first(x >= 2)", 1),
         ("first(x[3:]==2)", 5),

@@ -35,6 +35,11 @@ class Watch:
         self.journal = os.environ.get(JOURNAL, os.devnull)
         self._noted: set[tuple[str, str]] = set()
 
+    def may_be_of_project(self, path: str) -> bool:
+        """Return whether a path is in the copy, which has the journal, or at least in no library."""
+        top = self.journal.rpartition("/__pycache__/")[0]
+        return path != self.journal and (_is_own(path) or (top != "" and path.startswith(top)))
+
     def install(self) -> None:
         """Start watching."""
         sys.addaudithook(self._audit)
@@ -76,6 +81,8 @@ class Watch:
 
     def _looking(self, kind: str, file: Any, frame: Any) -> None:
         """Note a search by the model's own code. Libraries search in many places."""
+        if frame and frame.f_code.co_filename.endswith("_quorumlab_use.py"):  # it passes `stat` on
+            frame = frame.f_back
         while frame and str(frame.f_globals.get("__name__")).partition(".")[0] in PATH_MODULES:
             if frame.f_code.co_name == "resolve":
                 return

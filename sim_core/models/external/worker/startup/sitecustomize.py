@@ -8,7 +8,10 @@ import sys
 if __name__ == "sitecustomize":
     folder = os.path.dirname(__file__)
     if hasattr(sys, "addaudithook") and not sys.argv[0].startswith(os.path.dirname(folder)):
-        __import__("_quorumlab_files").Watch().install()
+        watch, use = __import__("_quorumlab_files").Watch(), __import__("_quorumlab_use")
+        watch.install()
+        use.Use(watch.note, watch.may_be_of_project).install()
+        watch.note(use.STARTED, "")
     sys.path.remove(folder)
     this = sys.modules.pop(__name__)
     try:

@@ -84,8 +84,8 @@ def test_returned_value_becomes_metrics(value):
         ("Node 1 wait: 2\nNode 2 wait: 3", {"Node 1 wait": 2, "Node 2 wait": 3}),
         ("A: x=1, y=2\nB: x=3, y=4", {"A: x": 1, "A: y": 2, "B: x": 3, "B: y": 4}),
         ("cost: 1,234\nended: 12:30\nwon: 3/4\nday: 2020-01-02\nlost: 1 234", {}),
-        ("took: 900 ms\ntook: 2 min", {}),
-        ("took: 900 ms\ntook: 2 s", {}),
+        ("took: 900 ms\ntook: 2 kg", {}),
+        ("took: 900 ms\ntook: 2 s", {"took": [0.9, 2]}),
     ],
 )
 def test_printed_number_is_read_whole_or_not_at_all(text, expected):
@@ -110,7 +110,7 @@ def test_tables_of_common_writers_are_read(content):
     assert report.flatten(parse_file(content, ".csv", report), has_series=True) == BOTH
 
 
-@pytest.mark.parametrize("content", [b"", b"a,b\n", b"1,2\n3,4", b"a,a\n1,2", b"a,b\n1,2\n3"])
+@pytest.mark.parametrize("content", [b"", b"a,b\n", b"1,2\n3", b"a,a\n1,2", b"a,b\n1,2\n3"])
 def test_incomplete_table_is_refused(content):
     with pytest.raises(ValueError, match="rows"):
         parse_file(content, ".csv", Report())

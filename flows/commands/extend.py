@@ -1,0 +1,106 @@
+"""Apply the keys of `quorumlab resume` to a stored experiment."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from typing import Any
+
+from hydra.core.override_parser.overrides_parser import OverridesParser
+
+from quorumlab.flows.config.hydra_errors import explained
+from quorumlab.flows.config.metric_overrides import quote_expressions
+from quorumlab.flows.config.overrides import refuse_hostile
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.messages import shown
+from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.versions.store import version_of
+
+ACCEPTED = re.compile(
+    r"experiment\.(replicates|until(\.\w+)?)|simulation\.steps|(executor|orchestrator)(\.\w+)?|limits\.\w+"
+)
+STEPS = "simulation.steps"
+INSTEAD = "Use quorumlab run with another experiment.name"
+
+
+def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
+    """Return the values of `KEY=VALUE` words by their keys.
+
+    Raises:
+        ConfigurationError: a key would change the stored runs, or a value cannot be read.
+
+    >>> read_keys(["experiment.replicates=20", "executor=inline"])
+    {'experiment.replicates': 20, 'executor': 'inline'}
+    """
+    for word in overrides:
+        key, has_value, _ = word.lstrip("+").partition("=")
+        if not (has_value and ACCEPTED.fullmatch(key)):
+            raise ConfigurationError(
+                f"{shown(word)}: resume takes only KEY=VALUE for experiment.replicates, "
+                f"experiment.until, {STEPS}, executor, orchestrator and limits. For other "
+                "settings, use quorumlab run"
+            )
+    refuse_hostile(overrides)
+    with explained(overrides):
+        parsed = OverridesParser.create().parse_overrides(list(map(quote_expressions, overrides)))
+    if sweep := next((each for each in parsed if each.is_sweep_override()), None):
+        raise ConfigurationError(f"{shown(sweep.input_line)}: resume takes one value for each key")
+    return {each.key_or_group: each.value() for each in parsed}
+
+
+def extended(
+    config: ExperimentConfig, points: Sequence[Point], keys: dict[str, Any]
+) -> tuple[ExperimentConfig, list[Point]]:
+    """Return a stored experiment with what `read_keys` has returned.
+
+    Raises:
+        ConfigurationError: a value is invalid, or would not extend the experiment.
+    """
+    values = config.model_dump(mode="json")
+    values["experiment"]["keep_old"] = False  # it would start over instead of refusing
+    for key, value in keys.items():
+        _set(values, key, value)
+    grown = config.with_settings(values)
+    before, after = config.experiment, grown.experiment
+    if before.until is not None and after.until is None:
+        raise ConfigurationError(f"{before.name} was run with experiment.until. {INSTEAD}")
+    if after.until is None and after.replicates < before.replicates:
+        raise ConfigurationError(
+            f"{before.name} has {before.replicates} replicates already. Give the new total"
+        )
+    if STEPS not in keys:
+        return grown, list(points)
+    return grown, [_with_steps(config, point, grown.simulation.steps) for point in points]
+
+
+def _set(values: dict[str, Any], key: str, value: Any) -> None:
+    *sections, name = key.split(".")
+    for section in sections:
+        values[section] = values.get(section) or {}
+        values = values[section]
+    if not sections:  # a choice, such as executor=inline, brings its defaults
+        value = value if isinstance(value, dict) else {"kind": value}
+    values[name] = value
+
+
+def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
+    """Return a point of a stored experiment with a longer horizon."""
+    name, values = config.experiment.name, config.model_dump(mode="json") | point.settings
+    had = values["simulation"]["steps"]
+    if had != config.simulation.steps:
+        raise ConfigurationError(f"the points of {name} differ in {STEPS}. {INSTEAD}")
+    if steps < had:
+        raise ConfigurationError(f"{name} has {had} steps already. Give the new total")
+    version = version_of(config.workspace, values)
+    is_fixed = values.get("extendable") is False or (version and unrepeatable_horizons(version))
+    if is_fixed and steps > had:
+        raise ConfigurationError(
+            f"the runs of {name} cannot get more steps: its model has none, is told their number, "
+            f"or ignores its seed. {INSTEAD}"
+        )
+    if "simulation" not in point.settings:
+        return point
+    longer = {"simulation": point.settings["simulation"] | {"steps": steps}}
+    return Point(label=point.label, settings=point.settings | longer)

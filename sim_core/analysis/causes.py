@@ -1,0 +1,99 @@
+"""Say once what several warnings say about different names."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+
+from quorumlab.sim_core.messages import listed
+
+MIN_HEADING = 3
+"""Words before a colon that name a cause, unlike "Warning:"."""
+MIN_SHARED = 6
+"""Words that warnings without such a heading must share."""
+MAX_NAME = 3
+"""Words of a name."""
+HEADED = re.compile(r"([^:]+): (.+?)(?:(\.(?: .*)?))?", re.DOTALL)
+COMMA = re.compile(r", (?![^()]*\))")
+MORE = re.compile(r" and (?:others|[\d,]+ more)$")
+
+
+def one_for_each_cause(warnings: Iterable[str]) -> list[str]:
+    """Return the warnings in order, with one for all that differ only in what they name.
+
+    >>> one_for_each_cause(["Not kept for now: a, b.", "Not kept for now: b, c."])
+    ['Not kept for now: a, b, c.']
+    >>> one_for_each_cause(f"{name} was read twice in one step." for name in "abc")
+    ['a was read twice in one step. Likewise for b, c.']
+    """
+    groups: list[list[str]] = []
+    for text in dict.fromkeys(warnings):
+        if group := next((each for each in groups if _have_one_cause(each[0], text)), None):
+            group.append(text)
+        else:
+            groups.append([text])
+    return [group[0] if len(group) == 1 else _as_one(group) for group in groups]
+
+
+def _parts(text: str) -> tuple[str, str, str] | None:
+    """Return the parts of a warning that starts with "HEADING: NAMES", and what follows."""
+    found = HEADED.fullmatch(text)
+    if found is None or len(found[1].split()) < MIN_HEADING:
+        return None
+    return found[1], found[2], found[3] or ""
+
+
+def _same_heading(one: str, other: str) -> bool:
+    own, others = _parts(one), _parts(other)
+    return own is not None and others is not None and own[0] == others[0]
+
+
+def _have_one_cause(one: str, other: str) -> bool:
+    if _same_heading(one, other):
+        return True
+    subjects = _subjects([one, other])
+    if not all(0 < len(name.split()) <= MAX_NAME for each in subjects for name in _names(each)):
+        return False
+    own, others = (
+        re.sub(rf"(?<!\w){re.escape(subject)}(?!\w)", "", text)
+        for subject, text in zip(subjects, (one, other), strict=True)
+    )
+    return own == others and len(own.split()) >= MIN_SHARED
+
+
+def _subjects(texts: Sequence[str]) -> list[str]:
+    """Return the stretch of words in which the first sentences of some texts differ."""
+    words = [re.split(r"\.(?: |$)", text)[0].split(" ") for text in texts]
+    first = _n_shared(words)
+    first = 0 if first < MAX_NAME else first  # a name that starts the sentence stays whole
+    n_last = _n_shared([each[first + 1 :][::-1] for each in words])
+    return [" ".join(each[first : len(each) - n_last]).rstrip(",:") for each in words]
+
+
+def _n_shared(sentences: Sequence[list[str]]) -> int:
+    """Return with how many words all sentences begin alike."""
+    differing = (n for n, words in enumerate(zip(*sentences, strict=False)) if len(set(words)) > 1)
+    return next(differing, min(map(len, sentences)))
+
+
+def _names(text: str) -> list[str]:
+    return COMMA.split(MORE.sub("", text))
+
+
+def _as_one(texts: Sequence[str]) -> str:
+    if all(_same_heading(texts[0], text) for text in texts):
+        parts = [found for text in texts if (found := _parts(text))]
+        names = list(dict.fromkeys(name for _, own, _ in parts for name in _names(own)))
+        has_more = any(MORE.search(own) for _, own, _ in parts)
+        shown = listed(names)
+        if has_more:
+            shown = f"{MORE.sub('', shown)} and others"
+        return f"{parts[0][0]}: {shown}{parts[0][2]}"
+    first, *others = map(_names, _subjects(texts))
+    names = list(dict.fromkeys(name for own in others for name in own if name not in first))
+    return f"{as_sentence(texts[0])} Likewise for {listed(names)}." if names else texts[0]
+
+
+def as_sentence(text: str) -> str:
+    """Return a text with a full stop, so that another can follow it."""
+    return text if text.endswith((".", "?", "!")) else f"{text}."

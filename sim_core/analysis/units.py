@@ -1,0 +1,118 @@
+"""Bring the metrics of runs to one unit. The ledger keeps each number as it was printed."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from fractions import Fraction
+from typing import TYPE_CHECKING, TypeVar
+
+from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.metrics.meanings import Metric
+from quorumlab.sim_core.metrics.names import PREFIX
+from quorumlab.sim_core.models.external.worker.units import (
+    common_factors,
+    factors,
+    is_known,
+    quantity,
+)
+from quorumlab.sim_core.run_row import RunRow
+
+if TYPE_CHECKING:
+    import numpy as np
+    from numpy.typing import NDArray
+
+Numbers = TypeVar("Numbers", float, "NDArray[np.float64]")
+Scales = Mapping[str, Fraction | None]
+"""What a run's stored numbers are multiplied by, by metric. None if they cannot be compared."""
+UNITS = "units"
+"""Key in a run's details."""
+
+
+@dataclass(frozen=True)
+class Units:
+    """How the metrics of some runs become comparable. All keys are stored names of metrics."""
+
+    shown: dict[str, str] = field(default_factory=dict)
+    """The unit that they then have, if it is a known one."""
+    factors: dict[str, dict[str, Fraction]] = field(default_factory=dict)
+    """By printed unit."""
+    conflicts: dict[str, list[str]] = field(default_factory=dict)
+    """Printed units that do not convert."""
+
+    def scales(self, row: RunRow) -> Scales:
+        """Return what must be done to the numbers of one of the runs."""
+        own = row.details.get(UNITS, {})
+        found = {name: each.get(own.get(name, ""), 1) for name, each in self.factors.items()}
+        converted = {name: Fraction(factor) for name, factor in found.items() if factor != 1}
+        return {**converted, **dict.fromkeys(self.conflicts)}
+
+    def warnings(self) -> list[str]:
+        """Return one sentence on all metrics whose units do not convert, if there are any."""
+        if not self.conflicts:
+            return []
+        named = [
+            f"{name} ({listed([unit or 'no unit' for unit in units])})"
+            for name, units in self.conflicts.items()
+        ]
+        text = (
+            "Left out, because the units differ between runs and cannot be converted: "
+            f"{listed(named)}. Let the model use one unit. If these words are no units, "
+            "declare the real one: metrics.NAME.unit=UNIT"
+        )
+        return [text]
+
+
+def common_units(rows: Sequence[RunRow], declared: Mapping[str, Metric]) -> Units:
+    """Choose a unit for each metric that runs have printed with one.
+
+    That is the declared unit, or else that of the first run, which more runs do not change.
+    """
+    found = Units()
+    for name in dict.fromkeys(name for row in rows for name in row.details.get(UNITS, ())):
+        numbers = [
+            quantity(value, row.details.get(UNITS, {}).get(name, ""))
+            for row in rows
+            if (value := row.metrics.get(name)) is not None
+        ]
+        printed = list(dict.fromkeys(number.unit for number in numbers))
+        if not (words := list(filter(None, printed))):
+            continue
+        wanted = (declared.get(name) or declared.get(name.removeprefix(PREFIX), Metric())).unit
+        first = printed[0] if factors(printed, "") else words[0]
+        to_wanted = factors([first], wanted) if wanted and factors(words, wanted) else None
+        by_unit = common_factors(numbers, first)
+        if by_unit is None:
+            if not _are_remarks(words, wanted):
+                found.conflicts[name] = printed
+        elif to_wanted:
+            found.factors[name] = {u: factor * to_wanted[first] for u, factor in by_unit.items()}
+            found.shown[name] = wanted
+        else:
+            found.factors[name] = by_unit
+            is_converted = set(by_unit.values()) != {1}
+            if is_converted or (is_known(first) and not wanted):
+                found.shown[name] = first
+    return found
+
+
+def _are_remarks(words: Iterable[str], declared: str) -> bool:
+    """Return whether the user has declared a unit, and none of the printed words is one."""
+    return bool(declared) and not any(is_known(w) or factors([w], declared) for w in words)
+
+
+def converted(numbers: Numbers, factor: Fraction | None) -> Numbers:
+    """Return stored numbers in the common unit, or NaN if there is none."""
+    if factor is None:
+        return numbers * float("nan")
+    return numbers * float(factor.numerator) / float(factor.denominator)
+
+
+def converted_series(
+    series: Mapping[str, NDArray[np.float64]], scales: Scales
+) -> dict[str, NDArray[np.float64]]:
+    """Return the series of a run in the common units."""
+    return {
+        name: converted(values, scales[name]) if name in scales else values
+        for name, values in series.items()
+    }

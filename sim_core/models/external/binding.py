@@ -1,0 +1,81 @@
+"""How a user's model is driven: what is called, what gets the seed, what ends a run, what is read.
+
+`detection` makes it, the experiment stores it, and the worker executes it.
+"""
+
+from __future__ import annotations
+
+from typing import Literal
+
+from pydantic import Field
+
+from quorumlab.sim_core.schema import Frozen
+
+Kind = Literal["function", "method", "steps", "agentpy", "hydra", "script", "command", "program"]
+SeedType = Literal["int", "int31", "numpy", "random", "random_state"]
+Source = Literal["metrics", "collectors", "recorder", "step", "attributes"]
+STOP_WHEN = r"^(not )?[A-Za-z_][\w.]*$"
+
+
+class Trial(Frozen):
+    """What a first look at the running model has shown."""
+
+    answers: bool | None = None
+    """Whether a command without braces answers a request in JSON."""
+    running: Literal["boolean", "other"] | None = None
+    """What the attribute `running` is, if the model has one."""
+    source: Source | None = None
+    metrics: tuple[str, ...] = ()
+    collects: dict[str, Literal["first", "last", "between", "unknown"]] = Field(
+        default_factory=dict
+    )
+    """For each Mesa collector, whether it collects before or after a step changes its values."""
+    changed_later: tuple[str, ...] = ()
+    """The metrics that changed both before and after they were collected."""
+    failure: str | None = None
+
+    @property
+    def is_clear(self) -> bool:
+        """Whether another trial could tell no more."""
+        return self.failure is None and "unknown" not in self.collects.values()
+
+
+class Binding(Frozen):
+    """The decisions about one model. A field in `guessed` was not set by the user."""
+
+    kind: Kind
+    method: str = ""
+    """The method that does a whole run, if one does."""
+    seed_parameter: str | None = None
+    seed_type: SeedType = "int"
+    further_seeds: dict[str, SeedType] = Field(default_factory=dict)
+    """Other parameters that take a seed. Each gets a value of its own."""
+    stop_when: str | None = Field(None, pattern=STOP_WHEN)
+    """As the setting. With None, only a `running` that is the boolean False ends a run."""
+    source: Source | None = None
+    """Where the metrics of a step come from, as far as that is known before a run."""
+    read_again: tuple[str, ...] = ()
+    """The collectors whose reporters are read again after each step. `*` stands for all."""
+    names: tuple[str, ...] = ()
+    """Of the parts of a returned tuple."""
+    own_way: str | None = None
+    """A method such as `run()` that the class has, and that is not used."""
+    if_untried: str | None = None
+    """The warning for an experiment in which the check has not tried `own_way`."""
+    confirmed: tuple[str, ...] = ()
+    """Settings that say only what would have been guessed. Run keys leave them out."""
+    guessed: tuple[str, ...] = ()
+    corrections: tuple[str, ...] = ()
+    """The guesses that an earlier release may have made differently. Run keys contain them."""
+    warnings: tuple[str, ...] = ()
+    trial: Trial | None = None
+
+    @property
+    def is_stepwise(self) -> bool:
+        """Whether `simulation.steps` says how long a run is."""
+        return takes_steps(self.kind, self.method)
+
+
+def takes_steps(kind: Kind, method: str) -> bool:
+    """Return whether quorumlab counts the steps of such a model."""
+    return kind in ("steps", "agentpy", "program") and not method

@@ -1,0 +1,94 @@
+"""Try a model once for each version, and remember what that has shown."""
+
+from __future__ import annotations
+
+import sys
+import time
+from collections.abc import Mapping
+from typing import Any
+
+from quorumlab.sim_core.config.design import flat_factors
+from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.models.external.binding import Binding, Trial
+from quorumlab.sim_core.models.external.parameters import missing
+from quorumlab.sim_core.models.external.pool import Host
+from quorumlab.sim_core.models.external.request import binding_of, prepared_request
+from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process, name_of
+from quorumlab.sim_core.models.external.worker.arguments import with_values
+from quorumlab.sim_core.simulation import Replicate
+from quorumlab.sim_core.versions.moment import current_moment
+
+MAX_TRIALS = 3
+"""Points of one experiment that are tried, if the first fail or show nothing."""
+QUIET_SECONDS = 3.0
+
+
+def trial_of(
+    settings: ExternalSettings, host: Host, draft: Binding, experiment: Mapping[str, Any]
+) -> Trial:
+    """Return the clear trial of a model's version, or else try these settings with a first binding."""
+    from quorumlab.sim_core.models.external.reuse import stored_trials  # workers need no database
+
+    version, program = host.checkout.version, name_of(settings.program)
+
+    def earlier() -> dict[str, Trial]:
+        stored = map(Trial.model_validate, stored_trials(version, program))
+        return {f"stored {n}": trial for n, trial in enumerate(stored) if trial.is_clear}
+
+    tried = current_moment().once(f"trials {version.code} {program}", earlier)
+    if clear := next((trial for trial in tried.values() if trial.is_clear), None):
+        return clear
+    settings = settings.model_copy(
+        update={"binding": draft, "parameters": _with_factors(settings.parameters, experiment)}
+    )
+    if missing(host.call(settings), draft, host.signature(settings, draft.kind, draft.method)):
+        return Trial(failure="it needs parameters")
+    key = content_hash([settings.parameters, settings.classes])
+    if key not in tried and len(tried) < MAX_TRIALS:
+        tried[key] = _try_out(settings, host, experiment)
+    return tried.get(key) or next(reversed(tried.values()))
+
+
+def _with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> dict[str, Any]:
+    """Return parameters with the first value of each factor that a design or a search will vary."""
+    first = {}
+    for section in ("design", "optimise"):
+        factors = (experiment.get(section) or {}).get("factors")
+        for key, values in (
+            flat_factors(factors).items() if factors and isinstance(factors, dict) else ()
+        ):
+            levels = [values.get("low")] if isinstance(values, dict) else values
+            if str(key).startswith("parameters.") and isinstance(levels, list) and levels:
+                first[key.removeprefix("parameters.")] = levels[0]
+    return with_values(parameters, first)
+
+
+def _try_out(settings: ExternalSettings, host: Host, experiment: Mapping[str, Any]) -> Trial:
+    began, has_told, limits = time.monotonic(), False, experiment.get("limits") or {}
+
+    def poll() -> None:
+        nonlocal has_told
+        seconds = time.monotonic() - began
+        if seconds > (limits.get("max_seconds") or float("inf")):
+            raise ModelFailed("it took longer than limits.max_seconds")
+        if not has_told and (is_program or seconds > QUIET_SECONDS):
+            has_told = True
+            print(f"quorumlab: {what}", file=sys.stderr)
+
+    is_program = binding_of(settings).kind == "program"
+    isolation = "none" if is_program else fork_or_process(settings, host.description)
+    what = f"trying {name_of(settings.program)} for a few steps, to see when it ends and collects"
+    if is_program:
+        what = "starting the command once, to see whether it answers requests; run_as=command skips that"
+    poll()
+    try:
+        request = prepared_request(settings, Replicate(1, 0), host, isolation) | {"task": "trial"}
+        request |= {"checkpoint_every": None, "resume": None}
+        (response,) = host.ask(request, poll, limits.get("memory_mb"))
+    except ModelFailed as error:  # if the runs fail too, they say so
+        return Trial(failure=host.explained(error).partition("\n")[0])
+    finally:
+        if is_program:  # which may still be running
+            host.end_process()
+    return Trial.model_validate(response["trial"])

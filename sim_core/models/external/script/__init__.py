@@ -1,0 +1,1 @@
+"""The plain script that repeats a run without quorumlab."""

@@ -1,0 +1,55 @@
+"""Run the script of a run in a plain interpreter, and read what it prints."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+from .libraries import COPY, copy
+from .protocol import WORKER, Unusable, Values
+from .startup._quorumlab_files import JOURNAL
+
+LINE = re.compile(rb"^(?:after step (\d+)|(sums of series|end)): (\{.*\})$")
+
+
+def run_script(text: str, folder: Path) -> Iterator[Values]:
+    """Yield the script's steps, and then its numbers.
+
+    Raises:
+        Unusable: it has failed.
+    """
+    import subprocess  # it imports `threading`, which slows every fork
+
+    top = copy()["top"]
+    file = Path(top, "__pycache__", "repeat_run.py")
+    file.write_text(text, "utf-8")
+    command, pipe = [sys.executable, str(file)], subprocess.PIPE
+    last: Values = {}
+    extras: Values = {}
+    with subprocess.Popen(command, stdout=pipe, cwd=folder, env=_environment(top)) as process:  # noqa: S603
+        assert process.stdout is not None
+        for line in process.stdout:
+            if (found := LINE.match(line)) and found[1]:
+                yield {"step": int(found[1]), "metrics": json.loads(found[3])}
+            elif found:
+                extras[found[2].decode()] = json.loads(found[3])
+            elif "end" in extras and not last and line.startswith(b"{"):
+                last = {"metrics": json.loads(line)}
+    if process.returncode != 0 or not last:
+        raise Unusable(f"the script ended with exit code {process.returncode}")
+    yield {"done": True, **last, "sums": extras.get("sums of series", {}), **extras["end"]}
+
+
+def _environment(top: str) -> dict[str, str]:
+    """Return the variables without the worker's own. Ways into the project still lead into its copy."""
+    given = os.environ.get("PYTHONPATH", "").split(os.pathsep)
+    root = f"{copy()['root']}/"
+    moved = [each for each in copy().get("moved", ()) if each not in given]
+    paths = [top + each if f"{each}/".startswith(root) else each for each in (*given, *moved)]
+    found = {name: value for name, value in os.environ.items() if name not in (COPY, JOURNAL)}
+    found["PYTHONPATH"] = os.pathsep.join(p for p in paths if p and not p.startswith(WORKER))
+    return found

@@ -1,0 +1,64 @@
+"""Find what an import has left behind that a fork would lose, or share with other runs."""
+
+from __future__ import annotations
+
+import os
+import stat
+import sys
+import warnings
+from contextlib import suppress
+from pathlib import Path
+
+from .opened import unnoticed
+
+HARMLESS_THREADS = ("jemalloc_bg_thd",)
+"""PyArrow's allocator returns memory in the background, and works without that."""
+
+
+def sockets() -> set[str]:
+    """Return the descriptors of this process that are sockets."""
+    found = set()
+    for path in list(Path("/dev/fd").iterdir()):
+        with suppress(OSError):  # the listing's own descriptor
+            if stat.S_ISSOCK(os.fstat(int(path.name)).st_mode):
+                found.add(path.name)
+    return found
+
+
+@unnoticed()
+def obstacle_to_fork(sockets_before: set[str]) -> str | None:
+    """Return why runs cannot start in a fork of this process, or None if they can."""
+    if sys.platform == "darwin" or not Path("/proc/self/task").is_dir():
+        return "this system cannot fork safely"
+    if _holds_lock():
+        return "its import locks a file"
+    if sockets() - sockets_before:
+        return "its import opens a socket"
+    if _n_threads() > 1:
+        with warnings.catch_warnings():  # libraries that are ready for a fork end their threads now
+            warnings.simplefilter("ignore", DeprecationWarning)
+            if (child := os.fork()) == 0:
+                os._exit(0)
+        os.waitpid(child, 0)
+    return "its import starts threads" if _n_threads() > 1 else None
+
+
+def _n_threads() -> int:
+    names = []
+    for task in Path("/proc/self/task").iterdir():
+        with suppress(OSError):  # it has just ended
+            is_ending = int(_read(task / "stat").rpartition(")")[2].split()[6]) & 0x4  # PF_EXITING
+            names += [] if is_ending else [_read(task / "comm").strip()]
+    return sum(name not in HARMLESS_THREADS for name in names)
+
+
+def _holds_lock() -> bool:
+    for path in list(Path("/proc/self/fdinfo").iterdir()):
+        with suppress(OSError):  # the listing's own descriptor
+            if "\nlock:" in _read(path):
+                return True
+    return False
+
+
+def _read(path: Path) -> str:
+    return path.read_text("ascii", "replace")

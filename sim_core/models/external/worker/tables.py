@@ -1,0 +1,169 @@
+"""Read the columns of a table in text."""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from .protocol import Values
+from .report import MAX_NESTED, is_label
+from .units import NUMBER
+
+MISSING = ("", "NA", "N/A", "n/a", "null", "None")
+IS_NUMBER = re.compile(NUMBER, re.IGNORECASE).fullmatch
+BLANK_SEPARATED = re.compile(r'"[^"]*"|\S+(?: [(\[][^\s\d]+[)\]])?')
+"""A cell between blanks. A unit in brackets belongs to the word before it."""
+STARTS_WITH_NUMBER = re.compile(rf"\s*{NUMBER}(?:[\s,;]|$)", re.IGNORECASE)
+RULE = re.compile(r"[-=+_,;\s]*")
+"""A line that has only empty cells, or underlines a header."""
+
+
+class Numbers(NamedTuple):
+    """A table that has only numbers and missing values."""
+
+    columns: list[list[float | None]]
+    header: list[str]
+    """Empty if it has none."""
+    has_title: bool
+    """Whether the line above it is neither its header nor a comment."""
+
+    def named(self, names: Sequence[str] = ()) -> Values:
+        """Return the columns by these names, by the header, or by position as in a tuple.
+
+        Raises:
+            ValueError: the number of names is wrong.
+        """
+        n = len(self.columns)
+        if len(names) != n:
+            if names and not self.header:
+                raise ValueError(f"it has {n} columns, but collect.names has {len(names)} names")
+            names = self.header or (["result"] if n == 1 else [f"result.{i}" for i in range(n)])
+        return {
+            name: column if len(column) > 1 else column[0]
+            for name, column in zip(names, self.columns)
+        }
+
+
+def numbers_in(text: str) -> Numbers | None:
+    r"""Return the table of numbers that ends a text, if it has one.
+
+    >>> numbers_in("# day ill\n1 30\n2 40").named()
+    {'day': [1.0, 2.0], 'ill': [30.0, 40.0]}
+    """
+    lines = [line for line in text.splitlines() if not RULE.fullmatch(line)]
+    delimiters = [" ", *(each for each in "\t,;" if lines and each in lines[-1])]
+    return next(filter(None, (_numbers(lines, each) for each in delimiters)), None)
+
+
+def _numbers(lines: list[str], delimiter: str) -> Numbers | None:
+    above = ""
+    rows: list[list[Any]] = []
+    for line in lines:
+        is_comment = line.lstrip().startswith("#")
+        row = [""] if is_comment else [_cell(cell, delimiter) for cell in _split(line, delimiter)]
+        if not any(isinstance(cell, str) for cell in row):
+            rows.append(row)
+        elif not is_comment and (rows or STARTS_WITH_NUMBER.match(line)):
+            return None
+        elif not rows:
+            above = line
+    if len(set(map(len, rows))) != 1:
+        return None
+    columns = [list(column) for column in zip(*rows)]
+    while columns and set(columns[-1]) == {None} and delimiter != " ":  # rows end with a delimiter
+        columns.pop()
+    if not columns:
+        return None
+    title = above.lstrip().lstrip("#")
+    n, first = len(columns), columns[0]
+    is_numbered = first in (list(range(len(first))), list(range(1, len(first) + 1)))
+    cells, aligned = _split(title, delimiter), re.split(r"\t|\s\s+", title)
+    # The row numbers of R and pandas have no heading.
+    for header, width in ((cells, n), (aligned, n), (cells, n - is_numbered)):
+        names = [name.strip() for name in header if name.strip()]
+        if _are_names(names) and len(names) == width:
+            return Numbers(columns[-len(names) :], names, has_title=False)
+    return Numbers(columns, [], has_title=bool(above) and title == above.lstrip())
+
+
+def _split(line: str, delimiter: str) -> list[str]:
+    cells = BLANK_SEPARATED.findall(line) if delimiter == " " else line.split(delimiter)
+    return [cell.strip().strip('"') for cell in cells]
+
+
+def _are_names(cells: Sequence[str]) -> bool:
+    is_other = any(IS_NUMBER(cell) or ":" in cell or "=" in cell for cell in cells)
+    return not is_other and len(set(cells)) == len(cells) > 0
+
+
+def blank_separated(text: str) -> Values:
+    """Return the columns of a text that is a header and rows with blanks between cells, or none."""
+    lines = [line for line in text.splitlines() if not RULE.fullmatch(line)]
+    rows = [_split(line, " ") for line in lines if not line.lstrip().startswith("#")]
+    if len(rows) < 2 or len(set(map(len, rows[1:]))) > 1 or not _are_names(rows[0]):
+        return {}
+    n_unnamed = len(rows[1]) - len(rows[0])  # R and pandas give the names of rows no heading
+    has_numbers = all(any(map(IS_NUMBER, row[1:])) for row in rows[1:])
+    if n_unnamed not in (0, 1) or not has_numbers:
+        return {}
+    return _columns([[""] * n_unnamed + rows[0], *rows[1:]], " ")
+
+
+def csv_columns(text: str, names: Sequence[str] = ()) -> Values:
+    """Return the columns of a CSV file. `names` are for one without a header.
+
+    Raises:
+        ValueError: it is no table.
+    """
+    try:
+        found = _delimited(text)
+    except ValueError:
+        numbers = numbers_in(text)
+        if numbers is None or numbers.has_title:
+            raise
+        return numbers.named(names)
+    if len(found) == 1 and " " in next(iter(found)):  # one column, unless blanks separate cells
+        numbers = numbers_in(text)
+        if numbers is not None and len(numbers.columns) > 1:
+            return numbers.named(names)
+    return found
+
+
+def _delimited(text: str) -> Values:
+    text = re.sub(r"\A# (?=.*\n[-\d])", "", text)  # the header of numpy.savetxt
+    text = re.sub(r"\A(?:\s*# .*\n)*\s*?(?=[\S\t])", "", text)
+    delimiter = max("\t;,", key=re.sub(r'"[^"]*"', "", text.partition("\n")[0]).count)
+    reader = csv.reader(io.StringIO(text, newline=""), delimiter=delimiter, skipinitialspace=True)
+    lines = [[cell.strip() for cell in row] for row in reader if "".join(row).strip()]
+    if not lines or any(len(row) != len(lines[0]) for row in lines):
+        raise ValueError("it is empty, or its rows differ in length")
+    return _columns(lines, delimiter)
+
+
+def _columns(lines: list[list[str]], delimiter: str) -> Values:
+    """Return the columns under a header. If the first one has names, it names the rows."""
+    header, rows = lines[0], [[_cell(cell, delimiter) for cell in row] for row in lines]
+    labels = [row[0] for row in rows[1:]]
+    has_labels = all(map(is_label, labels)) and len(set(labels)) == len(labels) <= MAX_NESTED
+    if has_labels and len(header) == 2 and is_label(header[0]) and isinstance(rows[0][1], float):
+        return {row[0]: row[1] for row in rows}
+    is_data = rows[0][0] is not None and not any(isinstance(cell, str) for cell in rows[0])
+    if is_data or len(set(header)) < len(header) or not labels:
+        raise ValueError("it needs rows of numbers, or a first row of different names and values")
+    columns = dict(zip(header, map(list, zip(*rows[1:]))))
+    if has_labels and len(labels) > 1:
+        named = {name: dict(zip(labels, columns[name])) for name in header[1:]}
+        return named[header[1]] if len(named) == 1 else named
+    return {name: values for name, values in columns.items() if name}
+
+
+def _cell(text: str, delimiter: str) -> Any:
+    if text in MISSING:
+        return None
+    number = text.replace(",", ".") if delimiter == ";" else text
+    if IS_NUMBER(number):
+        return float(number)
+    return {"true": 1.0, "false": 0.0}.get(text.lower(), text)

@@ -1,0 +1,68 @@
+"""What `program` names, and the adapter that executes each request for it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from .by_hand import run_script
+from .loading import is_script, may_be_started, parts_of
+from .protocol import Unusable, Values
+from .python_model import PythonModel
+
+if TYPE_CHECKING:
+    from .commands import Command, Program
+    from .python_script import PythonScript
+
+
+class Target:
+    """A user's model. Making this loads nothing."""
+
+    def __init__(self, text: str) -> None:
+        self.text, self.folder = text, Path.cwd()
+        self.python: PythonModel | PythonScript | None = None
+        if parts_of(text) is not None:
+            self.python = PythonModel(text)
+        elif is_script(text) and Path(text).is_file():
+            from .python_script import PythonScript  # other models start sooner without it
+
+            self.python = PythonScript(text)
+
+    @cached_property
+    def _commands(self) -> tuple[Command, Program]:
+        from .commands import Command, Program  # it imports `threading`, which slows every fork
+
+        return Command(self.text), Program(self.text)
+
+    def describe(self) -> Values:
+        """Return the facts from which the engine chooses the binding."""
+        if isinstance(self.python, PythonModel):
+            return self.python.describe()
+        if self.python is None:
+            return self._commands[0].describe()
+        if not may_be_started(self.text, self.folder):
+            return self.python.describe(may_import=True)
+        try:
+            return dict(self.python.describe(may_import=False), may_be_started=True)
+        except (SyntaxError, Unusable):  # its first line may name another Python
+            return self._commands[0].describe()
+
+    def is_python(self, request: Values) -> bool:
+        """Return whether a request runs the user's code in the worker's own process."""
+        return request["binding"]["kind"] not in ("command", "program")
+
+    def expect(self, request: Values) -> None:
+        """Prepare what all forks for such a request need."""
+        if isinstance(self.python, PythonModel):
+            self.python.expect(request)
+
+    def execute(self, request: Values) -> Iterator[Values]:
+        """Yield the responses to a request, as its binding says."""
+        if request["task"] == "script":
+            return run_script(request["script"], self.folder)
+        if self.python is not None and self.is_python(request):
+            return self.python.execute(request)
+        command, program = self._commands
+        return (command if request["binding"]["kind"] == "command" else program).execute(request)

@@ -1,0 +1,71 @@
+"""An experiment has one warning for each cause, and none that its results refute."""
+
+import pytest
+
+from quorumlab.sim_core.analysis.run_warnings import run_warnings
+from tests.run_records import record
+
+DROPPED = "Not kept, because they are not numbers or too many: {}."
+SERIES = (
+    "The name of a series stands for its last value: {0}. For all its values, ask for max({0})."
+)
+LATE = "{} is as the model collected it, and changed later in the step."
+UNSEEN = "The model did not find {0}, because runs do not see it. To read it, set inputs=[{0}]"
+DOUBTS = {
+    f"parameters.{name}": f"parameters.{name} may have no effect: it is unused." for name in "ab"
+}
+
+
+def shown(*texts):
+    return run_warnings(
+        [record("a", n, {"y": n + 2}, details={"warnings": [text]}) for n, text in enumerate(texts)]
+    )
+
+
+@pytest.mark.parametrize(
+    ("form", "names", "expected"),
+    [
+        (DROPPED, ["a, b", "b, ('c', 1)", "('d', 1)"], DROPPED.format("a, b, ('c', 1), ('d', 1)")),
+        (DROPPED, ["a and others", "b"], DROPPED.format("a, b and others")),
+        (SERIES, ["a", "b"], SERIES.format("a").replace(": a.", ": a, b.")),
+        (LATE, ["mean wait", "mean cost", "x"], f"{LATE.format('mean wait')} Likewise for mean cost, x."),
+        (UNSEEN, ["a.csv", "b.csv"], f"{UNSEEN.format('a.csv')}. Likewise for b.csv."),
+    ],
+)  # fmt: skip
+def test_warnings_that_differ_in_names_are_one(form, names, expected):
+    assert shown(*map(form.format, names)) == [expected]
+
+
+def test_other_causes_keep_their_warnings():
+    texts = [DROPPED.format("a"), SERIES.format("a"), LATE.format("a"), "Note: x", "Note: y", ""]
+    assert shown(*texts, *texts) == texts
+
+
+def grid(result, **details):
+    return [
+        record(
+            f"{a}{b}",
+            n,
+            {"y": result(a, b) + n, "wall_seconds": a + b / 7},
+            config={"parameters": {"a": a, "b": b}},
+            details={"doubts": DOUBTS, **details},
+        )
+        for a in (1, 2)
+        for b in (1, 2)
+        for n in (0, 1)
+    ]
+
+
+def test_doubts_are_one_warning_without_those_that_results_refute():
+    assert run_warnings(grid(lambda a, b: a + b)) == []
+    assert run_warnings(grid(lambda a, _: a)) == [DOUBTS["parameters.b"]]
+    both = [f"{DOUBTS['parameters.a']} Likewise for parameters.b."]
+    assert run_warnings(grid(lambda *_: 5)) == both
+    assert run_warnings(grid(lambda a, b: a + b, reproducible=False)) == both
+    assert run_warnings([r for r in grid(lambda a, b: a + b) if r.label in ("11", "22")]) == both
+
+
+def test_advice_on_identical_replicates_comes_from_the_checked_run():
+    checked = record("a", 1, {"y": 4.2}, details={"seed_advice": "pass {seed} in the command"})
+    (warning,) = run_warnings([record("a", 0, {"y": 4.2}), checked])
+    assert warning.endswith("If the model is random, pass {seed} in the command")
