@@ -6,11 +6,17 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from tests.model_oracle import parts
+from tests.model_oracle.holders import BEDS, CONSTANTS, PARAMETER_FILES, Holder
 from tests.model_oracle.projects import USUAL
 
-SHAPES = {"function": 30, "class": 36, "script": 13, "shell": 20, "mesa": 0.5}
+SHAPES = {"function": 24, "class": 31, "script": 13, "constants": 16, "shell": 16, "mesa": 1}
+"""A `script` is started by a command. One with `constants`, or a notebook, is named alone."""
+ENDINGS = {"": 60, "running counts": 20, "running": 10, "done": 10}
+"""A class ends its run early by `running` or `done`. A `running` that counts ends nothing."""
+COLLECTING = ("last", "first", "before a reset")
 STORIES = {
-    "run": 26,
+    "run": 18,
+    "script": 14,
     "dry run": 5,
     "replay": 11,
     "again": 7,
@@ -23,6 +29,8 @@ STORIES = {
 }
 INTERRUPTIONS = ("Ctrl-C", "full disk", "kill")
 COMMAND_LOG = "out/commands.log"
+LARGE_SEEDS = 2
+"""An experiment in which a seed is too large for a file, from the first replicate on."""
 
 
 class Interruption(NamedTuple):
@@ -53,6 +61,10 @@ class Case:
     executor: str
     has_workspace_inside: bool
     interruption: Interruption | None
+    holder: Holder | None
+    ending: str
+    collects: str
+    """When a Mesa model collects in its step."""
 
     @property
     def has_steps(self):
@@ -63,6 +75,19 @@ class Case:
         return self.shape in ("script", "shell")
 
     @property
+    def has_seed_in_file(self):
+        return self.holder is not None and self.holder.has_seed
+
+    @property
+    def horizon(self):
+        """The most steps that a run may take."""
+        return self.steps + 3 * (self.ending in ("running", "done"))
+
+    def seed_of(self, replicate):
+        """Return the seed that the model gets in a replicate."""
+        return _model_seed(self.experiment_seed, replicate, self.holder)
+
+    @property
     def appended(self):
         """Patterns for the files to which runs append."""
         return [COMMAND_LOG, *(part.appends for part, _ in self.schedule if part.appends)]
@@ -70,7 +95,7 @@ class Case:
     @property
     def undisclosed(self):
         """The generators that get another seed than that of the replicate."""
-        is_derived = self.takes_seed and not self.is_command
+        is_derived = self.takes_seed and self.shape in ("function", "class", "mesa")
         return [name for name in self.generators if is_derived and name.startswith("global")]
 
     def __str__(self):
@@ -81,6 +106,8 @@ class Case:
         settings = {
             "without a seed": not self.takes_seed,
             f"{self.steps} steps": self.has_steps,
+            f"ending: {self.ending}": self.ending,
+            f"collects {self.collects}": self.collects,
             f"checkpoint.every={self.checkpoint_every}": self.checkpoint_every,
             ">> in the command": self.appends_in_command,
             "seed check": self.checks_seed,
@@ -92,6 +119,7 @@ class Case:
         return (
             f"{', '.join([self.shape, self.story, f'{self.replicates} replicates', *chosen])}\n"
             f"  parts: {', '.join([*self.generators, *names])}\n"
+            f"  parameters: {self.holder or 'none'}\n"
             f"  project: {', '.join(self.contents) or 'plain'}"
         )
 
@@ -106,6 +134,10 @@ def seed_of(experiment_seed, replicate):
     return int.from_bytes(digest[:4], "little")
 
 
+def _model_seed(experiment_seed, replicate, holder):
+    return seed_of(experiment_seed, replicate) % 2 ** (31 if holder and holder.has_seed else 32)
+
+
 def compose(seed):
     """Return the case of a seed."""
     rng = random.Random(seed)
@@ -115,7 +147,10 @@ def compose(seed):
     if story in INTERRUPTIONS and rng.random() < 0.3:
         shape = "class"
     has_steps, is_command = shape in ("class", "mesa"), shape in ("script", "shell")
-    takes_seed = shape not in ("function", "class") or story == "failure" or rng.random() < 0.7
+    takes_seed = is_command or shape == "mesa" or story == "failure" or rng.random() < 0.7
+    holder = _holder(rng, shape, takes_seed)
+    if holder and holder.has_seed and experiment_seed == 1:
+        experiment_seed = LARGE_SEEDS
     replicates, steps = rng.choice((2, 2, 3)), rng.randint(4, 8) if has_steps else 1
     has_checkpoints = has_steps and rng.random() < (0.85 if story in INTERRUPTIONS else 0.3)
     checkpoint_every = rng.randint(2, 3) if has_checkpoints else None
@@ -139,7 +174,8 @@ def compose(seed):
     if story == "edit":
         schedule.append((parts.MEANWHILE, rng.randint(first, steps)))
     if story == "failure":
-        schedule.append((parts.failing(seed_of(experiment_seed, replicates - 1)), steps))
+        last_seed = _model_seed(experiment_seed, replicates - 1, holder)
+        schedule.append((parts.failing(last_seed), steps))
     contents = {part.needs for part in chosen if part.needs}
     contents |= {name for name in USUAL if rng.random() < 0.12}
     contents |= {"many files"} if rng.random() < 0.008 else set()
@@ -158,16 +194,42 @@ def compose(seed):
         replicates=replicates,
         steps=steps,
         checkpoint_every=checkpoint_every,
-        appends_in_command=is_command and rng.random() < 0.25,
+        appends_in_command=is_command and not (holder and holder.has_seed) and rng.random() < 0.3,
         checks_seed=rng.random() < 0.2,
         executor=executor,
         has_workspace_inside=rng.random() < 0.15,
         interruption=interruption,
+        holder=holder,
+        ending=_weighted(rng, ENDINGS) if shape == "class" else "",
+        collects=rng.choice(COLLECTING) if shape == "mesa" else "",
     )
 
 
 def _weighted(rng, weights):
     return rng.choices(list(weights), list(weights.values()))[0]
+
+
+def _holder(rng, shape, takes_seed):
+    if shape == "constants":
+        kind = rng.choice([*CONSTANTS, "notebook"])
+        notebook = rng.choice(("model.ipynb", "notebooks/model.ipynb"))
+        path = notebook if kind == "notebook" else "model.py"
+    elif rng.random() > {"script": 0.6, "shell": 0.45}.get(shape, 0.3):
+        return None
+    elif shape == "shell":
+        kind, path = "template", rng.choice(("model.sh", "inputs/values.sh"))
+    else:
+        kind = rng.choice(list(PARAMETER_FILES))
+        path = f"{rng.choice(('', 'inputs/'))}settings.{kind}"
+    return Holder(
+        kind=kind,
+        path=path,
+        beds=rng.choice((BEDS, 0, 7, 120)),
+        rate=rng.choice((0.25, 2.0)),
+        has_seed=takes_seed and shape != "mesa" and (shape == "constants" or rng.random() < 0.6),
+        is_read_at_import=kind in PARAMETER_FILES and shape != "script" and rng.random() < 0.5,
+        is_read_only=rng.random() < 0.15,
+    )
 
 
 def _parts(rng, story):

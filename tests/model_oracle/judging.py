@@ -1,5 +1,7 @@
 """The rules by which quorumlab's numbers and files must follow from those made by hand."""
 
+import json
+import re
 from collections import Counter
 from fnmatch import fnmatch
 from itertools import permutations
@@ -46,9 +48,28 @@ def judge_numbers(case, by_hand, runs, seen):
         yield Difference("twin streams", f"generators or replicates drew alike: {dict(draws)}")
 
 
+def judge_script(case, script, done, hand, run):
+    """Yield how the script of a run, which has ended as `done`, differs from the run by hand."""
+    if re.search(r"import quorumlab|from quorumlab\S* import", script):
+        yield Difference("script needs quorumlab", "it imports it")
+    if done.returncode:
+        yield Difference("script fails", " | ".join(done.stderr.splitlines()[-3:]))
+        return
+    numbers, seen = json.loads(done.stdout.splitlines()[-1]), set(done.stderr.splitlines())
+    expected = hand.numbers | {name: run["metrics"].get(name) for name in case.undisclosed}
+    for name, number in expected.items():
+        if numbers.get(name) != number:
+            detail = f"{name} is {numbers.get(name)}, by hand {number}"
+            yield Difference("script gives other numbers", detail + _hint(name, hand.seen, seen))
+
+
 def _rule_of(case, metric):
     if metric == "twin_draws":
         return "twin streams"
+    if metric in ("capacity", "annex"):
+        return "other parameters"
+    if metric == "arrivals":
+        return "read after a reset"
     return "other random numbers" if metric in case.generators else "run saw other files"
 
 

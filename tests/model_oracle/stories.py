@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from tests.inline import own_environment
 from tests.model_oracle import judging, trees
-from tests.model_oracle.by_hand import run_by_hand
+from tests.model_oracle.by_hand import run_by_hand, run_script
 from tests.model_oracle.cases import compose
 from tests.model_oracle.judging import Difference, judge_end, judge_unchanged
 from tests.model_oracle.parts import EDITED
@@ -61,12 +61,16 @@ class Story:
         self.case, self.folder, self.tree = case, folder, folder / "tree"
         self.commands = Commands(case, folder)
         self.before, self.by_hand, self.reached = {}, [], None
+        self.holder_times = {}
 
     def tell(self):
         """Yield all differences."""
         case = self.case
         build(self.tree, case.contents, sources(case))
+        if case.holder and case.holder.is_read_only:
+            (self.commands.project / case.holder.path).chmod(0o444)
         self.before = trees.snapshot(self.tree)
+        self.holder_times = trees.times(self.tree, self._holder_in(self.before))
         self.by_hand = [
             run_by_hand(case, replicate, self.tree, self.folder / "by-hand" / str(replicate))
             for replicate in range(case.replicates)
@@ -76,6 +80,7 @@ class Story:
             "failure": self.run,
             "dry run": self.dry_run,
             "replay": self.replay,
+            "script": self.script,
             "again": self.again,
             "more replicates": self.more_replicates,
             "edit": self.edit,
@@ -130,6 +135,26 @@ class Story:
                 (self.tree / name).write_text("corrected by the user\n")
         yield from self._change_nothing("replay", self.commands.replay(run["run_id"]), lost)
 
+    def script(self):
+        """Someone who has only the user's original files runs the script of a run."""
+        copy = shutil.copytree(self.tree, self.folder / "by-script", symlinks=True)
+        yield from self.run()
+        replicate = self.case.seed % self.case.replicates
+        run = self.commands.runs().get(replicate)
+        if run is None or run["state"] != "finished":
+            return
+        before = trees.snapshot(self.tree)
+        printed = self.commands.call([*self.commands.replay(run["run_id"]), "--script"])
+        yield from judge_end("replay --script", printed)
+        yield from judge_unchanged("replay --script", before, trees.snapshot(self.tree))
+        if printed.code:
+            return
+        done = run_script(printed.out, copy)
+        yield from judging.judge_script(self.case, printed.out, done, self.by_hand[replicate], run)
+        after = trees.snapshot(copy)
+        yield from judge_unchanged("script", self._holder_in(self.before), self._holder_in(after))
+        yield from judge_unchanged("script", before, trees.snapshot(self.tree))
+
     def interrupted(self):
         commands, (point, _, then) = self.commands, self.case.interruption
         done, is_reached = commands.interrupt(commands.run())
@@ -171,6 +196,20 @@ class Story:
             for name, _ in sorted(trees.times(self.tree, kept).items() - times.items()):
                 yield Difference(f"{command} rewrote files", f"{name}, with the same content")
 
+    def _holder_in(self, entries):
+        name = self.case.holder and f"project/{self.case.holder.path}"
+        return {name: entries[name]} if name in entries else {}
+
+    def _judge_holder(self, now):
+        """Yield what shows that the file with the parameters was taken for an output."""
+        if self.case.holder is None:
+            return
+        if trees.times(self.tree, self._holder_in(now)) != self.holder_times:
+            yield Difference("parameters written to the user's file", self.case.holder.path)
+        for folder in ("run_files", "replaced"):
+            for path in (self.commands.workspace / folder).rglob(Path(self.case.holder.path).name):
+                yield Difference("edited copy is an output", str(path.relative_to(self.folder)))
+
     def _draws(self):
         return {
             (replicate, name): run["metrics"].get(name)
@@ -197,4 +236,5 @@ class Story:
             edits=trees.snapshot(edits) if edits.exists() else {},
             is_complete=is_complete,
         )
-        return judging.judge_files(files)
+        yield from judging.judge_files(files)
+        yield from self._judge_holder(files.now)

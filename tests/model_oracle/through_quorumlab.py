@@ -47,8 +47,10 @@ class Commands:
             "check_seed": str(case.checks_seed).lower(),
             "executor": case.executor,
             "executor.num_cpus": 2 if case.executor == "processes" else None,
-            "simulation.steps": case.steps if case.has_steps else None,
+            "simulation.steps": case.horizon if case.has_steps else None,
             "checkpoint.every": case.checkpoint_every,
+            "stop_when": "done" if case.ending == "done" else None,
+            **(case.holder.overrides if case.holder else {}),
         }
         overrides = [f"{key}={value}" for key, value in settings.items() if value is not None]
         return ["run", "--model", model_argument(case), *overrides]

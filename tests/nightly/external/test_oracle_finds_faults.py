@@ -1,4 +1,4 @@
-"""The oracle notices each of these faults of 0.2.0 when it is put back into a copy of the code."""
+"""The oracle notices each of these faults, most of which 0.2.0 had, when it is put into a copy of the code."""
 
 import os
 import shutil
@@ -42,6 +42,16 @@ FAULTS = {
         f"{WORKER}/server.py",
         "    end_program()\n",
         "    send(responses, last); os._exit(ANSWERED)\n",
+    ),
+    "other parameters": (
+        "models/external/editing.py",
+        "file.edited(own) if own else contents[name]",
+        "file.edited(own) if own and name != self.notebook else contents[name]",
+    ),
+    "script changed files": (
+        "models/external/script/writer.py",
+        "    if changed:\n",
+        "    if False:\n",
     ),
 }
 """By the rule of the oracle that each breaks: a file of `sim_core`, a text in it, and its substitute."""
