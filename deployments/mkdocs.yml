@@ -123,6 +123,7 @@ nav:
       - reference/commands.md
       - reference/configuration.md
       - reference/api.md
+      - reference/models.md
       - reference/metrics.md
       - reference/detectors.md
       - reference/ledger.md

@@ -18,7 +18,8 @@ from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.models.external.detection.detect import with_binding
 from quorumlab.sim_core.models.external.pool import Host, described, host_of
 from quorumlab.sim_core.models.external.request import binding_of, model_seed
-from quorumlab.sim_core.models.external.script.writer import Found, script_of
+from quorumlab.sim_core.models.external.script.main_function import Found
+from quorumlab.sim_core.models.external.script.writer import script_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.run_row import RunRow

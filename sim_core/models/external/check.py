@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import re
 import time
 from collections.abc import Callable, Generator, Iterable
@@ -16,7 +15,9 @@ from quorumlab.sim_core.models.external.detection.detect import own_way_advice
 from quorumlab.sim_core.models.external.detection.seeds import LIKE_A_SEED
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.request import binding_of, prepared_request, request_for
-from quorumlab.sim_core.models.external.script.writer import Found, script_of
+from quorumlab.sim_core.models.external.script.main_function import Found
+from quorumlab.sim_core.models.external.script.parts.reading import mean_of
+from quorumlab.sim_core.models.external.script.writer import script_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
 from quorumlab.sim_core.models.external.steps import one_by_one
 from quorumlab.sim_core.simulation import Replicate
@@ -96,9 +97,9 @@ class Check:
         if self._is_whole:
             found = _differing(done["metrics"], last["metrics"], done["metrics"])
             long = {name: values for name, values in done["series"].items() if len(values) > 1}
-            sums = {name: math.fsum(filter(math.isfinite, values)) for name, values in long.items()}
+            means = {name: mean_of(values) for name, values in long.items()}
             found = found or {
-                f"the sum of {k}": v for k, v in _differing(sums, last["sums"], sums).items()
+                f"the mean of {k}": v for k, v in _differing(means, last["means"], means).items()
             }
             if "length" in done and done["length"] != last["length"]:
                 found["the number of steps"] = done["length"], last["length"]

@@ -139,3 +139,11 @@ def test_seed_that_is_too_large_for_the_model_names_the_seed_type():
     assert "seed_type=int31" in done.out + done.err
     seeds = ran(*arguments, "seed_type=int31").values("got")
     assert (seeds[:2], len(set(seeds))) == (list(SEEDS), 5)
+
+
+def test_pattern_and_index_name_results_that_the_script_finds_too():
+    Path("odd.py").write_text("SEED = 1\nrows = [[0, 5], [SEED, 6]]\nprint(SEED % 7, 'are ill')")
+    keys = "collect.attributes=[rows.1.0]", "collect.patterns.ill='([0-9]+) are ill'"
+    found = ran("--model", "odd.py", *keys)
+    assert (found.values("rows.1.0"), found.values("ill")) == (list(SEEDS), [s % 7 for s in SEEDS])
+    assert found.warnings == []

@@ -10,7 +10,13 @@ from functools import cache
 from textwrap import indent
 from typing import NamedTuple
 
-from quorumlab.sim_core.models.external.script import reading, running
+from quorumlab.sim_core.models.external.script.parts import (
+    agents,
+    editing,
+    reading,
+    seeding,
+    starting,
+)
 from quorumlab.sim_core.models.external.worker import protocol, report, tables, text, units
 
 VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "pattern", "path", "name", "collector", "named", "earlier", "state")  # fmt: skip
@@ -29,7 +35,7 @@ class Definition(NamedTuple):
 def _definitions() -> dict[str, Definition]:
     """Return all definitions by name, each after the constants that it needs."""
     found: dict[str, Definition] = {}
-    for module in (running, reading, units, tables, text):
+    for module in (starting, seeding, editing, agents, reading, units, tables, text):
         for name, definition in _defined_in(inspect.getsource(module)):
             assert found.setdefault(name, definition) == definition, f"{name} is defined twice"
     others = dict(

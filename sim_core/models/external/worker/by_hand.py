@@ -13,7 +13,7 @@ from .libraries import COPY, copy
 from .protocol import WORKER, Unusable, Values
 from .startup._quorumlab_files import JOURNAL
 
-LINE = re.compile(rb"^(?:after step (\d+)|(sums of series|end)): (\{.*\})$")
+LINE = re.compile(rb"^(?:after step (\d+)|(means of series|end)): (\{.*\})$")
 
 
 def run_script(text: str, folder: Path) -> Iterator[Values]:
@@ -41,7 +41,7 @@ def run_script(text: str, folder: Path) -> Iterator[Values]:
                 last = {"metrics": json.loads(line)}
     if process.returncode != 0 or not last:
         raise Unusable(f"the script ended with exit code {process.returncode}")
-    yield {"done": True, **last, "sums": extras.get("sums of series", {}), **extras["end"]}
+    yield {"done": True, **last, "means": extras.get("means of series", {}), **extras["end"]}
 
 
 def _environment(top: str) -> dict[str, str]:

@@ -191,3 +191,39 @@ def test_objects_that_answer_oddly_do_not_break_reading(kind):
 
 def test_a_returned_text_does_not_hide_the_attributes_of_a_model():
     assert metrics_of("3", Gamma(), (), (), Report()) == {"shape": 2, "result": 3}
+
+
+def test_patterns_find_numbers_in_any_text():
+    text = '[1] "21 high SD populations have crashed"\r\ncost of 1,200.5 in A\r\ncost of 7 in B\r\n'
+    patterns = {"crashed": r"(\d+) high", "cost": r"of (\S+) in \w$", "absent": r"never (\d)"}
+    assert parse_printed(text, Report(), patterns) == {
+        "crashed": 21,
+        "cost": [1200.5, 7],
+        "absent": None,
+    }
+    assert parse_file(b"| wait | 2.5 |", ".md", Report(), (), {"wait": r"wait \| (\S+)"}) == {
+        "wait": 2.5
+    }
+    with pytest.raises(Unusable, match="nothing matches"):
+        parse_printed(text, Report(), {"absent": r"never (\d)"})
+
+
+def test_warnings_progress_bars_and_words_are_no_metrics():
+    report = Report()
+    text = (
+        "/a/sim.py:105: FutureWarning: append is deprecated\n  n = 3\n"
+        "Runs: 100%|##########| 300/300 [00:01<00:00, 250.00it/s]\n"
+        "gcc -std=c11 sim.c\nstatus: ok\nwait: 2.5\nended: 12:30\n"
+    )
+    assert parse_printed(text, report) == {"wait": 2.5}
+    assert report.dropped == {"ended"}
+
+
+def test_table_after_named_values_is_read_too():
+    text = "# size: 64\n# T\tM\n1.5\t0.9\n3.0\t0.1\n"
+    assert parse_printed(text, Report()) == {"# size": 64, "T": [1.5, 3], "M": [0.9, 0.1]}
+
+
+def test_json_list_of_lists_gives_a_series_for_each():
+    found = parse_file(b"[[1, 2], [3]]", ".json", Report())
+    assert found == {"result.0": [1, 2], "result.1": [3]}

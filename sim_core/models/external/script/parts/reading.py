@@ -1,7 +1,7 @@
-"""Functions that a script gets as text: they look a metric up by its name.
+"""Look a metric up by its name.
 
 The worker finds names by listing all values, so each checks the other. Only the readers of text are
-the worker's own. Python 3.9 runs all of this.
+the worker's own.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ from quorumlab.sim_core.models.external.worker.text import parse_file, parse_pri
 def report(names: list[str], *places: Any, length: int | None = None) -> None:
     """Print the last value of each metric, as one JSON object on the last line."""
     series = find(names, places)
-    sums = {name: math.fsum(filter(math.isfinite, v)) for name, v in series.items() if len(v) > 1}
-    print("\nsums of series:", json.dumps(sums))
+    means = {name: mean_of(values) for name, values in series.items() if len(values) > 1}
+    print("\nmeans of series:", json.dumps(means))
     print(
         "end:", json.dumps({"length": length, "not found": [n for n in names if n not in series]})
     )
@@ -35,6 +35,12 @@ def report(names: list[str], *places: Any, length: int | None = None) -> None:
 def report_step(step: int, names: list[str], *places: Any) -> None:
     """Print the metrics of a step."""
     print(f"\nafter step {step}:", last_values(find(names, places)))
+
+
+def mean_of(values: list[float]) -> float:
+    """Return the mean of the finite values, the same in every version of Python."""
+    finite = list(filter(math.isfinite, values))
+    return math.fsum(value / len(finite) for value in finite)
 
 
 def last_values(series: dict[str, list[float]]) -> str:

@@ -1,0 +1,1 @@
+"""Functions that a script gets as text. They need only the standard library of Python 3.9."""

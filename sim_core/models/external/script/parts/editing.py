@@ -1,0 +1,65 @@
+"""Edit a model's files, in a copy of its project."""
+
+from __future__ import annotations
+
+import atexit
+import os
+import shutil
+import sys
+import tempfile
+
+
+def work_in_a_copy(project: str) -> str:
+    """Go on in a temporary copy of the project, so that editing its files changes none of yours."""
+    top, project, start = (
+        os.path.realpath(tempfile.mkdtemp()),
+        os.path.abspath(project),
+        os.getcwd(),
+    )
+    atexit.register(shutil.rmtree, top, ignore_errors=True)
+    print("working in a temporary copy, which is removed at the end", file=sys.stderr)
+
+    def mirror(folder: str) -> None:
+        os.makedirs(top + folder, exist_ok=True)
+        for entry in os.scandir(folder) if os.access(folder, os.R_OK) else ():
+            is_inside = (entry.path + "/").startswith(project + "/")
+            is_above = any((each + "/").startswith(entry.path + "/") for each in (project, start))
+            marks = (
+                os.path.join(entry.path, name)
+                for name in ("pyvenv.cfg", "conda-meta", "ledger.db", "HEAD")
+            )
+            if entry.name == "__pycache__":
+                continue
+            if entry.is_symlink() and is_inside:
+                target = os.readlink(entry.path)
+                os.symlink(top * target.startswith(project + "/") + target, top + entry.path)
+            elif is_above or (is_inside and entry.is_dir() and not any(map(os.path.exists, marks))):
+                mirror(entry.path)
+                os.chmod(top + entry.path, entry.stat().st_mode if is_inside else 0o700)
+            elif is_inside and entry.is_file() and entry.stat().st_size < 2**29:
+                shutil.copy2(entry.path, top + entry.path)
+            else:
+                os.symlink(entry.path, top + entry.path)
+
+    mirror("/")
+    os.chdir(top + start)
+    sys.path[:] = [
+        top + each if each == project or os.path.dirname(each) == project else each
+        for each in sys.path
+    ]
+    return top
+
+
+def edit(top: str, path: str, line: int, old: str, new: str) -> None:
+    """Replace some lines of a file in the copy."""
+    if not os.path.realpath(path).startswith(top + "/"):
+        sys.exit(f"{path} leads out of the copy, so it is not edited")
+    with open(path, "rb") as file:
+        lines = file.read().splitlines(keepends=True)
+    before, rest = b"".join(lines[: line - 1]), b"".join(lines[line - 1 :])
+    was, now = (text.encode(errors="surrogateescape") for text in (old, new))
+    if not rest.startswith(was):
+        sys.exit(f"{path} has changed since the run: line {line} was {old!r}")
+    os.chmod(path, os.stat(path).st_mode | 0o200)
+    with open(path, "wb") as file:
+        file.write(before + now + rest[len(was) :])
