@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import os
 import tokenize
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
@@ -15,6 +15,7 @@ from quorumlab.sim_core.models.external.edits.python_source import PythonSource
 from quorumlab.sim_core.models.external.edits.templates import Template
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.arguments import with_values
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.versions.fingerprints import MAX_COPIED_BYTES
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore
@@ -50,6 +51,12 @@ class EditedFiles:
             self.editables.setdefault(name, parameter_file(name, self.originals[name]))
         names = [self._read(path, "templates") for path in settings.templates]
         self.templates = {name: Template(name, self.originals[name]) for name in names}
+        self.takes: dict[str, set[str]] = {}
+        """The top-level parameters of each editable file."""
+        for name, file in reversed(self.editables.items()):
+            # In a script, `rate = config["rate"] / 60` is no place for the file's `rate`.
+            computed = file.others.keys() - set().union(*self.takes.values())
+            self.takes[name] = file.defaults.keys() | computed
 
     @property
     def fields(self) -> list[str]:
@@ -59,22 +66,34 @@ class EditedFiles:
     @property
     def names(self) -> set[str]:
         """The top-level parameters that go into a file."""
-        found = {
-            name for each in self.editables.values() for name in (*each.defaults, *each.others)
-        }
+        found = set[str]().union(*self.takes.values())
         return found | {field.partition(".")[0] for field in self.fields}
 
     def contents(
-        self, changed: Values, parameters: Values, seeds: Mapping[str, int]
+        self,
+        changed: Values,
+        parameters: Values,
+        seeds: Mapping[str, int],
+        taken: Collection[str] = (),
     ) -> dict[str, bytes]:
         """Return the files of a run: with its `changed` values, and templates with all `parameters`.
+
+        A seed that is `taken` by an argument, or by an earlier file, gets a value of its own.
 
         Raises:
             ConfigurationError: a key is unknown, or a value cannot be written there.
         """
-        contents, changed = dict(self.originals), with_values(changed, {**seeds})
+        contents, taken = dict(self.originals), set(taken)
         for name, file in self.editables.items():
-            own = {k: v for k, v in changed.items() if k in file.defaults or k in file.others}
+            own_seeds = {
+                path: derived_seed(seed, name) if path in taken else seed
+                for path, seed in seeds.items()
+                if path.partition(".")[0] in self.takes[name]
+            }
+            taken |= own_seeds.keys()
+            own = with_values(
+                {k: v for k, v in changed.items() if k in self.takes[name]}, own_seeds
+            )
             contents[name] = file.edited(own) if own else contents[name]
         for name, template in self.templates.items():
             filling = Template(name, contents[name]) if name in self.editables else template

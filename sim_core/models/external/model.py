@@ -167,7 +167,7 @@ class External(Model):
         """Return the settings without file paths. Include the horizon if runs cannot be extended."""
         identity = dump_for_key(settings, include=IN_KEYS)
         del identity["simulation"]["steps"]
-        if settings.stop_when in ("not running", "never"):  # as ever, or among the corrections
+        if settings.stop_when == "not running":  # as in all releases
             del identity["stop_when"]
         if settings.binding is not None and settings.binding.confirmed:
             identity["seed_parameter"] = None

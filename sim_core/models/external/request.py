@@ -57,7 +57,10 @@ def edited_files(settings: ExternalSettings, replicate: Replicate, host: Host) -
     if not files.originals:
         return {}
     seeds = {path: seed for path, (_, seed) in seeds_of(settings, replicate).items()}
-    return files.contents(host.call(settings).parameters, settings.parameters, seeds)
+    binding = binding_of(settings)
+    of_files = host.signature(settings, binding.kind, binding.method).get("of_files", ())
+    arguments = [path for path in seeds if path.partition(".")[0] not in of_files]
+    return files.contents(host.call(settings).parameters, settings.parameters, seeds, arguments)
 
 
 def prepared_request(

@@ -33,14 +33,24 @@ def signature_of(description: Values, kind: str, method: str, files: EditedFiles
     )
     for key in ("needed", "others", "unlike_seeds"):
         found[key] = list(own.get(key, ()))
-    for file in files.editables.values():
+    if _is_read_at_import(description, files):  # so the defaults in the code may follow from them
+        found["others"] += found["parameters"]
+        found["parameters"] = {}
+    for key, file in files.editables.items():
         _add_defaults(found, file.defaults)
-        computed = [name for name in file.others if name not in names_of(found)]
+        computed = [
+            name for name in file.others if name in files.takes[key] and name not in names_of(found)
+        ]
         found["others"] += computed
         found["unlike_seeds"] += [name for name in computed if name not in found["in_templates"]]
     for field in files.fields:
         _add_field(found, field.split("."), is_top=True)
     return found
+
+
+def _is_read_at_import(description: Values, files: EditedFiles) -> bool:
+    read = description["opened"]["read"] if "signatures" in description else ()
+    return any(path.endswith(f"/{name}") for path in read for name in files.originals)
 
 
 def _add_defaults(signature: Values, defaults: Values) -> None:

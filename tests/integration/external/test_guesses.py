@@ -147,3 +147,23 @@ def test_pattern_and_index_name_results_that_the_script_finds_too():
     found = ran("--model", "odd.py", *keys)
     assert (found.values("rows.1.0"), found.values("ill")) == (list(SEEDS), [s % 7 for s in SEEDS])
     assert found.warnings == []
+
+
+@pytest.mark.parametrize(
+    ("code", "arguments", "expected"),
+    [
+        ("rate = c['rate'] / 60\nprint('y:', rate)", "s.py parameters.rate=90", 1.5),
+        ("ward = c['ward']\nprint('y:', ward['beds'])", "s.py parameters.ward.beds=5", 5),
+        ("seed = 7\nprint('y:', int(seed == c['seed']))", "s.py", 0),
+        ("def f(seed=0): return {'y': seed == c['seed']}", "s.py:f", 0),
+        ("def f(y=c['rate']): return {'y': y}", "s.py:f parameters.rate=9", 9),
+        ("def f(y=c['rate']): return {'y': y}", "s.py:f parameters.rate=9 parameters.y=30", 30),
+        ("import atexit\natexit.register(print, 'y:', c['rate'])", "s.py", 30),
+        ("import threading\nthreading.Timer(0.1, print, ['y: 4']).start()", "s.py", 4),
+    ],
+)
+def test_script_and_its_parameter_file_give_what_they_give_by_hand(code, arguments, expected):
+    Path("c.json").write_text('{"rate": 30, "ward": {"beds": 2}, "seed": 1}')
+    Path("s.py").write_text(f"import json\nc = json.load(open('c.json'))\n{code}")
+    found = ran("--model", *arguments.split(), "parameter_file=c.json", "experiment.replicates=1")
+    assert (found.values("y"), found.warnings) == ([expected], [])

@@ -108,6 +108,22 @@ class SeedGuess:
 
     def _unseeded(self, further: Values) -> Iterator[str]:
         """Yield a warning about parameters that look like seeds, and get none."""
+        for path, owner in self._owners.items():
+            items = owner.get("parameters", {}).get(path.rpartition(".")[2])
+            records = (
+                [each for each in items if isinstance(each, dict)]
+                if isinstance(items, list)
+                else []
+            )
+            if any(
+                LIKE_A_SEED.fullmatch(key) and type(v) is int
+                for each in records
+                for key, v in each.items()
+            ):
+                yield (
+                    f"The seeds in the list {path} are the same in all replicates. In a file, write {{{{seed}}}} and "
+                    "{{seed_2}} there, and set templates=[FILE] 'further_seeds=[seed_2]'."
+                )
         if self._settings.seed_parameter:
             return
         names = {

@@ -79,6 +79,8 @@ class Document(ABC):
             is_merged = isinstance(value, dict) and not value.get(REPLACE)
             if inner in self._conflicts:
                 raise ConfigurationError(f"{self.name}: {self._conflicts[inner]}")
+            if is_merged and isinstance(known[name], list | tuple):
+                raise self._refusal(inner, f"it is a list. Give it whole, or {USE_TEMPLATE}")
             if is_merged and isinstance(known[name], dict):
                 yield from self._edits(value, known[name], inner)
                 continue

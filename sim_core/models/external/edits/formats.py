@@ -58,4 +58,4 @@ def parameter_file(name: str, content: bytes) -> Editable:
     try:
         return read(name, content)
     except RecursionError:
-        raise unreadable(name, "its values contain themselves, or are nested too deeply") from None
+        raise unreadable(name, "its values are nested too deeply") from None

@@ -89,6 +89,8 @@ class YamlFile(Document):
         text = decoded(content)
         self._places: dict[Path, Place] = {}
         self._tags: dict[Path, str] = {}
+        self._following: set[Path] = set()
+        """Values that change with an anchor, and so have no default of their own."""
         conflicts: dict[Path, str] = {}
         try:
             loader = Loader(text.body)
@@ -100,7 +102,7 @@ class YamlFile(Document):
             raise unreadable(f"{name}, line {error.problem_mark.line + 1}", reason) from None
         except (yaml.YAMLError, ValueError) as error:
             raise unreadable(name, "no YAML: " + str(error).partition("\n")[0]) from None
-        super().__init__(name, text, values, conflicts)
+        super().__init__(name, text, values, conflicts, self._following)
 
     def _scan(self, loader: Loader, node: Any, path: Path, conflicts: dict[Path, str]) -> None:
         """Note the places of a mapping's values, and of those in them."""
@@ -114,7 +116,8 @@ class YamlFile(Document):
                 for merged in _merged_keys(value):
                     own = loader.construct_object(merged)
                     place = Place(at, at, f"{_yaml(own)}: ", after)
-                    self._places.setdefault((*path, key_text(own)), place)
+                    if self._places.setdefault((*path, key_text(own)), place) is place:
+                        self._following.add((*path, key_text(own)))
             elif key in loader.places:
                 inner = (*path, key_text(loader.construct_object(key)))
                 self._places[inner] = loader.places[key]
@@ -122,7 +125,10 @@ class YamlFile(Document):
                     self._tags[inner] = value.tag
                     if not isinstance(value, yaml.MappingNode):
                         conflicts[inner] = f"{'.'.join(inner)} {_tagged(value.tag)}"
-                if key not in loader.keys_of_aliases:
+                self._following.discard(inner)
+                if key in loader.keys_of_aliases:
+                    self._following.add(inner)
+                else:
                     self._scan(loader, value, inner, conflicts)
 
     def _written(self, edits: Edits) -> str:

@@ -126,13 +126,23 @@ def _assignments(nodes: list[Any]) -> Iterator[tuple[Path, Assignment]]:
 
 def _assignments_of_call(node: ast.Call) -> Iterator[tuple[Path, Assignment]]:
     path = _path(node.func)
-    if len(path) > 1 and path[-1] in MUTATORS:
+    if len(path) > 1 and path[-1] == "update" and (keys := _updated_keys(node)):
+        yield from ((path[:-1], Assignment(node, keys=(key,))) for key in keys)
+    elif len(path) > 1 and path[-1] in MUTATORS:
         yield path[:-1], Assignment(node, is_update=True)
     elif path == ("setattr",) and len(node.args) > 1 and isinstance(node.args[1], ast.Constant):
         if owner := _path(node.args[0]):
             yield (*owner, str(node.args[1].value)), Assignment(node)
     elif len(path) == 1:  # `Settings(beds=3)` overrides the default of a data class
         yield from (((*path, each.arg), Assignment(node)) for each in node.keywords if each.arg)
+
+
+def _updated_keys(node: ast.Call) -> list[Any]:
+    """Return the keys in `update(a=1)` or `update({"a": 1})`, or none if any is computed."""
+    keys: list[Any] = [each.arg for each in node.keywords]
+    for argument in node.args:
+        keys += [getattr(key, "value", None) for key in getattr(argument, "keys", [None])]
+    return keys if all(isinstance(key, (str, int, float)) for key in keys) else []
 
 
 def _path(node: ast.AST) -> Path:

@@ -68,9 +68,28 @@ def find_constants(source: str, name: str) -> list[Values]:
             owners = [site.owner for site in found]
             others = [each for each in assignments[path[:1]] if not each.is_update]
             rivals = rivals + [each for each in others if each.node not in owners]
+        rivals = rivals + list(map(Assignment, _overriding(path, found[0], parsed.tree)))
         if path not in classes:
             entries.append(_entry(path, found, rivals, parsed))
     return sorted(entries, key=lambda entry: entry["spans"])
+
+
+def _overriding(path: Path, site: Site, tree: ast.Module) -> Iterator[ast.AST]:
+    """Yield what may replace a constant without naming it: a later `import *`, or `Settings(4)`."""
+    if site.owner is None:
+        for node in tree.body:
+            is_star = isinstance(node, ast.ImportFrom) and node.names[0].name == "*"
+            if is_star and node.lineno > site.target.lineno:
+                yield node
+        return
+    fields = [
+        ast.unparse(each.target) for each in site.owner.body if isinstance(each, ast.AnnAssign)
+    ]
+    has_constructor = any(getattr(each, "name", "") == "__init__" for each in site.owner.body)
+    for call in ast.walk(tree) if path[1] in fields and not has_constructor else ():
+        is_of_owner = isinstance(call, ast.Call) and getattr(call.func, "id", "") == path[0]
+        if is_of_owner and len(getattr(call, "args", ())) > fields.index(path[1]):
+            yield call
 
 
 def _top_level(body: list[ast.stmt]) -> Iterator[ast.stmt]:

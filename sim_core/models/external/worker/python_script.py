@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import atexit
 import importlib
 import importlib.util
 import linecache
@@ -79,6 +80,9 @@ class PythonScript:
         printed_from = os.fstat(PRINTED).st_size
         self.seeds.start(request["seed"], is_passed=request["is_seed_passed"], is_shared=False)
         module = self._run(request["notebook"])
+        _wait_for_threads()
+        if request["isolation"] != "none":  # or the handlers of libraries would end later runs too
+            atexit._run_exitfuncs()  # noqa: SLF001
         flush_files()
         metrics = report.flatten(named_attributes(module, collect["attributes"]), has_series=True)
         if file is not None:
@@ -128,6 +132,15 @@ class PythonScript:
             if ending.code not in (None, 0):
                 raise
         return module
+
+
+def _wait_for_threads() -> None:
+    """Wait as Python does at the end of a script, since these threads may still print."""
+    if threading := sys.modules.get("threading"):
+        for thread in threading.enumerate():
+            is_of_a_pool = thread.name.startswith("ThreadPoolExecutor")  # which waits for more work
+            if not (thread.daemon or is_of_a_pool or thread is threading.current_thread()):
+                thread.join()
 
 
 def _decoded(content: bytes) -> str:

@@ -18,6 +18,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import types
 from collections.abc import Iterator
 from typing import Any
@@ -60,12 +61,24 @@ def run_as_main(path: str, notebook: str | None = None) -> Any:
         os.chdir(os.path.dirname(path))
         module.__dict__["display"] = print
         linecache.cache[path] = (0, None, notebook.splitlines(keepends=True), "")
+    at_exit: list[Any] = []
+
+    def register(function: Any, *arguments: Any, **keywords: Any) -> Any:
+        at_exit.append(functools.partial(function, *arguments, **keywords))
+        return function
+
+    vars(atexit)["register"] = register  # its handlers may print results
     try:
         with open(path, "rb") as file:
             exec(compile(notebook or file.read(), path, "exec", dont_inherit=True), vars(module))
     except SystemExit as ending:
         if ending.code not in (None, 0):
             raise
+    for thread in threading.enumerate()[1:]:
+        if not thread.daemon and not thread.name.startswith("ThreadPoolExecutor"):
+            thread.join()
+    for handler in reversed(at_exit):
+        handler()
     return module
 
 

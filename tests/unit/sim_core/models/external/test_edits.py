@@ -144,7 +144,6 @@ def test_what_is_recorded(name, text, defaults, others):
         ("json", '{"w": {"beds": 1}}', {"w": {"bed": 1}}, "a.json, w: .*did you mean beds"),
         ("json", '{"a": 1}', {"a": float("nan")}, "a.json, a: "),
         ("yaml", "a: 1\n---\na: 2", {}, "line 2: expected a single document"),
-        ("yaml", "a: &x {b: *x}", {}, "contain themselves"),
         ("yaml", "a: !env X", {"a": 1}, "the tag !env"),
         ("yaml", "a: &x {k: 1}\nb: *x", {"b": {"k": 2}}, "at the anchor"),
         ("yaml", "a: [&x 1]\nb: *x", {"a": [2]}, "would not hold"),
