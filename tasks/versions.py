@@ -27,7 +27,7 @@ MAX_SENTENCES = 12
 
 def unused_changes(ledger: Ledger, name: str, config: Mapping[str, Any]) -> list[str]:
     """Return a note if an experiment keeps the runs of other files. Ask before it is registered."""
-    if (version := version_of(ledger.workspace, config)) is None:
+    if not config.get("frozen") or (version := version_of(ledger.workspace, config)) is None:
         return []
     alike = [each for each in ledger.experiments() if each.config.get("code") == version.code]
     last = next((each for each in alike if each.name == name), alike[0] if alike else None)

@@ -81,7 +81,7 @@ def test_long_run_is_judged_by_its_first_steps(monkeypatch: pytest.MonkeyPatch) 
 def test_run_that_does_not_end_gives_lower_bounds(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(sampling, "MAX_SECONDS", 0.2)
     printed = dry_run("endless")
-    assert printed["model"] == "models.py:endless"
+    assert printed["model"] == "models.py:endless, one call"
     assert printed["time"].startswith("at least")
 
 

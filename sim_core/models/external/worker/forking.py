@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import stat
-import sys
 import warnings
 from contextlib import suppress
 from pathlib import Path
@@ -28,10 +27,11 @@ def sockets() -> set[str]:
 @unnoticed()
 def obstacle_to_fork(sockets_before: set[str]) -> str | None:
     """Return why runs cannot start in a fork of this process, or None if they can."""
-    if sys.platform == "darwin" or not Path("/proc/self/task").is_dir():
-        return "this system cannot fork safely"
-    if _holds_lock():
-        return "its import locks a file"
+    try:
+        if _holds_lock():
+            return "its import locks a file"
+    except FileNotFoundError:  # macOS, whose own libraries do not survive a fork either
+        return "this system cannot tell whether a fork is safe"
     if sockets() - sockets_before:
         return "its import opens a socket"
     if _n_threads() > 1:
