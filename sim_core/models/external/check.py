@@ -68,14 +68,8 @@ class Check:
         return details
 
     def _by_script(self, done: Values, ask: Ask) -> Values:
-        settings, host = self._settings, self._host
-        steps = settings.simulation.steps if self._is_whole else self.steps[-1][STEP]
-        found = Found(list(done["metrics"]), done.get("source"), done.get("mesa_seed"))
         try:
-            script = script_of(settings, self._replicate, host, found, ask, steps=steps)
-            request = request_for(settings, self._replicate, host, "fork")
-            with closing(ask(request | {"task": "script", "script": script})) as responses:
-                differences = self._differences(done, list(responses))
+            differences = self._differences(done, self._repeat(done, ask))
         except (ModelFailed, RunTimeout) as error:
             first, _, rest = str(error).partition("\n  with ")[0].partition("\n")
             reason = "".join(LAST_ERROR.findall(rest)[-1:]) or first
@@ -86,9 +80,22 @@ class Check:
             return {"reproducible": True}
         text = (
             f"Two runs with the same seed differ in {_in_words(differences, 'and')}. {seed_advice(self._binding)} "
-            "The second was the script that quorumlab replay RUN --script prints."
+            "To repeat one by hand: quorumlab replay RUN --script"
         )
         return {"reproducible": False, "warnings": [text]}
+
+    def _repeat(self, done: Values, ask: Ask) -> list[Values]:
+        """Return the steps and the results of the script."""
+        settings, host = self._settings, self._host
+        request = request_for(settings, self._replicate, host, "fork")
+        if self._binding.kind == "command" and not (settings.parameter_file or settings.templates):
+            (last,) = ask(request)  # its script would only start the same line, at twice the cost
+            return [last | {"means": _means(last)}]
+        steps = settings.simulation.steps if self._is_whole else self.steps[-1][STEP]
+        found = Found(list(done["metrics"]), done.get("source"), done.get("mesa_seed"))
+        script = script_of(settings, self._replicate, host, found, ask, steps=steps)
+        with closing(ask(request | {"task": "script", "script": script})) as responses:
+            return list(responses)
 
     def _differences(self, done: Values, responses: list[Values]) -> dict[str, tuple[Any, Any]]:
         """Return the values that differ at the end, or else in the first step that has any."""
@@ -96,8 +103,7 @@ class Check:
         found: dict[str, tuple[Any, Any]] = {}
         if self._is_whole:
             found = _differing(done["metrics"], last["metrics"], done["metrics"])
-            long = {name: values for name, values in done["series"].items() if len(values) > 1}
-            means = {name: mean_of(values) for name, values in long.items()}
+            means = _means(done)
             found = found or {
                 f"the mean of {k}": v for k, v in _differing(means, last["means"], means).items()
             }
@@ -148,6 +154,10 @@ class Check:
             f"The model's own {call} gives {_in_words(differences, 'where the run has')}. The results "
             f"are those of {done['length']:,} x step(). {choice}"
         )
+
+
+def _means(done: Values) -> Values:
+    return {name: mean_of(values) for name, values in done["series"].items() if len(values) > 1}
 
 
 def seed_advice(binding: Binding) -> str:

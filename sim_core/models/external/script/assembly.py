@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import ast
+import builtins
 import inspect
 import sys
 from collections.abc import Iterator, Sequence
 from functools import cache
 from textwrap import indent
+from types import ModuleType
 from typing import NamedTuple
 
 from quorumlab.sim_core.models.external.script.parts import (
@@ -23,39 +25,52 @@ VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "
 """Names that main functions use."""
 
 
+MODULES = (starting, seeding, editing, agents, reading, units, tables, text, report, protocol)
+"""The last two lend only a few names. No name is defined in two of the others."""
+
+
 class Definition(NamedTuple):
     """A function, class, constant or import that a script can get."""
 
     source: str
     needs: set[str]
-    is_import: bool = False
+    place: tuple[int, int] | None
+    """Its module and line, which put it after the constants that it needs. None for an import."""
 
 
 @cache
-def _definitions() -> dict[str, Definition]:
-    """Return all definitions by name, each after the constants that it needs."""
-    found: dict[str, Definition] = {}
-    for module in (starting, seeding, editing, agents, reading, units, tables, text):
-        for name, definition in _defined_in(inspect.getsource(module)):
-            assert found.setdefault(name, definition) == definition, f"{name} is defined twice"
-    others = dict(
-        [*_defined_in(inspect.getsource(report)), *_defined_in(inspect.getsource(protocol))]
-    )
-    return found | {name: others[name] for name in ("Values", "Unusable", "MAX_NESTED", "is_label")}
-
-
-def _defined_in(source: str) -> Iterator[tuple[str, Definition]]:
-    lines = source.splitlines()
-    for node in ast.parse(source).body:
+def _definition(name: str) -> Definition | None:
+    """Return what a name stands for. Only the modules that a script needs are parsed."""
+    for module in (each for each in MODULES if name in vars(each)):
+        if (node := _nodes_of(module).get(name)) is None:
+            continue
+        if isinstance(node, ast.ImportFrom):
+            return Definition(f"from {node.module} import {name}", set(), None)
         first = min(each.lineno for each in (node, *getattr(node, "decorator_list", ())))
-        code = "\n".join(lines[first - 1 : node.end_lineno])
+        code = "\n".join(_lines_of(module)[first - 1 : node.end_lineno])
+        needs = _globals_in(node.value if isinstance(node, ast.Assign) else node)
+        return Definition(code, needs, (MODULES.index(module), first))
+    return None
+
+
+@cache
+def _lines_of(module: ModuleType) -> list[str]:
+    return inspect.getsource(module).splitlines()
+
+
+@cache
+def _nodes_of(module: ModuleType) -> dict[str, ast.stmt]:
+    return dict(_defined_in(ast.parse("\n".join(_lines_of(module)))))
+
+
+def _defined_in(tree: ast.Module) -> Iterator[tuple[str, ast.stmt]]:
+    for node in tree.body:
         if isinstance(node, ast.FunctionDef | ast.ClassDef):
-            yield node.name, Definition(code, _globals_in(node))
+            yield node.name, node
         elif isinstance(node, ast.Assign):
-            yield ast.unparse(node.targets[0]), Definition(code, _globals_in(node.value))
+            yield ast.unparse(node.targets[0]), node
         elif isinstance(node, ast.ImportFrom) and _is_standard(node):
-            for name in (each.name for each in node.names):
-                yield name, Definition(f"from {node.module} import {name}", set(), is_import=True)
+            yield from ((each.name, node) for each in node.names)
 
 
 def _is_standard(node: ast.ImportFrom) -> bool:
@@ -81,22 +96,25 @@ def _globals_in(tree: ast.AST) -> set[str]:
 @cache
 def taken_names() -> list[str]:
     """Return the names under which a script cannot import the user's functions and classes."""
-    used = {name for each in _definitions().values() for name in each.needs}
-    return sorted({*VARIABLES, *_definitions(), *used, "importlib", "inspect"})
+    used = {name for module in MODULES for name in vars(module)}
+    return sorted({*VARIABLES, *used, *vars(builtins)})
 
 
 def assembled(heading: str, constants: Sequence[str], body: Sequence[str]) -> str:
     """Return a script whose main function has these lines."""
-    main, known = "def main():\n" + indent("\n".join(body), "    "), _definitions()
+    main = "def main():\n" + indent("\n".join(body), "    ")
+    known: dict[str, Definition] = {}
     used, pending = set[str](), _globals_in(ast.parse(main))
     while pending:
         used |= pending
-        pending = {name for each in pending & known.keys() for name in known[each].needs} - used
-    needed = [definition for name, definition in known.items() if name in used]
+        known |= {name: found for name in pending if (found := _definition(name))}
+        pending = {name for each in known.values() for name in each.needs} - used
     imports = [f"import {name}" for name in sorted(used & sys.stdlib_module_names - known.keys())]
-    imports += sorted(each.source for each in needed if each.is_import)
+    imports += sorted(each.source for each in known.values() if each.place is None)
     top = [heading, "from __future__ import annotations", "\n".join(imports), *constants]
-    others = [each.source for each in needed if not each.is_import]
+    others = [
+        source for _, source in sorted((d.place, d.source) for d in known.values() if d.place)
+    ]
     return "\n\n\n".join(
         ["\n\n".join(top), main, *others, 'if __name__ == "__main__":\n    main()\n']
     )

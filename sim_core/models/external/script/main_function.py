@@ -95,6 +95,7 @@ class MainFunction:
                 yield from (*imports, *_seeding(seeds))
                 imports = []
             yield from spelled["imports"]
+            yield "gc.freeze()  # only for speed: the collector skips what the imports have made"
         yield from imports
         yield from _seeding(
             {k: v for k, v in seeds.items() if k not in spelled.get("drawn_at_import", ())}
