@@ -82,7 +82,7 @@ def _choices(base: type[Frozen]) -> frozenset[str]:
     """Return all `kind` values. Pydantic adds them to error locations, but users never type them."""
     kinds: frozenset[str] = frozenset()
     for member in base.__subclasses__():
-        if "kind" in member.model_fields:
+        if "kind" in member.model_fields and member.kind_is_choice:
             kinds |= frozenset(get_args(member.model_fields["kind"].annotation))
         kinds |= _choices(member)
     return kinds

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, TypeVar
+from typing import Annotated, Any, ClassVar, TypeVar
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
@@ -28,6 +28,9 @@ Texts = Annotated[tuple[str, ...], BeforeValidator(_as_texts)]
 
 class Frozen(BaseModel):
     """Base of all configuration: immutable, no unknown keys, no infinities."""
+
+    kind_is_choice: ClassVar[bool] = True
+    """Whether a field `kind` tells the classes of one configuration group apart."""
 
     model_config = ConfigDict(
         frozen=True, extra="forbid", allow_inf_nan=False, use_attribute_docstrings=True
