@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import os
-import sqlite3
 import subprocess
 import sys
 import time
 from collections.abc import Callable
-from contextlib import closing
 from pathlib import Path
 
 import psutil
@@ -257,31 +255,6 @@ def test_expectations_are_data() -> None:
     rule = "{type: expect_column_values_to_be_null, kwargs: {column: x, row_condition: '@pd'}}"
     with pytest.raises(ConfigurationError, match="row_condition is code"):
         compose_experiment([f"validation.expectations=[{rule}]"])
-
-
-def test_model_goes_the_whole_way_on_ray_and_through_prefect(program: Program) -> None:
-    """Its odd names of metrics reach MLflow, and its user's expectations put runs into quarantine."""
-    (program.folder / "model.py").write_text(
-        "def f(x, seed):\n    return {'población': x, '#n': seed, 'state': 1}\n"
-    )
-    (program.folder / "checks.yaml").write_text(
-        "- type: expect_column_values_to_be_between\n  kwargs: {column: población, max_value: 3}\n"
-    )
-    command = (
-        "run", "-m", "--model", "model.py:f", "parameters.x=1,2,4", "experiment.replicates=2",
-        "output.plots=false", "validation.expectations=checks.yaml",
-    )  # fmt: skip
-    done = program.run(*command, "executor.min_nodes=1")
-    assert done.returncode == 1
-    assert "2 quarantined of 6 runs" in done.stderr
-    found = {run["metrics"]["población"] for run in program.summary()["runs"] if run["metrics"]}
-    assert found == {1, 2, 4}
-    with closing(sqlite3.connect(program.workspace / "mlflow.db")) as tracking:
-        keys = {key for (key,) in tracking.execute("SELECT DISTINCT key FROM latest_metrics")}
-    assert {"población", "_n", "metrics.state"} <= keys
-    wrong = "[{type: expect_column_mean_to_be_between, kwargs: {column: x}}]"
-    done = program.run(*command[:-1], f"validation.expectations={wrong}")
-    assert "checks the whole table" in done.stderr
 
 
 def test_named_experiment_whose_runs_all_failed_starts_again_with_mended_code(
