@@ -5,8 +5,8 @@ import pytest
 from tests.model_oracle import cases, holders
 from tests.model_oracle.stories import try_model
 
-SEEDS = (*range(1, 27), 47, 49, 76, 129, 784, 1075)
-"""The later ones have the kinds of models that the first ones lack."""
+SEEDS = (*range(1, 27), 47, 49, 76, 129, 784, 1075, 5200149)
+"""The later ones have kinds of models that the first ones lack, or a start-up module with `running`."""
 
 
 @pytest.mark.parametrize("seed", SEEDS)

@@ -75,7 +75,7 @@ class PythonModel:
 
         What is under `known` comes back with each request, because a fresh interpreter needs it.
         """
-        sockets = forking.sockets()
+        sockets, earlier = forking.sockets(), dict(sys.modules)
         with ImportWatch() as watch:
             self.module = self._load()
         own, used = own_modules(self.module_name), self.seeds.used()
@@ -85,7 +85,9 @@ class PythonModel:
             facts = facts_of(factory, method, self.name)
         except (NeedsWrapper, TypeError) as error:
             self._show_wrapper(error)
-        obstacle, trees = forking.obstacle_to_fork(sockets), syntax_trees(own.values())
+        obstacle = forking.obstacle_to_fork(sockets)
+        # What a machine loads at every start, as `sitecustomize`, must not change a guess.
+        trees = syntax_trees(f for n, f in own.items() if earlier.get(n) is not sys.modules[n])
         app = facts["signatures"][""] if facts["form"] == "hydra" else None
         return {
             **facts,
