@@ -97,7 +97,7 @@ def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
     is_fixed = values.get("extendable") is False or (version and unrepeatable_horizons(version))
     if is_fixed and steps > had:
         raise ConfigurationError(
-            f"the runs of {name} cannot get more steps: its model has none, is told their number, "
+            f"the runs of {name} cannot get more steps: its model has none, takes their number, "
             f"or ignores its seed. {INSTEAD}"
         )
     if "simulation" not in point.settings:

@@ -233,7 +233,7 @@ def _is_extendable(version: Version, binding: Binding, steps: int, saves: Any) -
     """Return whether runs of different horizons can be one run in the ledger."""
     from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
 
-    if binding.kind != "steps":  # the others are told their number of steps
+    if binding.kind != "steps":  # the others get their number of steps
         return binding.kind == "program" and bool(saves)
     horizons = current_moment().once(
         f"horizons {version.code}", lambda: unrepeatable_horizons(version)

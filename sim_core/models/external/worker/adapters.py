@@ -182,7 +182,7 @@ class AgentPy(Function):
         return {"others": ["seed", "steps"], "takes_any": True}
 
     def make(self, given: Values, request: Values, make: Make = make_object) -> Any:
-        """Make the model. Unless it has a `run()` of its own, it is told the number of steps."""
+        """Make the model. Unless it has a `run()` of its own, it gets the number of steps."""
         steps = {} if request["binding"]["method"] else {"steps": request["steps"]}
         return make(self.factory, {**steps, **converted(given, EMPTY)})
 

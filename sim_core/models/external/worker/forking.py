@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import stat
 import warnings
+from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
@@ -14,14 +15,19 @@ HARMLESS_THREADS = ("jemalloc_bg_thd",)
 """PyArrow's allocator returns memory in the background, and works without that."""
 
 
-def sockets() -> set[str]:
-    """Return the descriptors of this process that are sockets."""
+def descriptors(is_of_kind: Callable[[int], bool]) -> set[str]:
+    """Return the open descriptors of this process whose mode is of a kind, such as `stat.S_ISREG`."""
     found = set()
     for path in list(Path("/dev/fd").iterdir()):
         with suppress(OSError):  # the listing's own descriptor
-            if stat.S_ISSOCK(os.fstat(int(path.name)).st_mode):
+            if is_of_kind(os.fstat(int(path.name)).st_mode):
                 found.add(path.name)
     return found
+
+
+def sockets() -> set[str]:
+    """Return the descriptors of this process that are sockets."""
+    return descriptors(stat.S_ISSOCK)
 
 
 @unnoticed()

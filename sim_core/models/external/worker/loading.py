@@ -12,10 +12,10 @@ import random
 import stat
 import sys
 from collections.abc import Callable
-from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from .forking import descriptors
 from .hooks import before_call, when_imported
 from .protocol import is_own_file
 
@@ -157,7 +157,7 @@ class ImportWatch:
         """Modules whose top-level code made something that runs must not share."""
         self._undo: list[Callable[[], None]] = []
         self._is_active = True
-        self._files = _open_files()
+        self._files = descriptors(stat.S_ISREG)
 
     def __enter__(self) -> ImportWatch:
         self._watch(random.Random, "__init__", self._made)
@@ -174,7 +174,7 @@ class ImportWatch:
 
     def has_open_files(self) -> bool:
         """Return whether a file was left open. Forks would share their position in it."""
-        return bool(_open_files() - self._files)
+        return bool(descriptors(stat.S_ISREG) - self._files)
 
     def _watch(self, owner: Any, name: str, action: Callable[..., None]) -> None:
         if self._is_active and hasattr(owner, name):
@@ -196,12 +196,3 @@ class ImportWatch:
             if frame.f_code.co_name == "<module>":
                 self.makers.add(frame.f_globals.get("__name__", ""))
             frame = frame.f_back
-
-
-def _open_files() -> set[str]:
-    found = set()
-    for path in list(Path("/dev/fd").iterdir()):
-        with suppress(OSError):  # the listing's own descriptor
-            if stat.S_ISREG(os.fstat(int(path.name)).st_mode):
-                found.add(path.name)
-    return found
