@@ -31,12 +31,11 @@ echo "set-up 3/4: packages (about 2 GB, once; this takes a few minutes)"
 # If Python may not write bytecode, it would compile every import at each start.
 [ -z "${PYTHONDONTWRITEBYTECODE:-}" ] || .venv/bin/python -m compileall -q -j 0 .venv/lib flows tasks sim_core >/dev/null || true
 echo "set-up 4/4: database templates for Prefect and MLflow"
-rm -f .venv/prefect.db .venv/prefect.new.db .venv/mlflow.db .venv/mlflow.new.db
+rm -f .venv/prefect.db .venv/prefect.new.db .venv/mlflow.db* .venv/mlflow.new.db
 PREFECT_HOME=$PWD/.venv/prefect PREFECT_SERVER_DATABASE_CONNECTION_URL=sqlite+aiosqlite:///$PWD/.venv/prefect.new.db \
     .venv/bin/prefect server database upgrade -y >/dev/null && mv .venv/prefect.new.db .venv/prefect.db &
 MLFLOW_DISABLE_TELEMETRY=true .venv/bin/python -c \
-    "from mlflow import MlflowClient; MlflowClient('sqlite:///.venv/mlflow.new.db')" 2>/dev/null &&
-    mv .venv/mlflow.new.db .venv/mlflow.db
+    "import pathlib, quorumlab.tasks.mlflow_database as m; m.provide_database(pathlib.Path('.venv'))" 2>/dev/null || true
 wait
 [ -f .venv/prefect.db ] && [ -f .venv/mlflow.db ] ||
     echo "make: the templates were not created; the first experiment of each workspace takes longer" >&2

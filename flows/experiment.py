@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 
 from quorumlab.flows.config.search import Search, is_optimisation
 from quorumlab.flows.other_files import expect_own_runs
@@ -21,11 +21,10 @@ from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.orchestrator import Orchestrator
 from quorumlab.tasks.outcome import Effort, Outcome
 from quorumlab.tasks.plan import plan_experiment, renewed
-from quorumlab.tasks.publish import preparing_publication, publish
+from quorumlab.tasks.publish import publish
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
-from quorumlab.tasks.side_process import READING
 from quorumlab.tasks.simulate import simulate
 from quorumlab.tasks.start_over import make_way
 from quorumlab.tasks.validate import validate
@@ -63,13 +62,12 @@ def run_experiment(
         if kept is not None:
             session.warn(str(kept))
         plan = stages.run(register, session, plan)
-        with _running(session, plan), closing(READING):
+        with _running(session, plan):
             with session.telemetry.sampling():
                 effort = stages.run(simulate, session, plan, stages, _search(config))
             finish_warm_up()
             expect_own_runs(session.ledger, plan.name)
-            with preparing_publication(session, effort):
-                outcome = _report(session, stages, effort)
+            outcome = _report(session, stages, effort)
         if kept is not None and config.experiment.keep_old:
             compare_with_old(session, outcome, kept.name)
     return expect_finished(outcome)

@@ -8,10 +8,8 @@ import threading
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.charts.drawing import start_engine
-from quorumlab.tasks.early_validation import needs_processes, uses_great_expectations
-from quorumlab.tasks.mlflow_database import revisions
 from quorumlab.tasks.report.page import template
-from quorumlab.tasks.side_process import DRAWING, has_second_core
+from quorumlab.tasks.validate import uses_great_expectations
 
 _threads: list[threading.Thread] = []
 
@@ -30,13 +28,9 @@ def finish_warm_up() -> None:
 
 def _warm_up(config: ExperimentConfig, plan: Plan) -> None:
     """Import the libraries of later stages, and start what draws the charts."""
-    draws_apart = has_second_core(config)
-    if config.output.plots and draws_apart:
-        DRAWING.start()
     has_tables, is_compared = config.output.tables, len(plan.labels) > 1
     needed = {  # in the order of their use
-        "great_expectations": uses_great_expectations(config)
-        and not needs_processes([run.spec for run in plan.runs]),
+        "great_expectations": uses_great_expectations(config),
         "pandas": has_tables,
         "pyarrow.parquet": has_tables,
         "scipy.special": has_tables,
@@ -49,7 +43,5 @@ def _warm_up(config: ExperimentConfig, plan: Plan) -> None:
         importlib.import_module(library)
     if has_tables and is_compared:
         template()
-    if config.tracking.kind == "mlflow_local":
-        revisions()
-    if config.output.plots and not draws_apart:
+    if config.output.plots:
         start_engine()

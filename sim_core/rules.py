@@ -59,6 +59,12 @@ class Rules:
         """Names of all rules."""
         return (*(query.name for query in self.queries), *self.comparisons, CHAIN)
 
+    def violations(self, runs: Sequence[RunRow]) -> str:
+        """Return one query with a row for each violation of any of the `queries` in some runs."""
+        each = (f"SELECT run FROM ({query.broken}) AS broken" for query in self.queries)
+        every = " UNION ALL ".join(each).format(batch="batch")
+        return f"SELECT run FROM (WITH batch AS ({self.batch(runs)}) {every}) AS violations"
+
     def batch(self, runs: Sequence[RunRow]) -> str:
         """Return the `{batch}` subquery for one or more runs and their settings.
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
 
 from quorumlab.sim_core.config import TrackingConfig
-from quorumlab.sim_core.errors import ConfigurationError, MlflowAway, ServiceUnavailable, WorkerDied
+from quorumlab.sim_core.errors import ConfigurationError, MlflowAway, ServiceUnavailable
 from quorumlab.sim_core.messages import shortened, without_logins
 from quorumlab.tasks.mlflow_connections import keeping_connections
 from quorumlab.tasks.mlflow_database import DATABASE, FILES, provide_database
@@ -79,14 +79,7 @@ def mlflow_client(
                     yield MlflowClient(tracking_uri=kept)
             else:
                 yield MlflowClient(tracking_uri=address)
-    except (
-        MlflowException,
-        SQLAlchemyError,
-        CommandError,
-        sqlite3.Error,
-        OSError,
-        WorkerDied,
-    ) as error:
+    except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:
         reason = str(error).strip().partition("\n")[0][:300]
         if "Max retries exceeded" in reason:
             reason = "the server does not answer"

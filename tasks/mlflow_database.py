@@ -7,13 +7,12 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing
-from functools import cache
-from importlib import resources
 from importlib.metadata import version
 from pathlib import Path
 from urllib.parse import unquote
 
 from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.sqlite_files import copy_database
 
 DATABASE, FILES = "mlflow.db", "mlartifacts"
@@ -37,34 +36,42 @@ def provide_database(workspace: Path) -> None:
     Raises:
         ServiceUnavailable: a newer MLflow wrote it, or it cannot be upgraded.
     """
-    from mlflow import MlflowClient
-
     path = workspace.absolute() / DATABASE
     if not path.exists():
-        new = _unfinished(path)
-        if TEMPLATE.exists():
-            shutil.copyfile(TEMPLATE, new)
-        else:
-            MlflowClient(tracking_uri=f"sqlite:///{new}")
-        new.rename(path)
+        _create(path)
     with closing(sqlite3.connect(path)) as database:  # MLflow retries for minutes if it is damaged
         database.execute("PRAGMA journal_mode=WAL")  # pages can be read during publication
-        found = database.execute("SELECT max(version_num) FROM alembic_version").fetchone()[0]
-    newest, *older = revisions()
-    if found in older:
+        is_known = database.execute("PRAGMA user_version").fetchone()[0] == _stamp(database)
+    if not is_known:
         _upgrade(path)
-    elif found != newest:
-        raise _unusable(path, "a newer MLflow wrote it")
     _follow_move(path)
 
 
-@cache
-def revisions() -> tuple[str, ...]:
-    """Return the schemas that the installed MLflow knows, the newest first."""
-    from alembic.script import ScriptDirectory
+def _create(path: Path) -> None:
+    from mlflow import MlflowClient
 
-    scripts = ScriptDirectory(str(resources.files("mlflow.store.db_migrations")))
-    return tuple(script.revision for script in scripts.walk_revisions())
+    new = _unfinished(path)
+    if TEMPLATE.exists():
+        shutil.copyfile(TEMPLATE, new)
+    else:
+        MlflowClient(tracking_uri=f"sqlite:///{new}")
+        _mark_as_known(new)
+    new.rename(path)
+
+
+def _revision(database: sqlite3.Connection) -> str:
+    """Return the version of a database's schema, which Alembic records for every program."""
+    return str(database.execute("SELECT max(version_num) FROM alembic_version").fetchone()[0])
+
+
+def _stamp(database: sqlite3.Connection) -> int:
+    """Return the number that says: the installed MLflow has found this schema up to date."""
+    return int(content_hash([version("mlflow"), _revision(database)])[:7], 16)
+
+
+def _mark_as_known(path: Path) -> None:
+    with closing(sqlite3.connect(path)) as database:
+        database.execute(f"PRAGMA user_version={_stamp(database):d}")
 
 
 def _unusable(path: Path, reason: str) -> ServiceUnavailable:
@@ -81,17 +88,22 @@ def _unfinished(path: Path) -> Path:
 
 
 def _upgrade(path: Path) -> None:
+    """Let MLflow upgrade a copy. If that changes the schema, keep the old file and take the copy."""
     new = _unfinished(path)
     copy_database(path, new)
     command = [sys.executable, "-P", "-m", "mlflow", "db", "upgrade", f"sqlite:///{new}"]
     done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603 - no shell
     if done.returncode:
         new.unlink()
-        raise _unusable(path, done.stderr.strip().rpartition("\n")[2])
-    copy_database(path, path.with_name(f"mlflow.before-{version('mlflow')}.db"))
+        reason = done.stderr.strip().rpartition("\n")[2]
+        is_newer = "Can't locate revision" in reason
+        raise _unusable(path, "a newer MLflow wrote it" if is_newer else reason)
     with closing(sqlite3.connect(new)) as upgraded, closing(sqlite3.connect(path)) as database:
-        upgraded.backup(database)  # one transaction, also while a server has the file open
+        if _revision(upgraded) != _revision(database):
+            copy_database(path, path.with_name(f"mlflow.before-{version('mlflow')}.db"))
+            upgraded.backup(database)  # one transaction, also while a server has the file open
     new.unlink()
+    _mark_as_known(path)
 
 
 def _follow_move(path: Path) -> None:

@@ -10,15 +10,16 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from concurrent.futures import Future
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
+from urllib.parse import unquote, urlsplit
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
+from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -34,7 +35,6 @@ from quorumlab.tasks.mlflow_additions import (
 from quorumlab.tasks.mlflow_client import find_experiment as find_group
 from quorumlab.tasks.mlflow_client import mlflow_client, optional_files, search_runs
 from quorumlab.tasks.mlflow_content import MAX_POINTS, Content, contents_of, metric_keys
-from quorumlab.tasks.mlflow_creation import LACKS_FILES, NewRun, add_texts, create_run, files_in
 from quorumlab.tasks.mlflow_database import DATABASE, FILES
 from quorumlab.tasks.mlflow_groups import (
     SUPERSEDED,
@@ -46,7 +46,6 @@ from quorumlab.tasks.mlflow_groups import (
 from quorumlab.tasks.mlflow_owner import BEGAN, EXPERIMENT, FIRST_RELEASE, KIND, Owner, owner_of
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.side_process import PUBLISHING, Submit
 from quorumlab.tasks.write_results import steps_source
 
 if TYPE_CHECKING:  # importing them takes seconds
@@ -54,10 +53,8 @@ if TYPE_CHECKING:  # importing them takes seconds
     from mlflow.entities import Run
 
 CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
-REPLACED_BY = "quorumlab.replaced_by"
+REPLACED_BY, LACKS_FILES = "quorumlab.replaced_by", "quorumlab.lacks_files"
 PROGRESS_EVERY = 100
-MAX_HANDED_OVER = 3
-"""Runs that wait for the side process."""
 
 
 @dataclass(frozen=True)
@@ -71,11 +68,6 @@ class Target:
     workspace: Path
     optional_files: Callable[[str], AbstractContextManager[None]]
     owner: Owner
-
-    @property
-    def artifacts(self) -> Path:
-        """The workspace's folder of artifacts."""
-        return self.workspace.absolute() / FILES
 
 
 def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> dict[str, str]:
@@ -121,20 +113,11 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         found = _replaceable(ours)
         complete = {r.data.tags[CONTENT]: r for r in found if r.info.status != "RUNNING"}
         ids: dict[str, str] = {}
-
-        def count(done: int) -> None:
-            if done % PROGRESS_EVERY == 0:
-                session.listener.stage(f"publishing to MLflow: {done:,} of {len(contents):,}")
-
-        with PUBLISHING.serving() as submit:
-            if submit is not None:
-                new = [point for point in points if point.digest not in complete]
-                ids = _create_together(target, new, submit, count)
         for content in contents:
-            if content.subject not in ids:
-                same = None if renew and content.folder else complete.get(content.digest)
-                ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
-                count(len(ids))
+            same = None if renew and content.folder else complete.get(content.digest)
+            ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
+            if len(ids) % PROGRESS_EVERY == 0:
+                session.listener.stage(f"publishing to MLflow: {len(ids):,} of {len(contents):,}")
         settings = {key for content in contents for key in content.params}
         earlier = {r.mlflow_run_id: r.label for r in findings.records if r.mlflow_run_id}
         for old, successor in _successors(found, contents, ids, earlier):
@@ -161,38 +144,15 @@ def _provide(target: Target, content: Content, same: Run | None, parent: str | N
     run, tags = str(same.info.run_id), same.data.tags
     if parent and tags.get(PARENT) != parent:
         target.client.set_tag(run, PARENT, parent)
-    if LACKS_FILES in tags and _upload(target, same, content.texts(), content.folder):
+    if LACKS_FILES in tags and _upload(target, run, content.texts(), content.folder):
         target.client.delete_tag(run, LACKS_FILES)
     return run
 
 
-def _create_together(
-    target: Target, points: Sequence[Content], submit: Submit, count: Callable[[int], None]
-) -> dict[str, str]:
-    """Create runs here and in the side process, and return their ids by subject."""
-    ids: dict[str, str] = {}
-    handed_over: dict[str, Future[str]] = {}
-    for number, point in enumerate(points, 1):
-        for subject in [subject for subject, run in handed_over.items() if run.done()]:
-            ids[subject] = handed_over.pop(subject).result()
-        if len(handed_over) < MAX_HANDED_OVER:
-            job = target.client.tracking_uri, target.artifacts, _new_run(target, point, None)
-            handed_over[point.subject] = submit(job)
-        else:
-            ids[point.subject] = _create(target, point, None)
-        count(number)
-    return ids | {subject: run.result() for subject, run in handed_over.items()}
-
-
 def _create(target: Target, content: Content, parent: str | None) -> str:
-    new = _new_run(target, content, parent)
-    return create_run(
-        target.client, new, lambda run: _upload(target, run, new.texts, content.folder)
-    )
+    from mlflow.entities import Metric, Param
 
-
-def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
-    texts = content.texts()
+    client, texts = target.client, content.texts()
     summary = [(key, value, content.start_ms, 0) for key, value in content.metrics.items()]
     metrics = [*summary, *content.curves()]
     tags = {
@@ -208,17 +168,19 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
         NOTE: content.note,
     }
     tags |= record_of(tags, content.params, {m[0] for m in metrics}, _sizes(texts, content.folder))
-    return NewRun(
-        group=target.group,
-        name=content.name,
-        tags=tags,
-        params=content.params,
-        metrics=metrics,
-        texts=texts,
-        start_ms=content.start_ms,
-        end_ms=content.end_ms,
-        is_finished=content.is_finished,
+    run = str(
+        client.create_run(
+            target.group, content.start_ms, tags=tags, run_name=content.name
+        ).info.run_id
     )
+    fault_point("publish.created")
+    params = [Param(*param) for param in content.params.items()]
+    client.log_batch(run, [Metric(*value) for value in metrics], params)
+    fault_point("publish.logged")
+    if not _upload(target, run, texts, content.folder):
+        client.set_tag(run, LACKS_FILES, "true")
+    client.set_terminated(run, "FINISHED" if content.is_finished else "FAILED", content.end_ms)
+    return run
 
 
 def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
@@ -229,10 +191,10 @@ def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
     return sizes
 
 
-def _upload(target: Target, run: Run, texts: Mapping[str, str], folder: Path | None) -> bool:
-    run_id = run.info.run_id
+def _upload(target: Target, run_id: str, texts: Mapping[str, str], folder: Path | None) -> bool:
     with target.optional_files(run_id):
-        add_texts(target.client, target.artifacts, texts, run)
+        for name, text in texts.items():
+            target.client.log_text(run_id, text, name)
         if folder is not None:
             target.client.log_artifacts(run_id, str(folder))
         return True
@@ -306,5 +268,7 @@ def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
     """Delete runs, and their files in the workspace, which MLflow would keep until `mlflow gc`."""
     for run in runs:
         client.delete_run(run.info.run_id)
-        if (files := files_in(workspace.absolute() / FILES, run)) is not None:
+        address = urlsplit(run.info.artifact_uri)
+        files = Path(unquote(address.path))
+        if address.scheme in ("file", "") and files.is_relative_to(workspace.absolute() / FILES):
             shutil.rmtree(files.parent, ignore_errors=True)

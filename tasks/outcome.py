@@ -25,8 +25,6 @@ class Effort:
     adjustments: tuple[dict[str, Any], ...] = ()
     """Changes of pace while the machine was short of something."""
     queue: QueueCounts = field(default_factory=QueueCounts)
-    validated: Mapping[int, str] = field(default_factory=dict)
-    """Fingerprints of the runs that were found valid meanwhile, by their numbers."""
 
     @property
     def utilisation(self) -> Utilisation | None:

@@ -2,36 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
 
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.run_row import ENDED, State
-from quorumlab.tasks.outcome import Effort, Outcome, Publication
+from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.side_process import PUBLISHING, has_second_core
 from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs
-
-MIN_SHARED = 200
-"""Points from which a side process pays. It needs as long to start as most of them take."""
-
-
-@contextmanager
-def preparing_publication(session: Session, effort: Effort | None) -> Iterator[None]:
-    """Have a side process ready in the block, if many points go to the workspace's MLflow."""
-    is_local = session.config.tracking.kind == "mlflow_local"
-    has_many_runs = effort is not None and len(effort.executions) >= MIN_SHARED
-    may_pay = is_local and has_many_runs and has_second_core(session.config)
-    if not may_pay or len(session.experiment().points) < MIN_SHARED:
-        yield
-        return
-    PUBLISHING.start()
-    try:
-        yield
-    finally:
-        PUBLISHING.close()
 
 
 def publish(

@@ -20,7 +20,6 @@ from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.versions.copies import remove_abandoned
 from quorumlab.sim_core.versions.delivery import Delivery
 from quorumlab.tasks.deliver import deliver_pending, delivering
-from quorumlab.tasks.early_validation import EarlyValidation
 from quorumlab.tasks.execution.batches import Adaptation
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
@@ -73,9 +72,8 @@ def simulate(
                     is_checked = any("reproducible" in row.details for row in rows)
                     executor = _start_executor(session, current, stack)
                     dispatcher = _Dispatcher(
-                        session, executor, orchestrator or Orchestrator(), missing, delivery
+                        session, executor, orchestrator or Orchestrator(), delivery
                     )
-                    stack.callback(dispatcher.close)
                 # A search expects some points to fail, and a second command is meant to try all.
                 may_give_up = search is None and all(row.state == State.PLANNED for row in rows)
                 what = f"simulating {len(missing)} more runs" if n_executed else "simulating"
@@ -91,8 +89,6 @@ def simulate(
         if delivery.record.pending_runs():
             session.listener.stage("delivering outputs")
             deliver_pending(session.ledger, session.name, delivery)
-        if dispatcher is not None:
-            dispatcher.finish()
     remove_garbage(session.ledger, session.checkpoints, session.name)
     return dispatcher.effort() if dispatcher else Effort()
 
@@ -131,12 +127,7 @@ class _Dispatcher:
     """Hands batches to an executor, and keeps the account of all rounds."""
 
     def __init__(
-        self,
-        session: Session,
-        executor: Executor,
-        orchestrator: Orchestrator,
-        first_round: Sequence[RunSpec],
-        delivery: Delivery,
+        self, session: Session, executor: Executor, orchestrator: Orchestrator, delivery: Delivery
     ) -> None:
         self._delivery, self._files = delivery, RunFiles(session.workspace.folder)
         self._session, self._executor, self._orchestrator = session, executor, orchestrator
@@ -144,26 +135,19 @@ class _Dispatcher:
         self._executions: dict[str, Execution] = {}
         self._adjustments: list[dict[str, Any]] = []
         self._queue = QueueCounts()
-        is_validated = session.config.validation.mode != "off" and not executor.dies_with_driver
-        self._validation = EarlyValidation(session, first_round) if is_validated else None
 
     def execute(
         self, specs: Sequence[RunSpec], early_failure: EarlyFailure | None, *, checks_seed: bool
     ) -> None:
         """Execute the runs of one round."""
-        session, executor, validation = self._session, self._executor, self._validation
-        if validation is not None:
-            validation.expect(len(specs))
+        session, executor = self._session, self._executor
         waiting = Schedule(specs, _n_workers(executor.max_in_flight), checks_seed=checks_seed)
         segments = session.config.ledger.segments_at_once
         with (
             LedgerWriter(session.ledger, segments=segments, flush_seconds=FLUSH_SECONDS) as writer,
             session.telemetry.watching(executor.figures, lambda: writer.counts),
         ):
-            on_finished = validation.ended if validation else None
-            context = BatchContext(
-                session, writer, executor, self._occupancy, on_finished, waiting.pace
-            )
+            context = BatchContext(session, writer, executor, self._occupancy, waiting.pace)
             self._dispatch(waiting, sum(spec.steps for spec in specs), context, early_failure)
         self._queue = writer.counts
 
@@ -212,16 +196,6 @@ class _Dispatcher:
                 _await_stopped(running)
             orchestrator.close()
 
-    def finish(self) -> None:
-        """Wait for the validation that other processes have begun."""
-        if self._validation is not None:
-            self._validation.finish()
-
-    def close(self) -> None:
-        """Stop validating."""
-        if self._validation is not None:
-            self._validation.close()
-
     def effort(self) -> Effort:
         """Return what was done in all rounds."""
         return Effort(
@@ -230,7 +204,6 @@ class _Dispatcher:
             batches=tuple(self._occupancy.stays()),
             adjustments=tuple(self._adjustments),
             queue=self._queue,
-            validated=self._validation.validated if self._validation else {},
         )
 
 

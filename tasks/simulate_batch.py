@@ -51,15 +51,12 @@ class BatchContext:
         writer: LedgerWriter,
         executor: Executor,
         occupancy: Occupancy,
-        on_finished: Callable[[str], None] | None = None,
         pace: Pace | None = None,
     ) -> None:
-        """`on_finished` is called with the key of each run that has its result."""
         self.session = session
         self.writer = writer
         self.executor = executor
         self.occupancy = occupancy
-        self.on_finished = on_finished
         self.pace = pace or Pace()
         self.steps = 0
         """Steps that were committed."""
@@ -229,8 +226,6 @@ class _Work:
                     self._context.deliverable.append((key, segment.next_step))
                 self._session.telemetry.ended(None)
                 self._session.listener.ended(key, None)
-                if self._context.on_finished is not None:
-                    self._context.on_finished(key)
 
     def _keep(self, file: Attachment) -> None:
         """Save a worker's profile. A failure does not affect the run."""

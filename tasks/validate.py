@@ -1,40 +1,39 @@
-"""The stage `validate`: check the finished runs that were not found valid during the simulation."""
+"""The stage `validate`: check the finished runs that have changed since they were found valid."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 
+from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import OwnExpectation
 from quorumlab.sim_core.errors import RunInvalid
 from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.expectations import Run
-from quorumlab.sim_core.ledger.experiments import KEYS_AT_ONCE
 from quorumlab.sim_core.ledger.validation import (
     ValidationReport,
+    changed_runs,
+    expectation_names,
     finished_runs,
+    validate_runs,
 )
-from quorumlab.tasks.early_validation import uses_great_expectations
 from quorumlab.tasks.outcome import Effort
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.validation_process import validate_changed
+from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
+from quorumlab.tasks.validation.user_expectations import check_results
 
 
 def validate(session: Session, effort: Effort | None = None) -> ValidationReport | None:
-    """Validate the ledger of all finished runs; quarantine those that break the protocol."""
+    """Validate the ledger of all finished runs; quarantine those that break the protocol.
+
+    Pass the `effort` of `simulate` to show in Prefect that this stage follows that one.
+    """
+    del effort
     if session.config.validation.mode == "off":
         return None
     with session.stage("validate", "validating the ledger"):
         fault_point("validate.begin")
-        known = effort.validated if effort else {}
-        finished = finished_runs(session.ledger, session.name, _keys_to_read(session, known))
-        report, valid = validate_changed(
-            session.ledger,
-            finished,
-            known,
-            with_great_expectations=uses_great_expectations(session.config),
-            show=session.listener.stage,
-        )
-        session.ledger.set_validated(valid)
+        finished = finished_runs(session.ledger, session.name)
+        report = _validate_changed(session, finished)
         report = with_own_expectations(report, finished, session.config.validation.expectations)
     reasons: dict[str, str] = {}
     for failure in report.failed:
@@ -49,14 +48,32 @@ def validate(session: Session, effort: Effort | None = None) -> ValidationReport
     return report
 
 
-def _keys_to_read(session: Session, known: Mapping[int, str]) -> list[str] | None:
-    """Return the few runs that this command has not found valid yet, or None for all runs."""
-    if not known or session.config.validation.expectations:
-        return None
-    runs = session.ledger.validated_of(session.name)
-    keys = [key for run, key, validated in runs if known.get(run, "") != validated]
-    one = [key for _, key, _ in runs[:1]]  # its model tells which rules have been checked
-    return keys + one if len(keys) < KEYS_AT_ONCE else None
+def uses_great_expectations(config: ExperimentConfig) -> bool:
+    """Return whether it runs the queries. `orchestrator=none` does without, for a quick start."""
+    return config.validation.mode != "off" and config.orchestrator.kind != "none"
+
+
+def _validate_changed(session: Session, finished: Sequence[Run]) -> ValidationReport:
+    """Validate the runs that have changed, and record which of them have passed."""
+    ledger = session.ledger
+    changed = changed_runs(ledger, finished)
+    rows = [row for row in finished if row.id in changed]
+    if not rows:
+        return ValidationReport(success=True, expectations=expectation_names(finished), failed=())
+
+    def show_progress(n_done: int) -> None:
+        if n_done < len(rows):
+            session.listener.stage(f"validating the ledger: {n_done:,} of {len(rows):,} runs")
+
+    if uses_great_expectations(session.config):
+        report = validate_with_great_expectations(ledger, rows, show_progress)
+    else:
+        report = validate_runs(ledger, rows, on_progress=show_progress)
+    broken = {failure.run_id for failure in report.failed}
+    ledger.set_validated(
+        [(r.id, r.horizon, changed[r.id]) for r in rows if r.run_key not in broken]
+    )
+    return report
 
 
 def with_own_expectations(
@@ -70,8 +87,6 @@ def with_own_expectations(
     """
     if not expectations or not runs:
         return report
-    from quorumlab.tasks.expectations import check_results
-
     failed = (*report.failed, *check_results(runs, expectations))
     names = (*report.expectations, *(each.type for each in expectations))
     return ValidationReport(success=not failed, expectations=names, failed=failed)

@@ -3,10 +3,9 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import ExitStack
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, fields, replace
-from functools import cache, partial
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -28,12 +27,9 @@ from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.page import Origin, ReportData, write_report
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.steps_table import STEPS, writing_steps
 from quorumlab.tasks.versions import how_it_runs
 
-if TYPE_CHECKING:  # they are slow to import
-    import pandas as pd
-
+if TYPE_CHECKING:  # it is slow to import
     from quorumlab.tasks.charts.theme import Picture
 
 HIDDEN = {
@@ -47,7 +43,7 @@ HIDDEN = {
     "caveats",
     "further_steps",
 }
-OPTIMISATION, RECORD = "optimisation.json", "made.json"
+OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
 
@@ -60,7 +56,7 @@ def write_results(
     Tables, plots and the report are skipped if they are up to date. Call `note` on the result
     after publishing the new files.
     """
-    with session.stage("write", "writing results"), ExitStack() as stack:
+    with session.stage("write", "writing results"):
         fault_point("write.begin")
         config, points = session.config.model_dump(mode="json"), outcome.findings.point_descriptions
         runs = [  # the ledger head covers the steps
@@ -69,14 +65,12 @@ def write_results(
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         made = GeneratedFiles(session.folder, _hash(origin))
-        are_current, await_steps = made.are_current(), None
-        if session.config.output.tables and not are_current:
-            await_steps = stack.enter_context(writing_steps(session, outcome.findings.records))
+        are_current = made.are_current()
         write_summary(session, outcome)
         _write_details(session, outcome, report)
         if are_current:
             return made
-        return replace(made, new=tuple(make_files(session, outcome, await_steps)))
+        return replace(made, new=tuple(make_files(session, outcome)))
 
 
 def _write_details(session: Session, outcome: Outcome, report: ValidationReport | None) -> None:
@@ -116,20 +110,13 @@ def steps_source(session: Session) -> StepsOf:
     return partial(steps_in_parts, session.ledger)
 
 
-def make_files(
-    session: Session, outcome: Outcome, await_steps: Callable[[], Path] | None
-) -> list[Path]:
+def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
     findings, counts, environment = outcome.findings, outcome.counts, outcome.environment
-    tables = cache(partial(_write_tables, session, outcome, await_steps))
+    files = _write_tables(session, outcome) if session.config.output.tables else []
     page = report_page(session, outcome)
     if page is None and not session.config.output.plots:
-        return tables()
-
-    def steps_of(records: Sequence[RunRecord]) -> Iterable[pd.DataFrame]:
-        tables()  # only now, so that the charts without steps are drawn meanwhile
-        return steps_source(session)(records)
-
+        return files
     seed, versions = session.config.experiment.seed, (environment["model_version"],)
     how = how_it_runs(find_experiment(session.ledger, outcome.name))
     origin = Origin(
@@ -141,11 +128,10 @@ def make_files(
         findings.labels,
         findings.records,
         outcome.comparison,
-        steps_of,
+        steps_source(session),
         intervals=findings.points,
     )
     pictures = _pictures(session, outcome, subject) if session.config.output.plots else {}
-    files = [*tables()]
     for picture in chain.from_iterable(pictures.values()):
         files += picture.save(session.folder / "plots")
     if page is not None:
@@ -154,14 +140,13 @@ def make_files(
     return files
 
 
-def _write_tables(
-    session: Session, outcome: Outcome, await_steps: Callable[[], Path] | None
-) -> list[Path]:
-    if await_steps is None:
-        return []
-    runs = session.folder / "runs.parquet"
+def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
+    from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
+
+    runs, steps = session.folder / "runs.parquet", session.folder / STEPS
     write_whole(runs, outcome.findings.runs.to_parquet(index=False))
-    return [runs, await_steps()]
+    write_steps(steps, partial(steps_in_parts, session.ledger, outcome.findings.records))
+    return [runs, steps]
 
 
 def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[str, list[Picture]]:

@@ -91,7 +91,6 @@ class Programs:
         return Case(name, "s", sample, reference, self._tiny_shape(*settings))
 
     def _driver_replicates(self) -> Sample:
-        """Both sizes are so large that other processes validate, and so are those of the network."""
         few, many = (shapes(self.scale * share)["replicates"] for share in (0.25, 1.25))
         return per_further_run({s.n_runs: run_shape(s, *self.overrides) for s in (few, many)})
 

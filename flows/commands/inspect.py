@@ -120,8 +120,8 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
     Raises:
         UserError: there is no such experiment or run.
     """
-    from quorumlab.tasks.expectations import validate_with_great_expectations
     from quorumlab.tasks.validate import with_own_expectations
+    from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
 
     broken = []
     with opened(folder) as (workspace, ledger):

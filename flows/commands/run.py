@@ -182,7 +182,7 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
             for run_config in plan.configs:
                 load_model(run_config.model).check(run_config)
         if config.validation.expectations:
-            from quorumlab.tasks.expectations import own_expectations
+            from quorumlab.tasks.validation.user_expectations import own_expectations
 
             own_expectations(config.validation.expectations)
     return plan, is_complete

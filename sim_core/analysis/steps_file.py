@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from itertools import chain
 from pathlib import Path
 from typing import BinaryIO
@@ -40,18 +39,12 @@ def _tables(frames: Iterable[pd.DataFrame]) -> Iterator[pa.Table]:
 
 
 def _write(file: BinaryIO, schema: pa.Schema, tables: Iterable[pa.Table]) -> bool:
-    """Write tables until one has other columns; return whether all are written.
-
-    A thread compresses each table while the next one is read.
-    """
-    with pq.ParquetWriter(file, schema) as writer, ThreadPoolExecutor(1, "parquet") as thread:
-        writing = thread.submit(lambda: None)
+    """Write tables until one has other columns; return whether all are written."""
+    with pq.ParquetWriter(file, schema) as writer:
         for table in tables:
-            writing.result()
             if not table.schema.equals(schema):
                 return False
-            writing = thread.submit(writer.write_table, table)
-        writing.result()
+            writer.write_table(table)
     return True
 
 

@@ -241,18 +241,6 @@ class ExperimentTables(Database):
         if rows := [(found, run, horizon) for run, horizon, found in fingerprints]:
             self.write(lambda connection: execute_many(connection, statement, rows))
 
-    def validated_of(self, name: str) -> list[tuple[int, str, str | None]]:
-        """Return number, key and `validated` of an experiment's runs that have reached its horizon."""
-        uses = EXPERIMENT_RUNS.c
-        statement = (
-            select(RUNS.c.id, RUNS.c.run_key, SUMMARIES.c.validated)
-            .join(EXPERIMENT_RUNS, uses.run == RUNS.c.id)
-            .join(SUMMARIES, (SUMMARIES.c.run == uses.run) & (SUMMARIES.c.horizon == uses.horizon))
-            .where(uses.experiment == name)
-        )
-        with self.reading() as connection:
-            return list(connection.execute(statement).tuples().all())
-
     def quarantine(self, name: str, reasons: Mapping[str, str]) -> None:
         """Quarantine runs of an experiment, given by run key with the reason; release its other runs."""
         mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == name)

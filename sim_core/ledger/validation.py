@@ -1,13 +1,13 @@
 """Validate the finished runs of an experiment and render the report.
 
-`quorumlab.tasks.expectations` runs the same queries through Great Expectations.
+`quorumlab.tasks.validation` runs the same queries through Great Expectations.
 """
 
 from __future__ import annotations
 
 import hashlib
 import inspect
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import asdict, dataclass
 from functools import cache, partial
 from operator import attrgetter
@@ -154,18 +154,14 @@ def compare_runs(
             yield from ((name, run, found) for name, found in mismatches.items() if found)
 
 
-def changed_runs(
-    ledger: Ledger, runs: Sequence[Run], known: Mapping[int, str] | None = None
-) -> dict[int, str]:
+def changed_runs(ledger: Ledger, runs: Sequence[Run]) -> dict[int, str]:
     """Return the fingerprints of runs that changed since they passed validation, by run id.
 
-    A run is unchanged if its fingerprint equals the stored one and its hash chain verifies. The
-    chain check is skipped for runs whose fingerprint is in `known`.
+    A run is unchanged if its fingerprint equals the stored one and its hash chain verifies.
     """
     fingerprints = {run.id: _fingerprint(run) for run in runs}
-    verified = known or {}
     unchanged = [run for run in runs if run.validated == fingerprints[run.id]]
-    broken = verify_runs(ledger, [r for r in unchanged if verified.get(r.id) != r.validated])
+    broken = verify_runs(ledger, unchanged)
     return {
         run.id: fingerprints[run.id]
         for run in runs

@@ -5,7 +5,6 @@ from __future__ import annotations
 import os
 from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from concurrent.futures import Future
 from itertools import islice
 from typing import Any
 
@@ -22,10 +21,8 @@ from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.running_sums import Curve
-from quorumlab.sim_core.errors import WorkerDied
 from quorumlab.sim_core.escaping import for_file
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.tasks.charts.drawing import Drawing, as_svg
 from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings
 from quorumlab.tasks.charts.theme import (
     BLUE,
@@ -34,13 +31,12 @@ from quorumlab.tasks.charts.theme import (
     MAX_DRAWN,
     ORANGE,
     Picture,
-    drawing_of,
     heading,
     metric_label,
+    render_chart,
     series,
     with_intervals,
 )
-from quorumlab.tasks.side_process import DRAWING, LOG
 
 KINDS = {
     "trial": (GREY, "circle"),
@@ -71,29 +67,12 @@ def gallery(
 
 
 def render(parts: Iterable[Section]) -> Gallery:
-    """Render the sections that have charts. A section may be drawn while the next is made."""
-    drawings = (
-        (title, for_file(name, charts), drawing_of(chart))
-        for title, charts in parts
-        for name, chart in charts.items()
-    )
+    """Render the sections that have charts."""
     pictures: Gallery = {}
-    with DRAWING.serving() as submit:
-        handed_over = [
-            (title, name, d, submit(d) if submit else None) for title, name, d in drawings
-        ]
-        for title, name, drawing, answer in handed_over:
-            pictures.setdefault(title, []).append(_picture(name, drawing, answer))
+    for title, charts in parts:
+        for name, chart in charts.items():
+            pictures.setdefault(title, []).append(render_chart(for_file(name, charts), chart))
     return pictures
-
-
-def _picture(name: str, drawing: Drawing, answer: Future[tuple[str, bytes]] | None) -> Picture:
-    if answer is not None:
-        try:
-            return Picture(name, *answer.result())
-        except WorkerDied as error:
-            LOG.info("the driver draws %s: %s", name, error)
-    return Picture(name, as_svg(drawing))
 
 
 def sections(

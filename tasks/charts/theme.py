@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from html import escape
 from itertools import cycle, islice
 from pathlib import Path
@@ -20,7 +20,7 @@ from quorumlab.sim_core.analysis.intervals import CONFIDENCE
 from quorumlab.sim_core.escaping import for_json, printable
 from quorumlab.sim_core.simulation import Metric
 from quorumlab.sim_core.workspace import write_whole
-from quorumlab.tasks.charts.drawing import Drawing, as_png, as_svg
+from quorumlab.tasks.charts.drawing import as_png, as_svg
 
 PALETTE = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")
 """Colours that colour-blind readers can tell apart (Okabe and Ito 2008), without the yellow."""
@@ -144,24 +144,17 @@ class Picture:
     """File name without a suffix."""
     svg: str
     """An element that `dark_style` adapts to dark pages."""
-    png: bytes | None = field(default=None, repr=False, compare=False)
-    """The same as a bitmap, if that is drawn already."""
 
     def save(self, folder: Path) -> list[Path]:
         """Write the chart as SVG, for light and dark pages, and as PNG; return the files."""
         files = [folder / f"{self.name}.svg", folder / f"{self.name}.png"]
         write_whole(files[0], self.svg.replace(">", f"><style>{dark_style()}</style>", 1))
-        write_whole(files[1], self.png or as_png(self.svg))
+        write_whole(files[1], as_png(self.svg))
         return files
 
 
 def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
-    """Return a chart as a picture."""
-    return Picture(name, as_svg(drawing_of(chart)))
-
-
-def drawing_of(chart: alt.TopLevelMixin) -> Drawing:
-    """Return a chart ready to be drawn; its title and subtitle become the description."""
+    """Return a chart as a picture; its title and subtitle become the description."""
     alt.data_transformers.register(TRANSFORMER, _as_rows)
     with alt.data_transformers.enable(TRANSFORMER):
         spec = chart.to_dict(validate=False)
@@ -171,7 +164,7 @@ def drawing_of(chart: alt.TopLevelMixin) -> Drawing:
     text = re.sub(CONTROL, lambda found: found[1] or "\ufffd", text)
     kind = "chart wide" if isinstance(chart, alt.FacetChart | alt.ConcatChart) else "chart"
     head = f'class="{kind}" role="img" aria-label="{escape(description)}"'
-    return Drawing(text, CONFIG, head)
+    return Picture(name, as_svg(text, CONFIG).replace('class="marks"', head, 1))
 
 
 def _as_rows(table: Any) -> dict[str, Any]:

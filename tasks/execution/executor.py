@@ -1,14 +1,12 @@
-"""The executor in this process, and the interface of all others."""
+"""The interface of executors."""
 
 from __future__ import annotations
 
-import time
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 
-from quorumlab.sim_core.errors import Interrupted
 from quorumlab.sim_core.runs.batch import Item, Job
-from quorumlab.tasks.execution.utilisation import WorkerId, here
-from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
+from quorumlab.tasks.execution.utilisation import WorkerId
 
 CLOSED = "the executor is closed"
 WORKER_ENVIRONMENT = {
@@ -20,28 +18,29 @@ WORKER_ENVIRONMENT = {
 """Each worker uses one thread. It returns large arrays to the system, and reuses small ones."""
 
 
-class Executor:
-    """Executes batches in the calling thread. Subclasses send each batch to a worker."""
+class Executor(ABC):
+    """Simulates batches of runs somewhere, and streams their segments back."""
 
-    dies_with_driver = True
+    dies_with_driver = False
     """Whether a run that crashes its process also crashes the driver."""
     max_in_flight = 1
     """Number of batches it accepts at once. This changes with the size of a cluster."""
     reason = ""
     """Why this kind of executor was chosen, if the user has not named it."""
-    _is_closed = False
 
     def describe(self) -> str:
         """Say what executes the runs, such as "2 Ray workers". This works after closing, too."""
         return f"{self._workers()} ({self.reason})" if self.reason else self._workers()
 
+    @abstractmethod
     def _workers(self) -> str:
-        return "the main process"
+        """Return the number and kind of the workers in words."""
 
     def figures(self) -> dict[str, float]:
         """Return the executor's own resource metrics. This must be fast."""
         return {}
 
+    @abstractmethod
     def execute(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
@@ -53,15 +52,7 @@ class Executor:
             ServiceLost: Ray is gone.
             ServiceUnavailable: a worker cannot be started, or would simulate something else.
         """
-        placed(here())
-        return simulate_with_profilers(jobs, clock=self._clock)
 
+    @abstractmethod
     def close(self) -> None:
         """Stop all jobs at once, wherever they are; they can be resumed from their last checkpoint."""
-        self._is_closed = True
-
-    def _clock(self) -> float:
-        """Return the time, which is read after each step."""
-        if self._is_closed:
-            raise Interrupted(CLOSED)
-        return time.monotonic()

@@ -12,6 +12,7 @@ from quorumlab.sim_core.errors import ExecutorStartError
 from quorumlab.sim_core.needs import Needs
 from quorumlab.sim_core.system import usable_memory_mb, usable_processors
 from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.execution.inline_executor import InlineExecutor
 from quorumlab.tasks.monitoring.logs import LogTarget
 
 LOG = logging.getLogger("quorumlab.experiment")
@@ -99,7 +100,7 @@ def _start(
     if config.kind == "inline":
         if config.nice > os.getpriority(os.PRIO_PROCESS, 0):
             os.setpriority(os.PRIO_PROCESS, 0, config.nice)
-        return nullcontext(Executor())
+        return nullcontext(InlineExecutor())
     if config.kind == "processes":
         return _start_processes(_fitting(config, needs), log)
     from quorumlab.tasks.execution.ray_executor import ray_executor

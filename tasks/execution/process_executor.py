@@ -18,7 +18,6 @@ import threading
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from multiprocessing.connection import Connection
-from typing import Any
 
 from quorumlab.sim_core.errors import (
     ExecutorStartError,
@@ -39,8 +38,8 @@ MAX_DEATH_SECONDS = 10.0
 class Worker:
     """One worker process and the driver's end of its socket."""
 
-    def __init__(self, module: str, nice: int, log: LogTarget | None = None) -> None:
-        """Start a module that calls `serve`, which is ready about a second later; jobs may be sent before.
+    def __init__(self, nice: int, log: LogTarget | None = None) -> None:
+        """Start the process, which is ready about a second later; jobs may be sent before.
 
         Raises:
             ServiceUnavailable: the system starts no process.
@@ -50,7 +49,7 @@ class Worker:
         arguments = [str(theirs.fileno()), str(nice), *([log.model_dump_json()] if log else [])]
         try:
             self.process = subprocess.Popen(  # noqa: S603 - our own program
-                [sys.executable, "-P", "-m", module, *arguments],
+                [sys.executable, "-P", "-m", WORKER, *arguments],
                 env={**os.environ, **WORKER_ENVIRONMENT},
                 stdin=subprocess.DEVNULL,
                 stdout=self._output,
@@ -66,7 +65,7 @@ class Worker:
             theirs.close()
         self._socket = Connection(ours.detach())
 
-    def execute(self, jobs: Sequence[Any]) -> Iterator[Any]:
+    def execute(self, jobs: Sequence[Job]) -> Iterator[Item]:
         """Yield the worker's results.
 
         Raises:
@@ -106,18 +105,19 @@ class Worker:
         return ": ".join([cause, *lines[-1:]])
 
 
-class WorkerPool:
-    """Worker processes of one kind, which are reused."""
+class ProcessExecutor(Executor):
+    """Executes each batch in one of its worker processes, which are reused."""
 
     def __init__(
-        self, module: str, n_workers: int, nice: int = 0, log: LogTarget | None = None
+        self, n_workers: int, max_in_flight: int, nice: int = 0, log: LogTarget | None = None
     ) -> None:
         """Start the workers; jobs beyond their number wait for one that is free.
 
         Raises:
             ServiceUnavailable: the system starts no process.
         """
-        self._start = partial(Worker, module, nice, log)
+        self.max_in_flight, self._n_workers = max_in_flight, n_workers
+        self._start = partial(Worker, nice, log)
         self._is_closed = False
         self._lock = threading.Lock()
         self._busy: set[Worker] = set()
@@ -130,9 +130,12 @@ class WorkerPool:
             self.close()
             raise
 
+    def _workers(self) -> str:
+        return "1 worker process" if self._n_workers == 1 else f"{self._n_workers} worker processes"
+
     def execute(
-        self, jobs: Sequence[Any], placed: Callable[[WorkerId], None] = lambda _: None
-    ) -> Iterator[Any]:
+        self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
+    ) -> Iterator[Item]:
         """Yield the results of the jobs as a worker makes them.
 
         If the caller stops early, the worker is killed and replaced.
@@ -154,12 +157,6 @@ class WorkerPool:
                 if not is_ready:
                     worker.close()
                 self._free.put(worker if is_ready else None)
-
-    def release(self) -> Worker | None:
-        """Give away the worker that was used last, unless it has died. The caller must close it."""
-        worker = self._free.get()
-        self._free.put(None)
-        return worker
 
     def close(self) -> None:
         """End all workers, and interrupt the threads that still wait for one."""
@@ -183,33 +180,3 @@ class WorkerPool:
             worker = worker or self._start()
             self._busy.add(worker)
             return worker
-
-
-class ProcessExecutor(Executor):
-    """Executes each batch in one of its worker processes."""
-
-    dies_with_driver = False
-
-    def __init__(
-        self, n_workers: int, max_in_flight: int, nice: int = 0, log: LogTarget | None = None
-    ) -> None:
-        """Start the workers.
-
-        Raises:
-            ServiceUnavailable: the system starts no process.
-        """
-        self.max_in_flight, self._n_workers = max_in_flight, n_workers
-        self._pool = WorkerPool(WORKER, n_workers, nice, log)
-
-    def _workers(self) -> str:
-        return "1 worker process" if self._n_workers == 1 else f"{self._n_workers} worker processes"
-
-    def execute(
-        self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
-    ) -> Iterator[Item]:
-        """Yield the segments of the jobs as a worker makes them."""
-        return self._pool.execute(jobs, placed)
-
-    def close(self) -> None:
-        """End all workers."""
-        self._pool.close()

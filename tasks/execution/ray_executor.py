@@ -100,8 +100,6 @@ def ray_executor(
 class RayExecutor(Executor):
     """Executes each batch as one streaming task on the Ray that this process is connected to."""
 
-    dies_with_driver = False
-
     def __init__(
         self,
         config: ExecutorConfig,

@@ -2,51 +2,108 @@
 
     python -P -m quorumlab.tasks.execution.worker_process DESCRIPTOR NICE [LOG]
 
+The driver sends lists of jobs. The worker sends lists of results, and `None` when the jobs are done.
+It waits while the socket is full, and exits as soon as the socket closes.
 Keep the imports few, so that workers stay small and start fast.
 """
 
 from __future__ import annotations
 
+import gc
+import os
+import queue
 import sys
-from collections.abc import Iterator, Sequence
+import threading
+import time
+import traceback
+from collections.abc import Sequence
+from multiprocessing.connection import Connection
+from typing import Any
 
-from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.runs.batch import Item
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.tasks.execution.serving import serve
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
-UNUSED = ("scipy.linalg.cython_blas", "scipy.linalg.cython_lapack")
-"""Numba imports these for linear algebra, which no kernel uses. They take 17 MB."""
+GATHERING_SECONDS = 0.1
+"""Longest time for which a result waits for others. Each message interrupts the driver."""
 
 
 def main(argv: Sequence[str]) -> None:
     """Serve the socket until the driver closes it."""
+    os.nice(int(argv[1]))
     log = LogTarget.model_validate_json(argv[2]) if argv[2:] else None
     with open_log(log, is_worker=True):
-        serve(argv, _simulate, _can_wait)
+        _serve(Connection(int(argv[0])))
 
 
-def _simulate(jobs: Sequence[Job]) -> Iterator[Item]:
-    if not jobs[0][0].model.has_series:  # the built-in model
-        load_numba_without_scipy()
-    return simulate_with_profilers(jobs)
-
-
-def load_numba_without_scipy() -> None:
-    """Hide SciPy while Numba loads. Other code can still import it afterwards."""
-    absent = [name for name in UNUSED if name not in sys.modules]
-    sys.modules |= dict.fromkeys(absent)  # type: ignore[arg-type]  # None: not to be found
-    try:
-        import numba.np.arraymath  # noqa: F401 - else loaded by the first kernel
-    finally:
-        for name in absent:
-            del sys.modules[name]
+def _serve(driver: Connection) -> None:
+    gc.freeze()  # the imported modules stay
+    jobs, outbox = queue.SimpleQueue[list[Any]](), Outbox(driver)
+    threading.Thread(target=_listen, args=(driver, jobs), daemon=True).start()
+    while True:
+        for result in simulate_with_profilers(jobs.get()):
+            outbox.add(result)
+            if not _can_wait(result):
+                outbox.flush()
+            del result  # it may be large
+        outbox.flush()
+        driver.send(None)
 
 
 def _can_wait(item: Item) -> bool:
     """Return whether an item is small, and no later step depends on its being safe."""
     return isinstance(item, Segment) and item.checkpoint is None and not item.has_files
+
+
+class Outbox:
+    """Sends results that follow each other quickly in one message."""
+
+    def __init__(self, driver: Connection) -> None:
+        self._driver = driver
+        self._results: list[Any] = []
+        self._lock = threading.Lock()
+        self._has_results = threading.Event()
+        threading.Thread(target=self._send_in_time, daemon=True).start()
+
+    def add(self, result: Any) -> None:
+        """Send a result, soon."""
+        with self._lock:
+            self._results.append(result)
+        self._has_results.set()
+
+    def flush(self) -> None:
+        """Send the waiting results."""
+        with self._lock:
+            results, self._results = self._results, []
+            if results:
+                self._driver.send(results)
+
+    def _send_in_time(self) -> None:
+        while self._has_results.wait():
+            time.sleep(GATHERING_SECONDS)
+            self._has_results.clear()
+            try:
+                self.flush()
+            except Exception as error:  # noqa: BLE001 - otherwise only this thread would end
+                _exit(error)
+
+
+def _listen(driver: Connection, jobs: queue.SimpleQueue[list[Any]]) -> None:
+    try:
+        while True:
+            jobs.put(driver.recv())
+    except Exception as error:  # noqa: BLE001 - otherwise only this thread would end
+        _exit(error)
+
+
+def _exit(error: Exception) -> None:
+    """End the process at once, and quietly if the driver is gone."""
+    if isinstance(error, EOFError | OSError):
+        os._exit(0)
+    traceback.print_exception(error)
+    sys.stderr.flush()
+    os._exit(1)
 
 
 if __name__ == "__main__":

@@ -118,7 +118,6 @@ def failed(name: str) -> OperationalError:
 class Workers(Executor):
     """Workers that simulate for real, die, and send things late or twice."""
 
-    dies_with_driver = False
     max_in_flight = 3
 
     def __init__(self, machine: Machine) -> None:
@@ -145,6 +144,9 @@ class Workers(Executor):
 
     def close(self) -> None:
         self._is_closed = True
+
+    def _workers(self) -> str:
+        return "simulated workers"
 
     def _died(self) -> BaseException:
         self._machine.n_deaths += 1

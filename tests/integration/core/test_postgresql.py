@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.validation import changed_runs, finished_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.tasks.expectations import validate_with_great_expectations
+from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
 from tests.postgres import Postgres, copy_ledger, open_postgres
 from tests.series_cases import counting, documented_head, documented_rows, view_rows
 from tests.unit.core.test_condition import (  # noqa: F401

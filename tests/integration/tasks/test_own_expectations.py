@@ -5,7 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from quorumlab.sim_core.config.experiment import OwnExpectation
-from quorumlab.tasks.expectations import check_results
+from quorumlab.tasks.validation.user_expectations import check_results
 
 
 @pytest.mark.parametrize(("type_", "failing"), [("float64", []), ("str", ["a", "b"])])

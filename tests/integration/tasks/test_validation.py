@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import finished_runs, validate_runs
 from quorumlab.sim_core.ledger.verify import MAX_RUNS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.tasks.expectations import validate_with_great_expectations
+from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
 from tests.ledger_tools import execute, open_ledger, register, run_specs
 from tests.postgres import Postgres, copy_ledger, open_postgres
 from tests.unit.tasks.corruptions import CORRUPTIONS, copy_run, corrupt, key_of, make_ledger
@@ -67,7 +67,6 @@ def test_great_expectations_finds_what_either_database_finds(
 
 
 def test_every_one_of_many_broken_runs_is_named(tmp_path: Path) -> None:
-    """Great Expectations shows 200 rows of a query that finds more."""
     ledger = open_ledger(tmp_path)
     [spec] = run_specs({"simulation": {"nodes": 4, "flows_per_node": 4, "steps": 2}}, replicates=1)
     register(ledger, "e", [spec])
@@ -86,7 +85,7 @@ def test_query_that_cannot_be_asked_is_an_error(
     wrong = Query("nothing", "SELECT run, step, detail FROM nowhere")
     rules = "quorumlab.sim_core.ledger.validation.rules_of"
     monkeypatch.setattr(rules, lambda _: Rules(queries=(wrong,)))
-    with pytest.raises(QuorumlabError, match=r"'nothing'.*nowhere"):
+    with pytest.raises(QuorumlabError, match="no such table: nowhere"):
         validate_with_great_expectations(ledger, finished_runs(ledger, "e")[:1])
 
 

@@ -10,7 +10,6 @@ from mlflow.store.db.utils import _get_alembic_config
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.tasks.mlflow_client import mlflow_client
-from quorumlab.tasks.mlflow_database import revisions
 
 
 def revision_of(path):
@@ -21,8 +20,11 @@ def revision_of(path):
 def test_older_database_is_upgraded_with_its_runs(tmp_path):
     with mlflow_client(TrackingConfig(), tmp_path) as client:
         run = client.create_run("0", tags={"mine": "yes"}).info.run_id
-        command.downgrade(_get_alembic_config(client.tracking_uri), revisions()[1])
+        newest = revision_of(tmp_path / "mlflow.db")
+        command.downgrade(_get_alembic_config(client.tracking_uri), "-1")
+    older = revision_of(tmp_path / "mlflow.db")
     with mlflow_client(TrackingConfig(), tmp_path) as client:
         assert client.get_run(run).data.tags["mine"] == "yes"
     (copy,) = tmp_path.glob("mlflow.before-*.db")
-    assert (revision_of(tmp_path / "mlflow.db"), revision_of(copy)) == revisions()[:2]
+    assert (revision_of(tmp_path / "mlflow.db"), revision_of(copy)) == (newest, older)
+    assert newest != older

@@ -27,9 +27,8 @@ NOT_IMPORTED = {
     "psycopg": "SQLAlchemy loads it",
 }
 PRIVATE_USE = {
-    "great-expectations": "`_validate` and `metric_dependencies` in tasks/expectations.py",
     "hydra-core": "its file source, override parser and error texts in flows/config",
-    "mlflow": "its tables, migrations, view tags, links and error texts in tasks/mlflow_*.py",
+    "mlflow": "the paths in its tables, its view tags, links and error texts in tasks/mlflow",
     "numba": "`numba.np.arraymath`, which workers load without SciPy; the state of its generators in the worker",
     "optuna": "the generation of a trial in sim_core/analysis/optimisation/sampler.py",
     "prefect": "its command line and its model of a deployment in flows/services",

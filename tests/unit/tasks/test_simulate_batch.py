@@ -31,8 +31,6 @@ ATTEMPTS = 3
 class Driver(Executor):
     """Drives two runs of six steps. `worker` turns their jobs into segments of two steps."""
 
-    dies_with_driver = False
-
     def __init__(self, run: Session, plan: Plan) -> None:
         self.run, self.specs = run, [planned.spec for planned in plan.runs]
         self.keys = [spec.run_key for spec in self.specs]
@@ -40,7 +38,6 @@ class Driver(Executor):
         self.listener = run.listener
         self.attempts: list[list[int]] = []
         """Replicates that each worker got."""
-        self.finished: list[str] = []
         self.pauses: list[float] = []
 
     def execute(self, jobs: Sequence[Job], placed: Any = None) -> Iterator[Item]:
@@ -48,11 +45,19 @@ class Driver(Executor):
         self.attempts.append([spec.replicate for spec, _ in jobs])
         return self.worker(jobs)
 
+    def close(self) -> None:
+        pass
+
+    def _workers(self) -> str:
+        return "the test"
+
+    @property
+    def finished(self) -> list[str]:
+        return [row.run_key for row in self.run.ledger.runs_of(self.run.name) if row.has_result]
+
     def simulate(self, segments: int = 1) -> list[Execution]:
         with LedgerWriter(self.run.ledger, segments=segments, flush_seconds=3_600) as writer:
-            self.context = simulate.BatchContext(
-                self.run, writer, self, Occupancy(), self.finished.append
-            )
+            self.context = simulate.BatchContext(self.run, writer, self, Occupancy())
             done = simulate.simulate_batch(Batch(0, self.specs), self.context, logging.getLogger())
         return [done[key] for key in self.keys]
 

@@ -1,0 +1,39 @@
+"""Execute batches in the driver's own process."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Iterator, Sequence
+
+from quorumlab.sim_core.errors import Interrupted
+from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.tasks.execution.executor import CLOSED, Executor
+from quorumlab.tasks.execution.utilisation import WorkerId, here
+from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
+
+
+class InlineExecutor(Executor):
+    """Executes each batch in the calling thread."""
+
+    dies_with_driver = True
+    _is_closed = False
+
+    def _workers(self) -> str:
+        return "the main process"
+
+    def execute(
+        self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
+    ) -> Iterator[Item]:
+        """Yield the segments of the jobs as they are simulated."""
+        placed(here())
+        return simulate_with_profilers(jobs, clock=self._clock)
+
+    def close(self) -> None:
+        """Interrupt the running job after its current step."""
+        self._is_closed = True
+
+    def _clock(self) -> float:
+        """Return the time, which is read after each step."""
+        if self._is_closed:
+            raise Interrupted(CLOSED)
+        return time.monotonic()

@@ -1,0 +1,1 @@
+"""Validation with Great Expectations. No other package imports it."""
