@@ -32,25 +32,25 @@ run: setup  ## run the quick-start experiment on Ray, or in worker processes if 
 	@$(BIN)/quorumlab run +study=quickstart executor.min_nodes=1
 
 test: setup-dev  ## run the unit tests and a smoke test (minutes)
-	@$(PYTEST) tests/unit deployments/package/quorumlab tests/integration/test_smoke.py
+	@$(PYTEST) tests/unit deployments/package/quorumlab tests/integration/end_to_end/test_smoke.py
 
 test-all: test  ## also run the tests with services: Prefect, Ray, PostgreSQL, MLflow, browser
-	@$(PYTEST) tests/integration --ignore tests/integration/test_smoke.py
+	@$(PYTEST) tests/integration --ignore tests/integration/end_to_end/test_smoke.py
 
 test-nightly: setup-dev  ## run the long tests: documented commands, theory at full size, injected faults (hours)
 	@$(PYTEST) tests/nightly
 
 soak: setup-dev  ## break experiments at random for MINUTES (10): nothing may be lost or doubled
-	@QUORUMLAB_SOAK_MINUTES=$(MINUTES) $(BIN)/python -m pytest tests/nightly/faults/test_soak.py
+	@QUORUMLAB_SOAK_MINUTES=$(MINUTES) $(BIN)/python -m pytest tests/nightly/end_to_end/faults/test_soak.py
 
 faults: setup-dev  ## run SCHEDULES (10000) simulated fault schedules, starting at SEED (1): nothing may be lost or doubled
-	@$(BIN)/python -m tests.simulated.schedules $(SCHEDULES) $(SEED)
+	@$(BIN)/python -m tests.support.faults.simulated.schedules $(SCHEDULES) $(SEED)
 
 planted-faults: setup-dev  ## plant FAULTS (100) faults in the code, one at a time: do the schedules notice?
-	@$(BIN)/python -m tests.simulated.planted $(FAULTS) $(SEED)
+	@$(BIN)/python -m tests.support.faults.simulated.planted $(FAULTS) $(SEED)
 
 oracle: setup-dev  ## run MODELS (2000) generated models by hand and through quorumlab, starting at SEED (1): same numbers, no file harmed
-	@$(BIN)/python -m tests.model_oracle $(MODELS) $(SEED)
+	@$(BIN)/python -m tests.support.model_oracle $(MODELS) $(SEED)
 
 check: setup-dev  ## format, lint, types, layers, security, documentation
 	@$(BIN)/ruff format --check .

@@ -12,7 +12,7 @@ RUN python3 -m venv /opt/uv \
     && /opt/uv/bin/uv pip sync --no-cache --compile-bytecode --require-hashes --python /opt/venv/bin/python requirements.lock
 COPY README.md LICENSE prefect.yaml ./
 COPY conf conf
-COPY deployments/work_pool.json deployments/worker.sh deployments/
+COPY deployments/build_hook.py deployments/work_pool.json deployments/worker.sh deployments/
 COPY deployments/ray/quorumlab.sbatch deployments/ray/
 COPY deployments/dashboard deployments/dashboard
 COPY deployments/package deployments/package

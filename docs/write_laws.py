@@ -2,7 +2,7 @@
 
     .venv/bin/python -m docs.write_laws [LAW ...]
 
-Takes about half an hour for all laws, which tests/laws.py defines. The same code writes the same page.
+Takes about half an hour for all laws, which tests/support/network/laws.py defines. The same code writes the same page.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import re
 import sys
 from pathlib import Path
 
-from tests.laws import LAWS, Row, rows_of
+from tests.support.network.laws import LAWS, Row, rows_of
 
 PAGE = Path(__file__).resolve().parent / "reference" / "laws.md"
 

@@ -30,11 +30,11 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
-from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.models.network.sources import Source, top_sources
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.text.messages import expect_known
 
 if TYPE_CHECKING:
     import pandas as pd

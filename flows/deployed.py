@@ -25,11 +25,11 @@ from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
-from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.prefect_artifacts import show_results
+from quorumlab.tasks.prefect.artifacts import show_results
 from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 
 MAX_VERDICTS = 20

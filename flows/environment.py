@@ -19,8 +19,8 @@ from threading import Event
 from typing import TYPE_CHECKING, NoReturn
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.system import IS_UNIX
-from quorumlab.sim_core.user_folders import is_writable, private_folder
+from quorumlab.sim_core.folders.user_folders import is_writable, private_folder
+from quorumlab.sim_core.machine.operating_system import IS_UNIX
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer

@@ -10,25 +10,26 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from quorumlab.flows.config.search import Search, is_optimisation
-from quorumlab.flows.other_files import expect_own_runs
 from quorumlab.flows.warm_up import finish_warm_up
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import OwnershipLost, RunFailed
+from quorumlab.sim_core.errors import ExperimentConflict, OwnershipLost, RunFailed
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.sim_core.run_row import ENDED, State
+from quorumlab.sim_core.model_interface.provenance import ProjectVersions
+from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.compare import compare_points
-from quorumlab.tasks.orchestrator import Orchestrator
-from quorumlab.tasks.outcome import Effort, Outcome
+from quorumlab.tasks.execution.orchestrator import Orchestrator
+from quorumlab.tasks.history.earlier_results import compare_with_old
+from quorumlab.tasks.history.start_over import rename_if_outdated
+from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.publish import publish
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
 from quorumlab.tasks.simulate import simulate
-from quorumlab.tasks.start_over import make_way
 from quorumlab.tasks.validate import validate
-from quorumlab.tasks.versions import compare_with_old
 from quorumlab.tasks.write_results import write_results
 
 QUICKLY_PUBLISHED = 50
@@ -57,7 +58,7 @@ def run_experiment(
         return expect_finished(report_experiment(name, config, stages))
     config, points = renewed(config, points)  # Prefect may have stored them with an older release
     plan = stages.run(plan_experiment, config, points)
-    kept = make_way(config, plan)
+    kept = rename_if_outdated(config, plan)
     with open_session(plan.name, config, log=stages.log) as session:
         if kept is not None:
             session.warn(str(kept))
@@ -66,14 +67,26 @@ def run_experiment(
             with session.telemetry.sampling():
                 effort = stages.run(simulate, session, plan, stages, _search(config))
             finish_warm_up()
-            expect_own_runs(session.ledger, plan.name)
+            _expect_own_runs(session)
             outcome = _report(session, stages, effort)
         if kept is not None and config.experiment.keep_old:
             compare_with_old(session, outcome, kept.name)
     return expect_finished(outcome)
 
 
-def _report(session: Session, stages: Orchestrator, effort: Effort | None = None) -> Outcome:
+def _expect_own_runs(session: Session) -> None:
+    """Check the runs before their results are read. Another command may have run at the same time."""
+    versions = ProjectVersions.of(load_model(session.config.model))
+    if versions.has_foreign_runs(session.ledger, session.name):
+        raise ExperimentConflict(
+            f"another command has simulated runs of {session.name} with other files. To simulate "
+            f"them with this experiment's own: quorumlab resume {session.name}"
+        )
+
+
+def _report(
+    session: Session, stages: Orchestrator, effort: SimulationEffort | None = None
+) -> Outcome:
     validation = stages.run(validate, session, effort)
     results = stages.run(read_results, session, validation, effort)
     search = _search(session.config, results.findings.meanings)

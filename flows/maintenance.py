@@ -14,8 +14,8 @@ from quorumlab.flows.commands.replay import replay_run
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.compat.commands import cases_of_suite
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.workspace import Workspace
 
 CANARY = (
     "experiment.replicates=1",

@@ -17,7 +17,7 @@ from quorumlab.flows.config.registered import Registration, is_word, registered_
 from quorumlab.flows.deployed import run_from_form
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.flows.sweep import MANY, MAX_STEPS, NameOrEmpty, Replicates, Seed, Word
-from quorumlab.sim_core.messages import expect_known
+from quorumlab.sim_core.text.messages import expect_known
 
 RESERVED = {
     "self",

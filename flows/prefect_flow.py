@@ -34,22 +34,22 @@ from quorumlab.sim_core.errors import (
     PrefectUnseen,
     ServiceUnavailable,
 )
-from quorumlab.sim_core.messages import shortened
+from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.workspace import open_workspace
-from quorumlab.tasks import prefect_tasks
+from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.open_executor import preferring_ray
+from quorumlab.tasks.execution.orchestrator import Orchestrator, P, Result
+from quorumlab.tasks.execution.simulate_batch import BatchContext
 from quorumlab.tasks.monitoring.logs import Log
-from quorumlab.tasks.orchestrator import Orchestrator, P, Result
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
-from quorumlab.tasks.prefect_artifacts import ProgressArtifact, show_results
-from quorumlab.tasks.prefect_records import mark_flow_run
-from quorumlab.tasks.prefect_tasks import BothLogs
+from quorumlab.tasks.prefect import stages as prefect_tasks
+from quorumlab.tasks.prefect.artifacts import ProgressArtifact, show_results
+from quorumlab.tasks.prefect.flow_run_states import mark_flow_run
+from quorumlab.tasks.prefect.stages import BothLogs
 from quorumlab.tasks.session import LISTENER, LOG
-from quorumlab.tasks.simulate_batch import BatchContext
 
 MAX_RECORD_BYTES = 400_000
 """By default, a Prefect server refuses parameters of more than 512 KiB."""

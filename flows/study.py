@@ -14,12 +14,11 @@ from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.sweep import Study
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.messages import without_logins
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.workspace import Workspace
-from quorumlab.tasks.monitoring.issues import Alerts, Issue
-from quorumlab.tasks.nights import (
+from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.history.nights import (
     Night,
     Status,
     accept_night,
@@ -28,6 +27,7 @@ from quorumlab.tasks.nights import (
     name_for_tonight,
     publish_night,
 )
+from quorumlab.tasks.monitoring.issues import Alerts, Issue
 from quorumlab.tasks.plan import plan_experiment
 
 

@@ -21,7 +21,7 @@ from quorumlab.flows.config.registered import WORD, registration
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import worker_overrides, workspace_folder
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.tasks.prefect_artifacts import verdict_rows
+from quorumlab.tasks.prefect.artifacts import verdict_rows
 
 
 class ChoiceOf(NamedTuple):

@@ -7,7 +7,7 @@ import hashlib
 import os
 from pathlib import Path
 
-from quorumlab.sim_core.user_folders import is_writable, private_folder
+from quorumlab.sim_core.folders.user_folders import is_writable, private_folder
 
 
 def _set_numba_cache_dir() -> None:

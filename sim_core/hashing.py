@@ -5,13 +5,15 @@ from __future__ import annotations
 import ast
 import hashlib
 import json
+import sys
 from contextlib import suppress
 from functools import cache
 from importlib.metadata import Distribution, PackageNotFoundError, version
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 PARSE_ATTEMPTS = 100
+CHUNK_BYTES = 2**18
 
 
 canonical_json = json.JSONEncoder(sort_keys=True, separators=(",", ":"), allow_nan=False).encode
@@ -26,12 +28,36 @@ def content_hash(value: Any) -> str:
     return hashlib.sha256(canonical_json(value).encode()).hexdigest()
 
 
-@cache
-def file_hash(path: Path, modified: int, size: int) -> str:
-    """Return a file's SHA-256. `modified` and `size` only serve as part of the cache key."""
-    del modified, size
+def sha256_of_streams(*streams: BinaryIO, n_bytes: int | None = None) -> str:
+    """Return the SHA-256 of what is left in open files, one after the other, or of its first `n_bytes`.
+
+    >>> from io import BytesIO
+    >>> sha256_of_streams(BytesIO(b"a"), BytesIO(b"bcd"), n_bytes=3)[:8]  # FIPS 180-2: "abc"
+    'ba7816bf'
+    """
+    digest, left = hashlib.sha256(), sys.maxsize if n_bytes is None else n_bytes
+    for stream in streams:
+        while left > 0 and (chunk := stream.read(min(left, CHUNK_BYTES))):
+            digest.update(chunk)
+            left -= len(chunk)
+    return digest.hexdigest()
+
+
+def sha256_of_file(path: Path) -> str:
+    """Return the SHA-256 of a file's content."""
     with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
+        return sha256_of_streams(file)
+
+
+def cached_sha256(path: Path) -> str:
+    """Return the SHA-256 of a file, which is read again only if its size or time has changed."""
+    status = path.stat()
+    return _cached_sha256(path.absolute(), (status.st_mtime_ns, status.st_size))
+
+
+@cache
+def _cached_sha256(path: Path, _stamp: tuple[int, int]) -> str:
+    return sha256_of_file(path)
 
 
 def code_hash(package: Path) -> str:
@@ -50,6 +76,21 @@ def code_hash(package: Path) -> str:
             content = meaning(content.decode("utf-8")).encode()
         digest.update(f"{name}\0{len(content)}\0".encode() + content)
     return digest.hexdigest()
+
+
+def package_folder(module: str) -> Path:
+    """Return the path of a loaded module's top-level package, skipping namespace packages.
+
+    Raises:
+        OSError: it has no file.
+    """
+    parts = module.split(".")
+    for depth in range(1, len(parts) + 1):
+        file = getattr(sys.modules.get(".".join(parts[:depth])), "__file__", None)
+        if file is not None:
+            path = Path(file)
+            return path.parent if path.name == "__init__.py" else path
+    raise OSError(f"module {module} has no file")
 
 
 def library_versions(dist: Distribution | None) -> dict[str, str]:

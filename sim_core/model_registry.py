@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from importlib.metadata import EntryPoint, entry_points
 from typing import Any, NoReturn
 
-from quorumlab.sim_core.compat.keys import translate_settings
+from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known, listed
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
-from quorumlab.sim_core.simulation import EntryKind, Model, StepsSection
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries, PointNames
+from quorumlab.sim_core.model_interface.entries import EntryKind
+from quorumlab.sim_core.model_interface.model import ENTRY_POINTS, Model
+from quorumlab.sim_core.schema import StepsSection
+from quorumlab.sim_core.text.messages import expect_known, listed
 
-ENTRY_POINTS = "quorumlab.models"
-"""Entry point group for third-party models."""
 NETWORK = "quorumlab.sim_core.models.network.model:NETWORK"
 EXTERNAL = "quorumlab.sim_core.models.external.model:EXTERNAL"
 MODELS = {
@@ -51,7 +52,11 @@ def load_model(name: str) -> Model:
         if not isinstance(model, Model):
             raise ConfigurationError(
                 f"model={name!r}: {available[name].value} is not a Model. Point to an instance of a subclass of "
-                "quorumlab.sim_core.simulation.Model"
+                "quorumlab.Model"
+            )
+        if getattr(model, "name", None) is None:
+            raise ConfigurationError(
+                f'model={name!r}: {type(model).__name__} lacks the line name = "{name}"'
             )
         loaded[name] = model
     return loaded[name]
@@ -64,7 +69,13 @@ def experiment_config(values: dict[str, Any]) -> ExperimentConfig:
         ConfigurationError: a setting is invalid.
     """
     values = translate_settings(values)
-    return validated(load_model(str(values.get("model", "network"))).experiment, values)
+    return validated(load_model(str(values.get("model", FIRST_MODEL))).experiment, values)
+
+
+def point_names(configs: Iterable[Mapping[str, Any]]) -> PointNames:
+    """Return how the model of stored settings names points. A table of another program has no model."""
+    name = next((config["model"] for config in configs if "model" in config), None)
+    return PointNames.of(stored_model(name)) if isinstance(name, str) else PointNames()
 
 
 def stored_model(name: str) -> Model:
@@ -109,7 +120,9 @@ ABSENT = Absent()
 
 def entry_kinds() -> tuple[EntryKind, ...]:
     """Return the kinds of entries for which a ledger has tables: those of the built-in models."""
-    return tuple(dict.fromkeys(kind for name in MODELS for kind in load_model(name).entries))
+    return tuple(
+        dict.fromkeys(kind for name in MODELS for kind in OwnEntries.of(load_model(name)).entries)
+    )
 
 
 def expect_storable(model: Model) -> None:
@@ -118,7 +131,7 @@ def expect_storable(model: Model) -> None:
     Raises:
         ConfigurationError: the model defines a kind of its own.
     """
-    if unknown := [kind.name for kind in model.entries if kind not in entry_kinds()]:
+    if unknown := [kind.name for kind in OwnEntries.of(model).entries if kind not in entry_kinds()]:
         raise ConfigurationError(
             f"model={model.name}: the ledger has no table for its entries {listed(unknown)}. Remove "
             "`entries` from the model, and return the values of each step in Progress.metrics"

@@ -1,8 +1,8 @@
-"""Base class and field types of the configuration schema."""
+"""Base classes and field types of the configuration schema."""
 
 from __future__ import annotations
 
-from typing import Annotated, Any, ClassVar, TypeVar
+from typing import Annotated, Any, TypeVar
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
@@ -29,12 +29,24 @@ Texts = Annotated[tuple[str, ...], BeforeValidator(_as_texts)]
 class Frozen(BaseModel):
     """Base of all configuration: immutable, no unknown keys, no infinities."""
 
-    kind_is_choice: ClassVar[bool] = True
-    """Whether a field `kind` tells the classes of one configuration group apart."""
-
     model_config = ConfigDict(
         frozen=True, extra="forbid", allow_inf_nan=False, use_attribute_docstrings=True
     )
+
+
+class StepsSection(Frozen):
+    """The length of a run."""
+
+    steps: int = Field(100, ge=1, le=10_000_000)
+    """Number of steps per run (the horizon). Raise it later to extend finished runs."""
+
+
+class ModelSettings(Frozen):
+    """Model settings. Together with seed and replicate, they determine a run's result."""
+
+    model: str
+    """Name of the model."""
+    simulation: StepsSection = StepsSection()
 
 
 def is_added(settings: BaseModel, name: str) -> bool:

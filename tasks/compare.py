@@ -8,8 +8,8 @@ from quorumlab.sim_core.analysis.comparison.report import Question, Report, comp
 from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.tasks.execution.rounds import PointSearch
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.rounds import PointSearch
 from quorumlab.tasks.session import Session
 
 MAX_COMPARISONS = 2_000

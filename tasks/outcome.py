@@ -10,11 +10,11 @@ from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.results import Execution, ExperimentResults
 from quorumlab.sim_core.ledger.writer import QueueCounts
-from quorumlab.tasks.execution.utilisation import BatchExecution, Utilisation, summarised
+from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, summarised
 
 
 @dataclass(frozen=True)
-class Effort:
+class SimulationEffort:
     """What one command has simulated, and how. It is empty if all runs were reused."""
 
     executions: Mapping[str, Execution] = field(default_factory=dict)
@@ -53,7 +53,7 @@ class Outcome:
     validation: dict[str, Any] | None
     environment: dict[str, Any]
     wall_seconds: float
-    effort: Effort = field(default_factory=Effort)
+    effort: SimulationEffort = field(default_factory=SimulationEffort)
     n_checkpoints: int = 0
     """Checkpoints that the workspace keeps of its runs."""
     comparison: Report | None = None

@@ -6,11 +6,12 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.capabilities import Preparation, Sizing
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.versions.moment import one_moment
-from quorumlab.tasks.machine import refuse_what_does_not_fit
+from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 
 NOTICED_SECONDS = 1.0
 """A shorter run shows by itself that it is over its limit."""
@@ -34,8 +35,8 @@ def renewed(
     config: ExperimentConfig, points: Sequence[Point]
 ) -> tuple[ExperimentConfig, Sequence[Point]]:
     """Return an experiment with the settings that its model needs today, if an older release stored it."""
-    model, stored = load_model(config.model), config.model_dump(mode="json")
-    with one_moment(config.workspace):
+    model, stored = Preparation.of(load_model(config.model)), config.model_dump(mode="json")
+    with planning_cache(config.workspace):
         if (base := model.renewed(stored)) == stored:
             return config, points
         each = {point.label: model.renewed(stored | point.settings) for point in points}
@@ -48,10 +49,10 @@ def renewed(
 def _refuse_certain_timeout(spec: RunSpec) -> None:
     """Refuse a run that cannot reach a checkpoint in time. The clock is only read between steps."""
     n_steps = min(spec.steps, spec.checkpoint_every)
-    seconds = n_steps * spec.model.least_step_seconds(spec.config) / spec.partitions
+    seconds = n_steps * Sizing.of(spec.model).least_step_seconds(spec.config) / spec.partitions
     if seconds > max(spec.max_seconds, NOTICED_SECONDS):
         raise ConfigurationError(
-            f"point {spec.point}: a run of size {spec.model.size(spec.config):,} needs at least "
+            f"point {spec.point}: a run of size {Sizing.of(spec.model).size(spec.config):,} needs at least "
             f"{seconds:,.1f} s to reach its first checkpoint, more than "
             f"limits.max_seconds={spec.max_seconds:g}. Lower the sizes in `simulation`, or raise the limit"
         )

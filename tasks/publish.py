@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.fault_points import fault_point
-from quorumlab.sim_core.run_row import ENDED, State
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome, Publication
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.write_results import GeneratedFiles, add_mlflow_runs
@@ -30,7 +30,7 @@ def publish(
     if not again and made.are_current() and all(r.published for r in ended):
         known = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}
         return replace(outcome, publication=Publication(known))
-    from quorumlab.tasks.mlflow_runs import publish_experiment
+    from quorumlab.tasks.mlflow.runs import publish_experiment
 
     try:
         with session.stage("publish", "publishing to MLflow"):

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.ledger.validation import ValidationReport
-from quorumlab.sim_core.run_row import ENDED, State
-from quorumlab.tasks.outcome import Effort, Outcome
+from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.session import Session
 
 
 def read_results(
-    session: Session, report: ValidationReport | None, effort: Effort | None = None
+    session: Session, report: ValidationReport | None, effort: SimulationEffort | None = None
 ) -> Outcome:
     """Return the results, and record the experiment's state.
 
@@ -53,6 +53,6 @@ def read_results(
         validation=validation,
         environment=experiment.environment,
         wall_seconds=round(session.elapsed(), 3),
-        effort=effort or Effort(),
+        effort=effort or SimulationEffort(),
         n_checkpoints=ledger.count_checkpoints(session.name),
     )

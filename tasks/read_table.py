@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DataError, MlflowUnread, UserError
-from quorumlab.sim_core.messages import without_logins
-from quorumlab.sim_core.workspace import Workspace
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.text.messages import without_logins
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.analysis.tables.cells import Cells
@@ -107,7 +107,7 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
 
 
 def _mlflow_runs(name: str, workspace: Path) -> Iterator[Any]:
-    from quorumlab.tasks.mlflow_client import mlflow_client, tracking_address
+    from quorumlab.tasks.mlflow.client import mlflow_client, tracking_address
 
     address = os.environ.get("MLFLOW_TRACKING_URI")
     tracking = TrackingConfig(kind="mlflow_server" if address else "mlflow_local")

@@ -10,12 +10,13 @@ from quorumlab.sim_core.ledger.retention import delete_experiment
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.meanings import as_json
+from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
+from quorumlab.sim_core.model_interface.provenance import ProjectVersions
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
-from quorumlab.tasks.machine import describe_environment
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.versions import unused_changes, version_notes
 
 
 def register(session: Session, plan: Plan) -> Plan:
@@ -36,9 +37,10 @@ def register(session: Session, plan: Plan) -> Plan:
         check_growth(existing, plan, config)
         if config.experiment.until is not None or config.optimise.factors:
             plan = plan_runs(config, plan.points, _replicates_so_far(session, plan))
-    unused = unused_changes(ledger, plan.name, config.model_dump(mode="json"))
+    versions = ProjectVersions.of(load_model(config.model))
+    unused = versions.notes_before_registering(ledger, plan.name, config.model_dump(mode="json"))
     write_plan(session, plan, existing, began)
-    for note in (*unused, *version_notes(ledger, plan.name)):
+    for note in (*unused, *versions.notes_after_registering(ledger, plan.name)):
         session.log.info("%s", note)
         session.listener.note(note)
     return plan
@@ -72,9 +74,9 @@ def write_plan(
             for point, values in zip(plan.points, plan.values, strict=True)
         ],
         environment=describe_environment() | {"model_version": load_model(config.model).version()},
-        metrics=as_json(load_model(config.model).describe_metrics(config)),
+        metrics=as_json(metrics_of(load_model(config.model), config)),
         created_at=existing.created_at if existing else began or now,
         updated_at=now,
     )
-    load_model(config.model).prepare(plan.configs)
+    Preparation.of(load_model(config.model)).prepare(plan.configs)
     session.ledger.register(experiment, [(planned.point, planned.spec) for planned in plan.runs])

@@ -14,14 +14,14 @@ from pathlib import Path
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost
+from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import present
+from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.operations import Operations
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.workspace import Workspace, open_workspace, remember_ledger
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
 from quorumlab.tasks.monitoring.telemetry import Telemetry
 from quorumlab.tasks.outcome import Outcome

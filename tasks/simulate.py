@@ -12,26 +12,27 @@ from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries, Placement, SeedCheck
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.versions.copies import remove_abandoned
 from quorumlab.sim_core.versions.delivery import Delivery
-from quorumlab.tasks.deliver import deliver_pending, delivering
 from quorumlab.tasks.execution.batches import Adaptation
+from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor, worth_starting
+from quorumlab.tasks.execution.orchestrator import Orchestrator
+from quorumlab.tasks.execution.rounds import PointSearch, next_round
 from quorumlab.tasks.execution.schedule import Schedule
-from quorumlab.tasks.execution.utilisation import Occupancy
+from quorumlab.tasks.execution.simulate_batch import BatchContext
 from quorumlab.tasks.monitoring.profilers import with_profiler
-from quorumlab.tasks.orchestrator import Orchestrator
-from quorumlab.tasks.outcome import Effort
-from quorumlab.tasks.rounds import PointSearch, next_round
+from quorumlab.tasks.monitoring.utilisation import Occupancy
+from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.simulate_batch import BatchContext
 
 POLL_SECONDS = 1.0
 STOP_SECONDS = 10.0
@@ -43,7 +44,7 @@ def simulate(
     plan: Plan,
     orchestrator: Orchestrator | None = None,
     search: PointSearch | None = None,
-) -> Effort:
+) -> SimulationEffort:
     """Execute the runs of a registered plan that have no result, and return what was done.
 
     Runs are executed in rounds: with `experiment.until`, results ask for more replicates of a point, and
@@ -81,7 +82,7 @@ def simulate(
                     dispatcher.execute(
                         missing,
                         EarlyFailure(missing) if may_give_up else None,
-                        checks_seed=missing[0].model.checks_seed and not is_checked,
+                        checks_seed=SeedCheck.of(missing[0].model).checks_seed and not is_checked,
                     )
                 is_checked = True
                 n_executed += len(missing)
@@ -90,7 +91,7 @@ def simulate(
             session.listener.stage("delivering outputs")
             deliver_pending(session.ledger, session.name, delivery)
     remove_garbage(session.ledger, session.checkpoints, session.name)
-    return dispatcher.effort() if dispatcher else Effort()
+    return dispatcher.effort() if dispatcher else SimulationEffort()
 
 
 def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
@@ -102,7 +103,8 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
         if (
             row is None
             or not row.has_result
-            or not model.kept(run.spec.detail) <= kept_kinds(model, row.run_key, row.detail)
+            or not OwnEntries.of(model).kept(run.spec.detail)
+            <= kept_kinds(model, row.run_key, row.detail)
         ):
             missing.append(run.spec)
     return missing
@@ -118,7 +120,9 @@ def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -
                 session.log_target,
                 size=plan.size,
                 warn=session.warn,
-                needs=load_model(session.config.model).needs(session.config, plan.configs),
+                needs=Placement.of(load_model(session.config.model)).needs(
+                    session.config, plan.configs
+                ),
             )
         )
 
@@ -196,9 +200,9 @@ class _Dispatcher:
                 _await_stopped(running)
             orchestrator.close()
 
-    def effort(self) -> Effort:
+    def effort(self) -> SimulationEffort:
         """Return what was done in all rounds."""
-        return Effort(
+        return SimulationEffort(
             executions=self._executions,
             executor=self._executor.describe(),
             batches=tuple(self._occupancy.stays()),

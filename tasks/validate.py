@@ -7,7 +7,6 @@ from collections.abc import Sequence
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import OwnExpectation
 from quorumlab.sim_core.errors import RunInvalid
-from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.validation import (
     ValidationReport,
@@ -16,13 +15,14 @@ from quorumlab.sim_core.ledger.validation import (
     finished_runs,
     validate_runs,
 )
-from quorumlab.tasks.outcome import Effort
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
 from quorumlab.tasks.validation.user_expectations import check_results
 
 
-def validate(session: Session, effort: Effort | None = None) -> ValidationReport | None:
+def validate(session: Session, effort: SimulationEffort | None = None) -> ValidationReport | None:
     """Validate the ledger of all finished runs; quarantine those that break the protocol.
 
     Pass the `effort` of `simulate` to show in Prefect that this stage follows that one.

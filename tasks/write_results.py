@@ -15,19 +15,19 @@ from quorumlab.sim_core.analysis.optimisation.report import document
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
-from quorumlab.sim_core.escaping import for_json, yaml_text
-from quorumlab.sim_core.fault_points import fault_point
+from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.row_checks import how_it_runs
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
-from quorumlab.sim_core.workspace import write_whole
-from quorumlab.tasks.execution.utilisation import trace
-from quorumlab.tasks.json_files import read_json, write_json
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.text.escaping import for_json, yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
+from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.json_files import read_json, write_json
 from quorumlab.tasks.report.page import Origin, ReportData, write_report
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.versions import how_it_runs
 
 if TYPE_CHECKING:  # it is slow to import
     from quorumlab.tasks.charts.theme import Picture

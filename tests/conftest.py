@@ -21,10 +21,10 @@ from quorumlab.sim_core.network.traffic.datasets import DATASETS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
-from tests.cases import small_config
-from tests.postgres import HOW_TO_INSTALL, Postgres, find_programs, postgres_server
-from tests.program import Program, prefect_server
-from tests.real_data import FOLDER, data_set
+from tests.support.commands.program import Program, prefect_server
+from tests.support.network.cases import small_config
+from tests.support.network.real_data import FOLDER, data_set
+from tests.support.services.postgres import HOW_TO_INSTALL, Postgres, find_programs, postgres_server
 
 # Background jobs ignore SIGINT, and nohup ignores SIGHUP. The programs under test must not inherit that.
 for number in (signal.SIGINT, signal.SIGHUP):
@@ -35,7 +35,7 @@ for number in (signal.SIGINT, signal.SIGHUP):
 os.environ.setdefault("PREFECT_SERVER_EPHEMERAL_STARTUP_TIMEOUT_SECONDS", "180")
 
 # Subprocesses inject the faults listed in QUORUMLAB_FAULT.
-SITE = str(Path(__file__).with_name("startup"))
+SITE = str(Path(__file__).parent / "support/faults/startup")
 os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [SITE, os.environ.get("PYTHONPATH")]))
 
 # `pytest --hypothesis-profile=explore` tries more than the fixed examples.

@@ -13,7 +13,7 @@ from streamlit import App
 from quorumlab.dashboard.queries import experiments, open_ledger
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.workspace import Workspace
+from quorumlab.sim_core.folders.workspace import Workspace
 
 
 def health(_: Request) -> JSONResponse:

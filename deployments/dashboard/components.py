@@ -23,9 +23,9 @@ from quorumlab.dashboard.queries import experiments, open_ledger, run_table
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.processes import MLFLOW, PREFECT, address_of, password_of
 from quorumlab.sim_core.errors import DashboardStale, QuorumlabError
-from quorumlab.sim_core.escaping import for_markdown
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.workspace import Workspace
+from quorumlab.sim_core.text.escaping import for_markdown
 
 Answer = TypeVar("Answer")
 Arguments = TypeVarTuple("Arguments")

@@ -13,10 +13,10 @@ from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import experiments
 from quorumlab.flows.services.processes import read_services
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.workspace import Workspace
-from quorumlab.tasks.execution.utilisation import LITTLE
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.tasks.monitoring.issues import SEVERITIES
 from quorumlab.tasks.monitoring.sampling import read_issues
+from quorumlab.tasks.monitoring.utilisation import LITTLE
 
 MAX_EXPERIMENTS = 50
 Advice = tuple[str, str, str]

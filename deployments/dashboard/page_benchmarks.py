@@ -9,7 +9,7 @@ from quorumlab.dashboard import components as ui
 from quorumlab.flows.benchmarks.measuring import PROGRAM_FIGURES
 from quorumlab.flows.benchmarks.reports import FOLDER, history, trend
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.escaping import for_markdown
+from quorumlab.sim_core.text.escaping import for_markdown
 
 
 def show() -> None:

@@ -19,7 +19,7 @@ from quorumlab.dashboard.queries import (
     step_metric_names,
 )
 from quorumlab.sim_core.analysis.curves import CARRIED
-from quorumlab.sim_core.escaping import for_markdown
+from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 
 RATE, RATE_SAMPLES = "steps_per_minute", 10

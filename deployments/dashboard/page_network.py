@@ -21,13 +21,13 @@ from quorumlab.dashboard import components as ui
 from quorumlab.dashboard.queries import open_ledger
 from quorumlab.flows.commands.inspect import spec_of
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.escaping import for_markdown
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, RUNS
 from quorumlab.sim_core.network.adversaries import joined_nodes
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.text.escaping import for_markdown
 
 MAX_NODES = 500
 MAX_LINKS = 4_000

@@ -16,6 +16,7 @@ from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.series import stored_series
+from quorumlab.sim_core.folders.workspace import existing_workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
 from quorumlab.sim_core.ledger.store import Ledger
@@ -26,7 +27,6 @@ from quorumlab.sim_core.models.network.model import NETWORK
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.network.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.workspace import existing_workspace, read_ledger_settings
 
 MAX_CURVES = 12
 MAX_ROWS = 500_000

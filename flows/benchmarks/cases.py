@@ -18,7 +18,7 @@ from quorumlab.flows.benchmarks.parts import (
 from quorumlab.flows.benchmarks.samples import Sample, measure_here, run_module, run_program
 from quorumlab.flows.benchmarks.shapes import Shape, scaled, shapes
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import expect_known
+from quorumlab.sim_core.text.messages import expect_known
 
 ALONE = ("executor=processes", "orchestrator=none", "tracking=off")
 NO_ISOLATION = "isolation=none"

@@ -18,7 +18,7 @@ from rich.progress import track
 
 from quorumlab.flows.benchmarks.samples import Sample
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.tasks.machine import describe_environment
+from quorumlab.tasks.monitoring.environment import describe_environment
 
 FIGURES = {"std": "sd", "50%": "median", "95%": "p95", "99%": "p99", "count": "n"}
 """Maps pandas' names of statistics to those in a report."""

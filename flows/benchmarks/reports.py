@@ -12,7 +12,7 @@ import pandas as pd
 
 from quorumlab.flows.benchmarks.measuring import Case
 from quorumlab.sim_core.errors import DataError
-from quorumlab.sim_core.workspace import write_whole
+from quorumlab.sim_core.folders.workspace import write_whole
 
 REGRESSION = 0.2
 """Minimum slowdown that counts as a regression."""

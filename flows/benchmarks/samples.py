@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 import psutil
 
 from quorumlab.sim_core.errors import QuorumlabError
-from quorumlab.sim_core.messages import shortened
+from quorumlab.sim_core.text.messages import shortened
 
 SETTINGS = ("PREFECT_", "MLFLOW_", "QUORUMLAB_")
 """Environment variables that a measured program does not inherit."""

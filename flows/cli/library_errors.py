@@ -10,7 +10,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
-from quorumlab.sim_core.messages import describe_validation, shortened, without_logins
+from quorumlab.sim_core.text.messages import describe_validation, shortened, without_logins
 
 CONFIGURATION = "the configuration cannot be read", "Check it with `quorumlab run --cfg job`"
 DATABASE = "a database failed", "Check its disk or server, then run `quorumlab verify`"

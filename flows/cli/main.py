@@ -19,7 +19,7 @@ from quorumlab.flows.environment import leave, prepare_process
 from quorumlab.flows.extras import explain_missing_extra
 from quorumlab.sim_core.compat.commands import translate_arguments
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError, RunFailed
-from quorumlab.sim_core.system import STOP_SIGNALS, expect_unix
+from quorumlab.sim_core.machine.operating_system import STOP_SIGNALS, expect_unix
 
 MODULES = (experiments, project, results, services)
 """Importing them adds their commands."""

@@ -36,7 +36,7 @@ def accept(
     """Make a night the reference of its scheduled study."""
     from quorumlab.flows.environment import prepare_environment
     from quorumlab.sim_core.ledger.access import opened
-    from quorumlab.tasks.nights import accept_night, publish_night
+    from quorumlab.tasks.history.nights import accept_night, publish_night
 
     prepare_environment(workspace)
     with opened(workspace) as (place, ledger):

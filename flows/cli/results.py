@@ -12,8 +12,8 @@ from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.system import IS_UNIX, expect_unix
-from quorumlab.sim_core.workspace import write_whole
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.machine.operating_system import IS_UNIX, expect_unix
 
 PANEL = "Results"
 
@@ -85,7 +85,7 @@ def compare(
     quorumlab compare results.csv --point policy --seed seed
     """
     from quorumlab.flows.commands.compare import compare_experiments
-    from quorumlab.sim_core.escaping import csv_text, for_json
+    from quorumlab.sim_core.text.escaping import csv_text, for_json
     from quorumlab.tasks.read_table import MLFLOW, is_table
 
     asked: dict[str, Any] = {

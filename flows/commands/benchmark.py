@@ -37,8 +37,8 @@ from quorumlab.flows.benchmarks.samples import Sample, measure_here, run_program
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.escaping import for_mlflow
-from quorumlab.tasks.mlflow_client import find_experiment, mlflow_client
+from quorumlab.sim_core.text.escaping import for_mlflow
+from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client
 
 __all__ = [
     "ALONE",

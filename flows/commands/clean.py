@@ -25,6 +25,7 @@ from rich.table import Table
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.ledger import RetentionConfig
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
+from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.retention import (
@@ -43,7 +44,6 @@ from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.versions.copies import abandoned, remove, remove_abandoned
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import VersionStore
-from quorumlab.sim_core.workspace import Workspace, write_whole
 
 REPORT = "clean-up.json"
 """Time and result of the last clean-up."""

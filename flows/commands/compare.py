@@ -18,9 +18,10 @@ from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, shared_units
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.meanings import merged
+from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.text.messages import listed
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
@@ -52,7 +53,6 @@ def compare_experiments(
     from quorumlab.sim_core.analysis.series import expect_named, with_expressions
     from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.row_checks import readable_config
-    from quorumlab.sim_core.versions.store import changed_files
     from quorumlab.tasks.report.page import Origin
 
     names = list(dict.fromkeys(names))
@@ -60,7 +60,7 @@ def compare_experiments(
     origins: list[Origin] = []
     labels: list[str] = []
     records: list[RunRecord] = []
-    from quorumlab.tasks.versions import how_it_runs
+    from quorumlab.sim_core.ledger.row_checks import how_it_runs
 
     experiments = {name: find_experiment(ledger, name) for name in names}
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
@@ -90,7 +90,12 @@ def compare_experiments(
         labels += [prefix + label for label in results.labels]
         records += [replace(record, label=prefix + record.label) for record in runs[name]]
     first, *others = (experiment.config for experiment in experiments.values())
-    changes = [text for other in others for text in changed_files(ledger.workspace, first, other)]
+    provenance = Provenance.of(stored_model(first["model"]))
+    changes = [
+        text
+        for other in others
+        for text in provenance.changed_files(ledger.workspace, first, other)
+    ]
     notes = expect_one_version(origins, runs, across_versions=across_versions, changes=changes)
     if any(config.comparison.cost != settings.cost for config in configs.values()):
         notes.append("the experiments differ in comparison.cost, so their costs are different sums")
@@ -139,7 +144,9 @@ def expect_one_version(
         for version in origin.model_versions:
             pieces[""][version].add(origin.experiment)
         for config in {run.point_index: run.config for run in runs[origin.experiment]}.values():
-            for piece, version in stored_model(config["model"]).code_versions(config).items():
+            for piece, version in (
+                Provenance.of(stored_model(config["model"])).code_versions(config).items()
+            ):
                 pieces[f" of {piece}"][version].add(origin.experiment)
     shown = "; ".join(
         f"{', '.join(sorted(names))} with {version[:12]}{piece}"

@@ -14,8 +14,8 @@ from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
 from quorumlab.sim_core.analysis.tables.roles import Request
 from quorumlab.sim_core.analysis.tables.runs import TableResults, results_of_table
-from quorumlab.sim_core.escaping import for_terminal
 from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.tasks.read_table import read_table
 
 

@@ -10,15 +10,15 @@ from rich.markup import escape
 from rich.table import Table
 
 from quorumlab.sim_core.errors import DataError, QuorumlabError, ServiceUnavailable, UserError
-from quorumlab.sim_core.messages import expect_known
+from quorumlab.sim_core.hashing import cached_sha256
 from quorumlab.sim_core.network.traffic.datasets import (
     DATASETS,
     LABELS,
     Dataset,
     data_folder,
     known_labels,
-    sha256_of,
 )
+from quorumlab.sim_core.text.messages import expect_known
 
 GITHUB = "https://raw.githubusercontent.com"
 TIMEOUT_SECONDS = 30.0
@@ -72,7 +72,7 @@ def file_states(dataset: Dataset, root: Path) -> dict[str, str]:
     states = {}
     for path, sha256 in dataset.files.items():
         try:
-            found = sha256_of(root / dataset.folder / path)
+            found = cached_sha256(root / dataset.folder / path)
             states[path] = "fine" if found == sha256 else "damaged"
         except FileNotFoundError:
             states[path] = "missing"

@@ -15,6 +15,7 @@ from quorumlab.flows.commands.clean import Removal, database_removals, removals_
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.experiment_locks import FOLDER, is_at_work
 from quorumlab.sim_core.ledger.retention import (
@@ -26,8 +27,7 @@ from quorumlab.sim_core.ledger.retention import (
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.workspace import Workspace
-from quorumlab.tasks.deliver import remove_files
+from quorumlab.tasks.execution.deliver_outputs import remove_files
 
 
 def delete_named(
@@ -117,7 +117,7 @@ def _delete_from_mlflow(
     if not places:
         return
     prepare_environment(workspace.folder)
-    from quorumlab.tasks.mlflow_runs import delete_published
+    from quorumlab.tasks.mlflow.runs import delete_published
 
     for tracking in places:
         try:

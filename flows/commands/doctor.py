@@ -31,16 +31,16 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkspaceError,
 )
+from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of
 from quorumlab.sim_core.ledger.retention import damage, find_garbage, size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import HEAD, missing_parts
-from quorumlab.sim_core.messages import shortened, without_logins
-from quorumlab.sim_core.plugins import ENTRY_POINTS, load, offers
+from quorumlab.sim_core.network.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.workspace import Workspace, open_workspace, read_ledger_settings
-from quorumlab.tasks.execution.utilisation import here
+from quorumlab.sim_core.text.messages import shortened, without_logins
+from quorumlab.tasks.monitoring.utilisation import here
 
 GIGABYTE = 1 << 30
 RAY_SECONDS = 60

@@ -17,18 +17,17 @@ from quorumlab.flows.estimates.storage import measure_storage
 from quorumlab.flows.estimates.totals import Totals, estimate
 from quorumlab.flows.estimates.trial import Trial
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.versions.moment import one_moment
-from quorumlab.sim_core.workspace import Workspace
+from quorumlab.sim_core.text.messages import listed
 
-Line = tuple[str, str]
-"""A title and its text."""
 DESCRIBED_POINTS = 4
 
 
@@ -45,7 +44,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
     for run in missing or plan.runs[:1]:
         runs[run.point].append(run.spec)
     say_what_is_shared(plan.configs[0], "the dry run", console)
-    with console.status("estimating") as status, one_moment(config.workspace):
+    with console.status("estimating") as status, planning_cache(config.workspace):
         with watching(psutil.Process()) as usage:
             trials = try_points(runs, lambda label: status.update(f"trying {label}"))
         status.update("estimating")
@@ -56,8 +55,8 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
             *_trial_lines(plan, trials),
             *_cost_lines(totals, is_complete=all(trial.segments for trial in trials.values())),
         ]
-    for title, text in lines:
-        console.print(f"{title:<12} {text}", soft_wrap=True, markup=False)
+    for line in lines:
+        console.print(f"{line.title:<12} {line!s}", soft_wrap=True, markup=False)
 
 
 def _without_result(config: ExperimentConfig, plan: Plan) -> list[PlannedRun]:
@@ -76,28 +75,28 @@ def _without_result(config: ExperimentConfig, plan: Plan) -> list[PlannedRun]:
     return [run for run in plan.runs if (run.spec.run_key, run.spec.steps) not in finished]
 
 
-def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Line]:
+def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Note]:
     rule, n_runs = config.experiment.until, len(plan.runs)
     more = f" at first, at most {rule.maximum} replicates of a point" if rule else ""
-    yield "experiment", plan.name
-    yield "points", f"{len(plan.labels)}: {listed(plan.labels)}"
-    yield "runs", f"{n_runs} of {config.simulation.steps} steps{more}"
+    yield Note("experiment", plan.name)
+    yield Note("points", f"{len(plan.labels)}: {listed(plan.labels)}")
+    yield Note("runs", f"{n_runs} of {config.simulation.steps} steps{more}")
     if n_missing < n_runs:
-        yield "reused", f"{n_runs - n_missing} of these runs have a result already"
+        yield Note("reused", f"{n_runs - n_missing} of these runs have a result already")
 
 
-def _model_lines(plan: Plan, trials: Mapping[int, Trial]) -> list[Line]:
+def _model_lines(plan: Plan, trials: Mapping[int, Trial]) -> list[Note]:
     """Return what the model says about the first point, and what it adds for a few others."""
     first, *others = list(trials)[:DESCRIBED_POINTS]
     model, lines = (
         load_model(plan.configs[first].model),
         notes_on(trials[first], plan.configs[first]),
     )
-    lines += [line for point in others for line in model.describe(plan.configs[point])]
+    lines += [line for point in others for line in model.notes_on(plan.configs[point])]
     return list(dict.fromkeys(lines))
 
 
-def _trial_lines(plan: Plan, trials: Mapping[int, Trial]) -> Iterator[Line]:
+def _trial_lines(plan: Plan, trials: Mapping[int, Trial]) -> Iterator[Note]:
     point = max(trials, key=lambda point: trials[point].seconds)
     longest, shortest = trials[point], min(trial.seconds for trial in trials.values())
     text = _duration(longest.seconds)
@@ -109,20 +108,26 @@ def _trial_lines(plan: Plan, trials: Mapping[int, Trial]) -> Iterator[Line]:
         text += ", judging by the first steps"
     if len(trials) < len(plan.labels):
         text += f"; tried {len(trials)} of {len(plan.labels)} points"
-    yield "one run", text
+    yield Note("one run", text)
     if longest.seconds > (limit := longest.spec.max_seconds):
-        yield "note", f"WARNING: that is more than limits.max_seconds={limit:g}. Raise the limit"
+        yield Note(
+            "note",
+            f"that is more than limits.max_seconds={limit:g}. Raise the limit",
+            is_warning=True,
+        )
 
 
-def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Line]:
+def _cost_lines(totals: Totals, *, is_complete: bool) -> Iterator[Note]:
     about, cost = "about" if is_complete else "at least", totals.cost
     workers = f"{totals.n_workers} worker{'' if totals.n_workers == 1 else 's'}"
-    yield "time", f"{about} {_duration(cost.seconds)} with {workers}, from start-up to results"
-    yield (
+    yield Note(
+        "time", f"{about} {_duration(cost.seconds)} with {workers}, from start-up to results"
+    )
+    yield Note(
         "memory",
         f"{about} {_rounded(cost.memory_mb)} MB resident at the peak, in all processes together",
     )
-    yield (
+    yield Note(
         "disk",
         f"{about} {_rounded(max(1, cost.disk_mb))} MB for the ledger, checkpoints and results",
     )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import hashlib
 import json
 import math
 import shutil
@@ -19,16 +18,18 @@ from quorumlab.sim_core.analysis.frames import runs_frame, steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.compat.files import with_digest_columns
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.rows import stream_entries
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, entry_table
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.run_row import RunRow
 from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.versions.written import note_own_files
-from quorumlab.sim_core.workspace import write_whole
 
 if TYPE_CHECKING:
     from sqlalchemy import Table
@@ -68,17 +69,17 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         for file in COPIED:
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)
-        runs, kinds = ledger.runs_of(name), stored_model(config.model).entries
+        runs, kinds = ledger.runs_of(name), OwnEntries.of(stored_model(config.model)).entries
         for run in runs:
             for file, path in RunFiles(place.folder).paths(run.run_key, run.horizon).items():
                 write_whole(target / "run_files" / run.run_key / file, path.read_bytes())
         tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
         for kind in track(tables, "ledger", console=console, transient=True):
             path = target / "ledger" / f"{kind}.parquet"
-            has_parts = (config.model, kind) == ("network", "block")
+            has_parts = kind == "block" and len(kinds) > 1
             _write_table(ledger, runs, tables[kind], path, split_digests=has_parts)
     files = sorted(path for path in target.rglob("*") if path.is_file())
-    digests = {str(path.relative_to(target)): _sha256(path) for path in files}
+    digests = {str(path.relative_to(target)): sha256_of_file(path) for path in files}
     manifest = {"experiment": name, "quorumlab": version("quorumlab"), "files": digests}
     write_whole(target / "manifest.json", json.dumps(manifest, indent=2))
     note_own_files(folder, [target])
@@ -109,8 +110,3 @@ def _write_table(
             for rows in stream_entries(ledger, run.id, table.name):  # one batch at a time
                 within = [(run.run_key, *row[1:]) for row in rows if row[1] < end]
                 writer.write_batch(batch_of(within))
-
-
-def _sha256(file: Path) -> str:
-    with file.open("rb") as content:
-        return hashlib.file_digest(content, "sha256").hexdigest()

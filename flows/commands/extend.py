@@ -13,9 +13,9 @@ from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.overrides import refuse_hostile
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.messages import shown
 from quorumlab.sim_core.versions.store import version_of
 
 ACCEPTED = re.compile(

@@ -17,13 +17,13 @@ from rich.console import Console
 from quorumlab.flows.config.overrides import as_name, choose_model
 from quorumlab.flows.config.registered import registration
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.escaping import yaml_text
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.models.external.binding import Trial
 from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.text.escaping import yaml_text
 
 STUDY = "example"
 MAX_NAME = 40

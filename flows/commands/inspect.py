@@ -14,7 +14,7 @@ from rich.table import Table
 
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.errors import CheckpointMismatch, UserError
-from quorumlab.sim_core.escaping import for_terminal
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
 from quorumlab.sim_core.ledger.retention import damage
@@ -23,14 +23,14 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
-from quorumlab.sim_core.messages import once_in_full
 from quorumlab.sim_core.model_registry import ABSENT, stored_model
-from quorumlab.sim_core.run_row import RunRow
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.workspace import Workspace
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import once_in_full
 
 
 def show_experiments(folder: Path, console: Console) -> None:

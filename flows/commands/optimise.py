@@ -11,13 +11,13 @@ from quorumlab.flows.config.compose import compose_optimisation
 from quorumlab.flows.config.search import MAY_CHANGE, Search, expect_same_search
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Point, result_relevant
 from quorumlab.sim_core.schema import dump_for_key
-from quorumlab.sim_core.workspace import Workspace
 from quorumlab.tasks.write_results import OPTIMISATION
 
 

@@ -36,17 +36,17 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     UserError,
 )
+from quorumlab.sim_core.folders.workspace import existing_workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import experiment_config
-from quorumlab.sim_core.run_row import ENDED, State
 from quorumlab.sim_core.runs.plan import Point, plan_runs
-from quorumlab.sim_core.workspace import existing_workspace
-from quorumlab.tasks.mlflow_client import tracking_address
+from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.tasks.mlflow.client import tracking_address
 
 if TYPE_CHECKING:  # importing Prefect takes seconds
-    from quorumlab.tasks.prefect_records import Record
+    from quorumlab.tasks.prefect.flow_run_states import Record
 
 GRACE_SECONDS = 60.0
 """Time that a flow run may take from its start to its first entry in the ledger."""
@@ -123,7 +123,7 @@ def _unpublished(ledger: Ledger, name: str) -> int:
 def repair(found: Repair, folder: Path, console: Console) -> str:
     """Carry out a repair; return its result for the table."""
     if found.record is not None:
-        from quorumlab.tasks.prefect_records import correct
+        from quorumlab.tasks.prefect.flow_run_states import correct
 
         correct(found.record, found.action)
         return DONE[found.action]
@@ -188,7 +188,7 @@ def _prefect_records(folder: Path) -> list[Record]:
     prepare_environment(folder)
     from prefect.settings import get_current_settings
 
-    from quorumlab.tasks.prefect_records import open_records
+    from quorumlab.tasks.prefect.flow_run_states import open_records
 
     use_server()
     quiet_prefect_console()

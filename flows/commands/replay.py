@@ -23,13 +23,13 @@ from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_run
-from quorumlab.sim_core.messages import listed
-from quorumlab.sim_core.run_row import RunRow, State
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
+from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.runs.signatures import signed
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
-from quorumlab.tasks.deliver import delivering
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.execution.deliver_outputs import delivering
 from quorumlab.tasks.plan import renewed
 
 

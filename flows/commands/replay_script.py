@@ -13,8 +13,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import model_of
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.names import own_name
+from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.detection.detect import with_binding
 from quorumlab.sim_core.models.external.pool import Host, described, host_of
 from quorumlab.sim_core.models.external.request import binding_of, model_seed
@@ -22,8 +22,8 @@ from quorumlab.sim_core.models.external.script.main_function import Found
 from quorumlab.sim_core.models.external.script.writer import script_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
-from quorumlab.sim_core.run_row import RunRow
-from quorumlab.sim_core.simulation import Replicate
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.delivery import is_delivered
 from quorumlab.sim_core.versions.fingerprints import code_cells, fingerprint
 from quorumlab.sim_core.versions.pending import DeliveryRecord

@@ -13,37 +13,36 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
-from quorumlab.flows.commands.continued import continued
 from quorumlab.flows.commands.extend import extended, read_keys
 from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_prefect_console
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
-from quorumlab.flows.other_files import has_foreign_runs, with_own_keys
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.warm_up import begin_warm_up
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed
-from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.growth import check_growth, has_results, why_start_over
-from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
-from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.network.settings.traffic import TABLES_FOLDER
-from quorumlab.sim_core.run_row import ENDED
-from quorumlab.sim_core.runs.batch import Attachment, RunError
-from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
-from quorumlab.sim_core.simulation import ModelSettings
-from quorumlab.sim_core.versions.moment import one_moment
-from quorumlab.sim_core.versions.sharing import shared_in_words
-from quorumlab.sim_core.versions.store import version_of
-from quorumlab.sim_core.workspace import (
+from quorumlab.sim_core.folders.workspace import (
     Workspace,
     open_workspace,
     read_ledger_settings,
     write_whole,
 )
-from quorumlab.tasks.deliver import deliver_pending, delivering
-from quorumlab.tasks.machine import refuse_what_does_not_fit
-from quorumlab.tasks.mlflow_client import tracking_address
+from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.growth import check_growth, has_results, why_start_over
+from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.provenance import ProjectVersions
+from quorumlab.sim_core.model_registry import load_model, stored_model
+from quorumlab.sim_core.network.settings.traffic import TABLES_FOLDER
+from quorumlab.sim_core.runs.batch import Attachment, RunError
+from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.versions.sharing import shared_in_words
+from quorumlab.sim_core.versions.store import version_of
+from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
+from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
+from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
 from quorumlab.tasks.monitoring.sampling import append_entry, resource_samples
@@ -73,7 +72,8 @@ def launch_experiment(
         return
     with tempfile.TemporaryDirectory(prefix="quorumlab-tables-") as tables:
         os.environ[TABLES_FOLDER] = tables  # workers inherit it
-        config = continued(config, points)
+        model = load_model(config.model)
+        config = ProjectVersions.of(model).continued(config, points)
         plan, is_complete = check_before_start(config, points)
         workspace = open_workspace(config.workspace).folder
         config = config.model_copy(update={"workspace": workspace})
@@ -98,9 +98,9 @@ def launch_experiment(
             token = LISTENER.set(terminal)
             try:
                 if not is_complete:
-                    for _, text in load_model(config.model).describe(plan.configs[0]):
-                        if text.startswith("WARNING: "):
-                            terminal.warn(text.removeprefix("WARNING: "))
+                    for note in model.notes_on(plan.configs[0]):
+                        if note.is_warning:
+                            terminal.warn(note.text)
                 if is_flow:
                     terminal.stage("starting Prefect")
                     run_as_flow(config, points)
@@ -128,10 +128,11 @@ def resume_experiment(
         RunFailed: a run failed or is invalid.
     """
     keys, config = read_keys(overrides), stored_config(workspace, name)
+    versions = ProjectVersions.of(stored_model(config.model))
     warn = Terminal(console or Console(highlight=False)).warn
     with opened(workspace) as (_, ledger):
         stored, rows = find_experiment(ledger, name), ledger.runs_of(name)
-        is_as_stored = not keys and not has_foreign_runs(ledger, name)
+        is_as_stored = not keys and not versions.has_foreign_runs(ledger, name)
     may_ask_for_more = config.experiment.until is not None or bool(config.optimise.factors)
     has_detail = all(row.detail == config.ledger.detail for row in rows)
     is_over = stored.state in ENDED or (has_detail and not may_ask_for_more)
@@ -144,7 +145,7 @@ def resume_experiment(
     if keys:
         config, points = extended(config, points, keys)
     with opened(workspace) as (_, ledger):
-        if apart := with_own_keys(ledger, config, points):
+        if apart := versions.with_own_keys(ledger, config, points):
             warn(f"another experiment has simulated runs of {name} with other files")
             config, points = apart
     if keys and name == f"{config.experiment.title}-{stored.key[:8]}":
@@ -178,7 +179,7 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
             finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
     if not is_complete:
-        with one_moment(config.workspace):
+        with planning_cache(config.workspace):
             for run_config in plan.configs:
                 load_model(run_config.model).check(run_config)
         if config.validation.expectations:

@@ -32,12 +32,12 @@ from quorumlab.sim_core.analysis.sensitivity import (
 from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.escaping import for_terminal
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.meanings import directed
-from quorumlab.sim_core.run_row import State
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.escaping import for_terminal
 
 Factors = Sequence[SobolIndices] | Sequence[ElementaryEffects]
 HEADINGS = {

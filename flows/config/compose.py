@@ -26,9 +26,10 @@ from quorumlab.flows.config.values import in_point, load_values, read_values
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known, shortened
-from quorumlab.sim_core.model_registry import experiment_config
+from quorumlab.sim_core.model_interface.capabilities import PointNames
+from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point, check_run_limit
+from quorumlab.sim_core.text.messages import expect_known, shortened
 
 MAX_LABEL = 100
 
@@ -193,6 +194,7 @@ def _points(
     points: list[tuple[str, dict[str, Any]]] = []
     short = _shorten_paths({word for sweep in sweeps for word in sweep if word not in common})
     base = config.model_dump(mode="json")
+    later = PointNames.of(load_model(config.model)).change_section
     for sweep in sweeps:
         own = [short.get(word, word) for word in sweep if word not in common]
         for label, settings in (study or {"": []}).items():
@@ -201,7 +203,7 @@ def _points(
             with in_point(label):
                 values, _ = load_values(config_name, [*sweep, *map(quote_paths, settings)])
                 changed = changed_settings(base, experiment_config(values))
-            name = "_".join(filter(None, [label, *map(_short, own)]))
+            name = "_".join(filter(None, [label, *(_short(word, later) for word in own)]))
             points.append((name, changed))
     counts = Counter(name for name, _ in points)
     unfit = {name for name, n in counts.items() if n > 1 or len(name) > MAX_LABEL} - study.keys()
@@ -226,20 +228,21 @@ def _shorten_paths(overrides: set[str]) -> dict[str, str]:
     return short
 
 
-def _short(override: str) -> str:
+def _short(override: str, change_section: str | None = None) -> str:
     """Return a label for an override: a choice by its name, a number with its key.
 
-    >>> _short("adversary=poisoner"), _short("adversary.share=0.2"), _short("walk.drift=-1")
-    ('poisoner', 'share-0.2', 'drift--1')
-    >>> _short("consensus@intervention.consensus=bft"), _short("intervention.adversary.share=0.2")
-    ('then-bft', 'then-share-0.2')
+    >>> _short("policy=strict"), _short("policy.limit=0.2"), _short("walk.drift=-1")
+    ('strict', 'limit-0.2', 'drift--1')
+    >>> _short("policy@later.policy=lax", "later"), _short("later.policy.limit=0.2", "later")
+    ('then-lax', 'then-limit-0.2')
     """
     key, _, value = override.lstrip("+~").partition("=")
     clean = re.sub(r"[^A-Za-z0-9_.-]+", "-", value).strip("-")
     group, _, package = key.partition("@")
     if re.match(r"[\['\" ]*-([\d.]|inf)", value):  # a label cannot begin with a hyphen
         clean = f"-{clean}" if "." in group else f"minus-{clean}"
-    is_later = (package or group).startswith("intervention.") and key != "intervention.step"
+    section, _, below = (package or group).partition(".")
+    is_later = section == change_section and below not in ("", "step")
     if is_later and clean.startswith("kind-"):  # a section given as a mapping
         return f"then-{clean.removeprefix('kind-')}"
     name = clean if "." not in group else f"{as_name(group.rsplit('.', 1)[-1])}-{clean}"

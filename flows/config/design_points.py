@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copy
-import difflib
 import itertools
 import math
 import re
@@ -19,10 +18,10 @@ from quorumlab.sim_core.analysis.designs import listed_rows, make_design
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import Factor, NoDesign, SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import describe_validation, shown
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Point, check_run_limit
-from quorumlab.sim_core.simulation import ModelSettings
+from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.text.messages import describe_validation, did_you_mean, shown, similar_names
 
 MAX_LABEL = 40
 Compose = Callable[[list[str]], dict[str, Any]]
@@ -171,10 +170,10 @@ def _set(values: dict[str, Any], key: str, value: Any, source: str) -> None:
     above, _, last = key.rpartition(".")
     place = value_at(values, above) if above else values
     if not isinstance(place, dict) or last not in place or isinstance(place[last], dict):
-        near = difflib.get_close_matches(last, place if isinstance(place, dict) else ())
-        hint = f" Did you mean {' or '.join(f'{above}.{name}' for name in near)}?" if near else ""
+        near = similar_names(last, place if isinstance(place, dict) else (), most=3)
+        hint = did_you_mean([f"{above}.{name}".lstrip(".") for name in near], "; ") or "."
         raise ConfigurationError(
-            f"{source}: no key {shown(key)} in this configuration.{hint} All keys: quorumlab run --cfg job"
+            f"{source}: no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job"
         )
     place[last] = value
 

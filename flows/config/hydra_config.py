@@ -29,10 +29,10 @@ from quorumlab.flows.config.project_files import leaves, project_files
 from quorumlab.flows.config.search_path import CONF, files_of, own_folders
 from quorumlab.sim_core.compat.keys import allow_old_key
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import describe_validation, shown
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
-from quorumlab.sim_core.plugins import ENTRY_POINTS, load, offers
-from quorumlab.sim_core.versions.moment import current_moment, one_moment
+from quorumlab.sim_core.network.plugins import ENTRY_POINTS, load, offers
+from quorumlab.sim_core.text.messages import describe_validation, shown
 
 Values = dict[str, Any]
 PLAIN = re.compile(r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+)=[\w.-]+")
@@ -72,7 +72,7 @@ def initialized(
         with (
             project_files(checked[0]),
             hydra.initialize_config_dir(str(CONF), version_base=None, job_name="quorumlab"),
-            one_moment(checked[1].get("workspace")),
+            planning_cache(checked[1].get("workspace")),
         ):
             try:
                 yield checked
@@ -236,10 +236,10 @@ def provide_plugins(overrides: Iterable[str]) -> None:
         if group != "model" and group not in ENTRY_POINTS:
             continue
         for name in (part.strip(" '\"") for part in value.split(",")):
-            if name in current_moment().once(f"choices {group}", partial(files_of, group)):
+            if name in current_planning_cache().once(f"choices {group}", partial(files_of, group)):
                 continue
             if group == "model":
-                settings = defaults_of(load_model(name).experiment.settings)
+                settings = defaults_of(load_model(name).experiment.settings) | {"model": name}
                 _store(group, name, settings, package="_global_")
             elif name in offers(group):
                 _store(group, name, defaults_of(load(group, name).config))

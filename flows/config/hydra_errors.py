@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import difflib
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -19,9 +18,9 @@ from quorumlab.flows.config.overrides import hydra_advice
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import shortened, shown
 from quorumlab.sim_core.model_registry import experiment_config
-from quorumlab.sim_core.yaml_limits import open_yaml
+from quorumlab.sim_core.text.messages import did_you_mean, shortened, shown, similar_names
+from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 MAX_MESSAGE = 400
 """Characters of Hydra's own message that are shown."""
@@ -63,11 +62,11 @@ def _describe_hydra(error: Exception) -> str:
     if (unknown := re.search(r"Could not override '([^']+)'", text)) is not None:
         key, hint = unknown[1], "quorumlab run --cfg job shows all keys"
         if key.isidentifier() and files_of(key) and key not in known_keys():
-            hint = f"did you mean +{key}=NAME?"
+            hint = did_you_mean([f"+{key}=NAME"])
         elif owners := owners_of(key):
             hint = f"only {', '.join(owners)} has it"
         elif near := _nearest(key):
-            hint = f"did you mean {near!r}?"
+            hint = did_you_mean([repr(near)])
         return f"unknown key {shown(key)}; {hint}"
     if (given := NOT_UNDERSTOOD.search(text)) is not None:
         return (
@@ -106,7 +105,7 @@ def _nearest(key: str) -> str | None:
     """
     known = [known for known in known_keys() if known != key]  # it may be one of another model
     same = [k for k in known if k.rpartition(".")[2] == key.rpartition(".")[2]]
-    return next(iter(same or difflib.get_close_matches(key, known, n=1, cutoff=0.8)), None)
+    return next(iter(same or similar_names(key, known, likeness=0.8)), None)
 
 
 def known_keys() -> list[str]:

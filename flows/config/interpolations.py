@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import shortened
-from quorumlab.sim_core.yaml_limits import MAX_DEPTH, Extent
+from quorumlab.sim_core.text.messages import shortened
+from quorumlab.sim_core.text.yaml_limits import MAX_DEPTH, Extent
 
 REFERENCE = re.compile(r"\$\{\s*(?:oc\.[\w.]+\s*:\s*['\"]?)?(\.*)([\w.\[\]-]+)\s*['\"]?\s*[,}]")
 """`${a.b}`, `${..b}`, or the key that a resolver such as `oc.select` is given."""

@@ -21,10 +21,10 @@ from quorumlab.flows.config.models import interpreter
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.compat.commands import LAWS
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.model_registry import model_names
 from quorumlab.sim_core.models.external.worker.loading import is_script, parts_of
-from quorumlab.sim_core.plugins import ENTRY_POINTS, offers
+from quorumlab.sim_core.network.plugins import ENTRY_POINTS, offers
+from quorumlab.sim_core.text.messages import shown
 
 STARTERS = {".r": "Rscript", ".jl": "julia", ".js": "node", ".sh": "sh", ".m": "octave"}
 MAX_CHARACTERS = 20_000

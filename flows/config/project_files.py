@@ -21,8 +21,8 @@ from yaml import YAMLError  # type: ignore[import-untyped]
 
 from quorumlab.flows.config.search_path import CONF, groups, in_project, is_config_path, own_folders
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import MAX_REASON, shortened
-from quorumlab.sim_core.yaml_limits import open_yaml
+from quorumlab.sim_core.text.messages import MAX_REASON, shortened
+from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 BASE = "quorumlab"
 """Second name of the package's `config.yaml`, by which a file of the same name can extend it."""

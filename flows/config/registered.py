@@ -18,14 +18,15 @@ from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.values import read_values
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known, shown
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.model_interface.capabilities import Preparation
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import experiment_config, load_model, model_names
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.project import project_folder
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.versions.moment import one_moment
+from quorumlab.sim_core.text.messages import expect_known, shown
 from quorumlab.sim_core.versions.store import version_of
 
 LOG = logging.getLogger("quorumlab.experiment")
@@ -112,7 +113,7 @@ def registration(overrides: Sequence[str]) -> Registration:
     with initialized(overrides, "config") as (checked, _):
         values, _ = read_values("config", checked)
         choices = values.pop("choices", None) or {}
-        values = load_model(values["model"]).complete(values)
+        values = Preparation.of(load_model(values["model"])).complete(values)
         parameters = values.get("parameters", {})
         if not isinstance(choices, dict) or not all(
             v and isinstance(v, list) for v in choices.values()
@@ -164,7 +165,7 @@ def refuse_untrusted(config: ExperimentConfig, points: Sequence[Point]) -> None:
             registration([f"model={name}", f"workspace={config.workspace}"])
             for name in _models_of(program)
         ]
-        with one_moment(config.workspace):
+        with planning_cache(config.workspace):
             for settings in (each for each in everything if _program(each) == program):
                 objections = [_objection(settings, model) for model in models]
                 if all(objections):
@@ -210,7 +211,7 @@ def _has_own_binding(settings: dict[str, Any]) -> bool:
     """Return whether settings have no binding, or the one that their model would get."""
     if not settings.get("binding"):
         return True
-    found = load_model(settings["model"]).complete(settings)["binding"]
+    found = Preparation.of(load_model(settings["model"])).complete(settings)["binding"]
     return all(settings["binding"][key] == found[key] for key in found.keys() - FOR_READERS)
 
 

@@ -22,9 +22,9 @@ from quorumlab.sim_core.analysis.results import ExperimentResults, RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import Range
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.text.messages import expect_known
 
 PLACE = "optimise.factors"
 START = "start"

@@ -14,7 +14,7 @@ from hydra.core.override_parser.types import Override, RangeSweep
 from quorumlab.flows.config.hydra_errors import explained, owners_of
 from quorumlab.flows.config.search_path import files_of
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import listed, shortened
+from quorumlab.sim_core.text.messages import listed, shortened
 
 MAX_COMBINATIONS = 10_000
 """Maximum number of points in a sweep."""

@@ -25,10 +25,11 @@ from quorumlab.flows.config.project_files import BASE, files_read, unreadable
 from quorumlab.flows.config.search_path import CONF, files_of, groups
 from quorumlab.sim_core.compat.keys import translate_settings
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import describe_validation, expect_known, shortened
+from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.yaml_limits import open_yaml
+from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened
+from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 
 def load_values(
@@ -37,7 +38,7 @@ def load_values(
     """Return a configuration as plain values that its model has completed, and the study's points."""
     values, study = read_values(config_name, overrides)
     values.pop("choices", None)  # for forms
-    return load_model(values["model"]).complete(values), study
+    return Preparation.of(load_model(values["model"])).complete(values), study
 
 
 def read_values(

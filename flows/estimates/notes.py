@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 
 from quorumlab.flows.estimates.trial import Trial
+from quorumlab.sim_core.model_interface.capabilities import Rehearsing
+from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.models.external.rehearsal import Note, notes_without_rehearsal
-from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.simulation import ModelSettings
+from quorumlab.sim_core.schema import ModelSettings
 
 MAX_RUN_SECONDS = 2.0
 """Longer runs are not rehearsed, since a rehearsal may repeat them."""
@@ -27,18 +28,23 @@ def notes_on(trial: Trial, settings: ModelSettings) -> list[Note]:
     Raises:
         QuorumlabError: a run fails.
     """
-    model, seconds = load_model(settings.model), trial.seconds
-    if isinstance(settings, ExternalSettings):  # its rehearsal takes every step
-        settings, seconds = trial.spec.config, seconds * trial.share
+    model = load_model(settings.model)
+    return [*_rehearsed(Rehearsing.of(model), trial), *model.notes_on(settings)]
+
+
+def _rehearsed(model: Rehearsing, trial: Trial) -> Sequence[Note]:
+    """Return the notes on a run as it was tried, which may be with fewer steps."""
+    settings = trial.spec.config
     deadline = time.monotonic() + MAX_SECONDS
 
     def check_time(_: int) -> None:
         if time.monotonic() > deadline:
             raise _TimeIsOver
 
-    if trial.segments and seconds < MAX_RUN_SECONDS:
+    if not trial.segments:
+        return model.notes_without_rehearsal(settings, None, {})
+    if trial.seconds * trial.share < MAX_RUN_SECONDS:
         with suppress(_TimeIsOver):
-            return list(model.rehearse(settings, trial.spec.seed, check_time).notes)
-    if isinstance(settings, ExternalSettings):
-        return notes_without_rehearsal(settings, trial.segments[-1] if trial.segments else None)
-    return list(model.describe(settings))
+            return model.rehearsal_notes(settings, trial.spec.seed, check_time)
+    last = trial.segments[-1]
+    return model.notes_without_rehearsal(settings, last.metrics, last.details)

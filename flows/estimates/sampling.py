@@ -10,6 +10,7 @@ from statistics import mean, median
 import numpy as np
 
 from quorumlab.flows.estimates.trial import Trial, time_together, try_run, warm_up
+from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.simulate import RunSpec
 
 MAX_POINTS = 64
@@ -74,7 +75,7 @@ def _in_batches(
 
 def _batch(specs: Sequence[RunSpec], alone: Trial) -> Sequence[RunSpec]:
     """Return the replicates that advance together, or as many as are over soon one after the other."""
-    n_together = specs[0].model.together(specs[0].config)
+    n_together = Sizing.of(specs[0].model).together(specs[0].config)
     if n_together > 1 and alone.seconds / specs[0].steps < BATCH_SECONDS / BATCH_RUNS:
         return specs[: min(BATCH_RUNS, n_together)]
     return specs[: min(BATCH_RUNS, int(BATCH_SECONDS / alone.seconds))]
@@ -83,6 +84,6 @@ def _batch(specs: Sequence[RunSpec], alone: Trial) -> Sequence[RunSpec]:
 def _time(batch: Sequence[RunSpec]) -> float:
     first = batch[0]
     warm_up(first)
-    size = first.model.together(first.config)
+    size = Sizing.of(first.model).together(first.config)
     parts = (batch[start : start + size] for start in range(0, len(batch), size))
     return mean(time_together(part, BATCH_SECONDS) for part in parts)

@@ -16,8 +16,8 @@ from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.retention import size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.run_row import State
 
 MEASURABLE_BYTES = 256 * 1024
 """A ledger grows by pages, so copies of small runs are stored until it has grown by this much."""

@@ -17,13 +17,14 @@ from quorumlab.flows.benchmarks.samples import seconds_of
 from quorumlab.flows.estimates.storage import Stored
 from quorumlab.flows.estimates.trial import Trial
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.machine.operating_system import usable_memory_mb
+from quorumlab.sim_core.model_interface.capabilities import Placement, Sizing
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.batch import prefix_batches, shared_steps
 from quorumlab.sim_core.runs.plan import Plan, PlannedRun
-from quorumlab.sim_core.system import usable_memory_mb
+from quorumlab.tasks.execution.capacity import n_workers
 from quorumlab.tasks.execution.open_executor import worth_starting
-from quorumlab.tasks.machine import n_workers
-from quorumlab.tasks.mlflow_content import MAX_POINTS
+from quorumlab.tasks.mlflow.content import MAX_POINTS
 
 
 class Cost(NamedTuple):
@@ -77,7 +78,9 @@ def estimate(
 
     `own_mb` is the peak memory of this process during the trials.
     """
-    work = np.array([load_model(c.model).size(c) * c.simulation.steps for c in plan.configs])
+    work = np.array(
+        [Sizing.of(load_model(c.model)).size(c) * c.simulation.steps for c in plan.configs]
+    )
     steps = np.array([each.simulation.steps for each in plan.configs])
     points = [run.point for run in missing]
     seconds = _of_all_points({p: trial.seconds for p, trial in trials.items()}, work)[points]
@@ -129,7 +132,7 @@ def _duration(seconds: NDArray[np.float64], workers: int) -> float:
 
 def _workers(config: ExperimentConfig, plan: Plan) -> int:
     executor = config.executor
-    needs = load_model(config.model).needs(config, plan.configs)
+    needs = Placement.of(load_model(config.model)).needs(config, plan.configs)
     if executor.kind == "ray_cluster":  # the memory of this machine is no limit there
         needs = replace(needs, memory_mb=None)
     return max(1, needs.runs_at_once(n_workers(executor), usable_memory_mb()))

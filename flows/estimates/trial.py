@@ -6,17 +6,20 @@ import math
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass, field, fields, replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
 
 from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
-from quorumlab.sim_core.models.external.rehearsal import DryRun
-from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.snapshots import FIRST_SECONDS
+from quorumlab.sim_core.model_interface.capabilities import Checkpointing, Rehearsing
+from quorumlab.sim_core.model_interface.simulation import (
+    ExecutionOptions,
+    Progress,
+    Replicate,
+    Simulation,
+)
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate_replicates
-from quorumlab.sim_core.simulation import ExecutionOptions, Model, Progress, Replicate, Simulation
 
 STEPPING_SECONDS = 2.0
 """How long steps are timed. The time of a longer run is extrapolated."""
@@ -49,7 +52,7 @@ class _TimeIsOver(Exception):
 
 
 class _Observer:
-    """Stands in for a model and for its simulation, to time the steps and to see the progress."""
+    """Starts a simulation and stands in for it, to time the steps and to see the progress."""
 
     def __init__(
         self, spec: RunSpec, deadline: float = math.inf, stepping_seconds: float = math.inf
@@ -61,17 +64,10 @@ class _Observer:
         self._first: tuple[float, int] | None = None
         """When steps were first reported, and how many. What came before is not repeated by later steps."""
 
-    def __getattr__(self, name: str) -> Any:
-        return getattr(self._model, name)
-
     def start(
         self, settings: Any, replicates: Sequence[Replicate], options: ExecutionOptions
     ) -> Simulation:
-        self._simulation = (
-            DryRun(settings, replicates[0], options)
-            if isinstance(settings, ExternalSettings)
-            else self._model.start(settings, replicates, options)
-        )
+        self._simulation = self._model.start(settings, replicates, replace(options, is_trial=True))
         return self
 
     def advance(self, to_step: int, after_step: Callable[[int], None]) -> Sequence[Progress]:
@@ -100,21 +96,10 @@ class _Observer:
             raise _TimeIsOver(now - self.began, 0)
 
 
-@dataclass(frozen=True)
-class _ObservedSpec(RunSpec):
-    observer: Any = field(kw_only=True)
-
-    @property
-    def model(self) -> Model:
-        observer: Model = self.observer
-        return observer
-
-
 def warm_up(spec: RunSpec) -> None:
     """Load or compile a model's code, which a worker does only once."""
-    if isinstance(spec.config, ExternalSettings):
-        spec.model.check(spec.config)
-    else:
+    spec.model.check(spec.config)
+    if Rehearsing.of(spec.model).is_first_step_slow:
         simulation = spec.model.start(spec.config, [Replicate(spec.seed, 0)], ExecutionOptions())
         simulation.advance(1, lambda _: None)
 
@@ -159,19 +144,17 @@ def _whole_run(spec: RunSpec, observer: _Observer) -> Trial:
 
 
 def _simulate(specs: Sequence[RunSpec], observer: _Observer) -> Iterator[Segment]:
-    observed = [
-        _ObservedSpec(**{f.name: getattr(spec, f.name) for f in fields(spec)}, observer=observer)
-        for spec in (replace(each, partitions=1) for each in specs)
-    ]
-    return simulate_replicates(observed, [None] * len(observed))
+    in_one_piece = [replace(spec, partitions=1) for spec in specs]
+    return simulate_replicates(in_one_piece, [None] * len(specs), start=observer.start)
 
 
 def _shortened(spec: RunSpec, horizon: int, seconds: float) -> RunSpec:
     """Return the beginning of a run that takes `seconds`, with as many checkpoints as the whole run keeps."""
+    first_seconds = Checkpointing.of(spec.model).first_checkpoint_seconds
     simulation = spec.config.simulation.model_copy(update={"steps": horizon})
     return replace(
         spec,
         config=spec.config.model_copy(update={"simulation": simulation}),
         checkpoint_every=min(spec.checkpoint_every, math.ceil(horizon / KEPT_CHECKPOINTS)),
-        times_checkpoints=spec.times_checkpoints and seconds < FIRST_SECONDS,
+        times_checkpoints=spec.times_checkpoints and seconds < first_seconds,
     )

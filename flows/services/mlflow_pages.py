@@ -12,9 +12,9 @@ import httpx
 from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.messages import without_logins
-from quorumlab.tasks.mlflow_groups import runs_filter, saved_view
-from quorumlab.tasks.mlflow_owner import Owner
+from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.mlflow.groups import runs_filter, saved_view
+from quorumlab.tasks.mlflow.owner import Owner
 
 ALL_POINTS = "All points in MLflow"
 MAX_COMPARED = 30

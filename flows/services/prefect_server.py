@@ -30,7 +30,7 @@ import httpx
 from quorumlab.flows.environment import DATABASE, SETTINGS, SQLITE, api_url, prefect_database
 from quorumlab.flows.services.processes import HOST, POLL_SECONDS, use_services
 from quorumlab.sim_core.errors import PrefectUnreachable
-from quorumlab.sim_core.messages import shortened, without_logins
+from quorumlab.sim_core.text.messages import shortened, without_logins
 
 TEMPLATE = Path(sys.prefix) / "prefect.db"
 """Empty database that `make` lets Prefect create, since a hundred migrations take 12 s."""

@@ -19,7 +19,7 @@ import httpx
 import psutil
 
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
-from quorumlab.sim_core.workspace import Workspace, write_whole
+from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 
 HOST = "127.0.0.1"
 RECORD = "services.json"

@@ -17,9 +17,9 @@ from quorumlab.flows.config.project_files import unreadable
 from quorumlab.flows.config.registered import registered_models
 from quorumlab.flows.services.start_stop import POOL
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import describe_validation, expect_known
-from quorumlab.sim_core.project import project_folder
-from quorumlab.sim_core.yaml_limits import open_yaml
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.text.messages import describe_validation, expect_known
+from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 FILE = "prefect.yaml"
 FORMS = "quorumlab.flows.forms"

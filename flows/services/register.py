@@ -26,7 +26,7 @@ from typer import BadParameter, Option
 from quorumlab.flows.services.heartbeats import register_crash_detection
 from quorumlab.flows.services.project_deployments import project_deployments
 from quorumlab.flows.services.start_stop import POOL, REPORT
-from quorumlab.sim_core.messages import MAX_REASON, shortened
+from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 
 PACKAGE = Path(__file__).parents[2]
 TEMPLATE = PACKAGE / "work_pool.json"

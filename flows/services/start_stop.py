@@ -43,10 +43,10 @@ from quorumlab.flows.services.processes import (
 )
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
-from quorumlab.sim_core.messages import without_logins
-from quorumlab.sim_core.workspace import Workspace, open_workspace
-from quorumlab.tasks.mlflow_client import mlflow_client
-from quorumlab.tasks.mlflow_database import DATABASE
+from quorumlab.sim_core.folders.workspace import Workspace, open_workspace
+from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.mlflow.database import DATABASE
 
 POOL = "quorumlab"
 REPORT = "project: "

@@ -29,7 +29,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
-from quorumlab.sim_core.escaping import for_terminal
+from quorumlab.sim_core.text.escaping import for_terminal
 
 MAX_SENTENCES = 20
 WIDE = 110

@@ -43,12 +43,12 @@ from quorumlab.sim_core.analysis.results import mean_cell
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.config.design import SampledDesign, UntilConfig
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
-from quorumlab.sim_core.escaping import for_terminal
-from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.tasks.execution.utilisation import LITTLE
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
 from quorumlab.tasks.write_results import report_page

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Sequence
 
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.text.messages import listed
 
 MIN_HEADING = 3
 """Words before a colon that name a cause, unlike "Warning:"."""

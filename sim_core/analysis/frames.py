@@ -9,9 +9,10 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.units import converted_series
-from quorumlab.sim_core.escaping import as_text, fits_one_column
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX, under_own_names
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.text.escaping import as_text, fits_one_column
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -99,7 +100,7 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
     from quorumlab.sim_core.ledger.series import read_series
 
     horizons = {number: record.horizon for number, record in records.items()}
-    if (own := stored_model(model).step_metrics(ledger, list(horizons))) is not None:
+    if (own := OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))) is not None:
         return own[own["step"] < own["run"].map(horizons)]
     stored = read_series(ledger, horizons)
     runs = {run: converted_series(series, records[run].scales) for run, series in stored}

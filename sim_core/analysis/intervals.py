@@ -12,8 +12,8 @@ import numpy as np
 from quorumlab.sim_core.analysis.events import are_events, scale_of, share_interval
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.sim_core.run_row import State
-from quorumlab.sim_core.simulation import Metrics
+from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.runs.run_row import State
 
 if TYPE_CHECKING:
     pass

@@ -8,7 +8,7 @@ from fractions import Fraction
 from typing import Any
 
 from quorumlab.sim_core.metrics.meanings import Meanings, merged
-from quorumlab.sim_core.simulation import Metrics
+from quorumlab.sim_core.model_interface.simulation import Metrics
 
 
 @dataclass(frozen=True)

@@ -9,9 +9,8 @@ from dataclasses import dataclass, replace
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.messages import listed
-from quorumlab.sim_core.metrics.meanings import directed
-from quorumlab.sim_core.simulation import Direction
+from quorumlab.sim_core.metrics.meanings import Direction, directed
+from quorumlab.sim_core.text.messages import listed
 
 
 @dataclass(frozen=True)

@@ -9,8 +9,10 @@ from quorumlab.sim_core.analysis.causes import as_sentence, one_for_each_cause
 from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
-from quorumlab.sim_core.run_row import State
-from quorumlab.sim_core.simulation import Metrics
+from quorumlab.sim_core.model_interface.capabilities import SeedCheck
+from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.run_row import State
 
 
 def run_warnings(records: Sequence[RunRecord]) -> list[str]:
@@ -55,8 +57,8 @@ def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:
 
 
 def _seed_advice(records: Sequence[RunRecord]) -> str:
-    is_own = records[0].config.get("model") == "external"
-    usual = "name its seed: seed_parameter=NAME" if is_own else "check that it uses the seed"
+    name = records[0].config.get("model")
+    usual = (SeedCheck.of(stored_model(name)) if name else SeedCheck).usual_seed_advice
     return next(filter(None, (record.details.get("seed_advice") for record in records)), usual)
 
 

@@ -14,13 +14,14 @@ from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.expressions import FORMS, LENGTH, Expression, parse_expression
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import under_own_names
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.series import Series
-from quorumlab.sim_core.simulation import Metrics
+from quorumlab.sim_core.text.messages import expect_known
 
 RUNS_AT_ONCE = 50
 
@@ -32,7 +33,9 @@ def series_of(
     for first in range(0, len(records), RUNS_AT_ONCE):
         part = records[first : first + RUNS_AT_ONCE]
         horizons = {record.number: record.horizon for record in part}
-        table = stored_model(part[0].config["model"]).step_metrics(ledger, list(horizons))
+        table = OwnEntries.of(stored_model(part[0].config["model"])).step_metrics(
+            ledger, list(horizons)
+        )
         if table is None:
             found = dict(read_series(ledger, horizons, names))
         else:
@@ -49,7 +52,9 @@ def stored_series(ledger: Ledger, records: Sequence[RunRecord]) -> dict[str, str
     """Return the stored name of each series of one experiment, by the names that users may write."""
     if not records:
         return {}
-    table = stored_model(records[0].config["model"]).step_metrics(ledger, [records[0].number])
+    table = OwnEntries.of(stored_model(records[0].config["model"])).step_metrics(
+        ledger, [records[0].number]
+    )
     if table is None:
         names = series_names(ledger, [record.number for record in records])
     else:

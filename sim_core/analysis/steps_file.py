@@ -13,8 +13,8 @@ import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
 from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE
+from quorumlab.sim_core.folders.workspace import writing_whole
 from quorumlab.sim_core.metrics.names import COLUMNS
-from quorumlab.sim_core.workspace import writing_whole
 
 
 def write_steps(path: Path, read: Callable[[], Iterable[pd.DataFrame]]) -> None:

@@ -19,7 +19,7 @@ from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.selection import Race, Selection, select_best
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.metrics.meanings import Direction, directed
-from quorumlab.sim_core.simulation import Metrics
+from quorumlab.sim_core.model_interface.simulation import Metrics
 
 
 @dataclass(frozen=True)

@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.units import Scales, Units, common_units, converted
-from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_streams
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
-from quorumlab.sim_core.run_row import RunRow, State
-from quorumlab.sim_core.simulation import Metrics
+from quorumlab.sim_core.runs.run_row import RunRow, State
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
@@ -111,20 +111,13 @@ def run_records(
         )
     if conflicts := units.warnings():
         records = [record.with_warnings(conflicts) for record in records]
-    if untried := _untried_way(experiment, rows):
-        records = [record.with_warnings([untried]) for record in records]
-    if may_have_twin_streams(experiment.config):
-        records = [record.with_warnings([TWIN_STREAMS]) for record in records]
+    model = Provenance.of(stored_model(experiment.config["model"]))
+    if caveats := model.caveats_of(experiment.config, (row.details for row in rows)):
+        records = [record.with_warnings(caveats) for record in records]
     records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
     if not any(metric.is_main for metric in meanings.declared.values()):
         records = with_hidden_peaks(ledger, records)
     return _with_infinities([_with_cost(r, weights) for r in records] if weights else records)
-
-
-def _untried_way(experiment: Experiment, rows: Sequence[RunRow]) -> str | None:
-    """Return the warning of a model that has a way of its own to run, unless a run has tried that."""
-    is_tried = any("own_way" in row.details for row in rows)
-    return None if is_tried else (experiment.config.get("binding") or {}).get("if_untried")
 
 
 def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 from fractions import Fraction
 from typing import TYPE_CHECKING, TypeVar
 
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.metrics.names import PREFIX
 from quorumlab.sim_core.models.external.worker.units import (
@@ -16,7 +15,8 @@ from quorumlab.sim_core.models.external.worker.units import (
     is_known,
     quantity,
 )
-from quorumlab.sim_core.run_row import RunRow
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.text.messages import listed
 
 if TYPE_CHECKING:
     import numpy as np

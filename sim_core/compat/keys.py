@@ -15,6 +15,8 @@ from quorumlab.sim_core.compat.notes import note
 from quorumlab.sim_core.errors import ConfigurationError
 
 Values = dict[str, Any]
+FIRST_MODEL = "network"
+"""The model of stored settings that name none: the first release had no other."""
 RENAMED = {
     "cost.blocked": "comparison.cost.benign_blocked",
     "cost.missed": "comparison.cost.missed",

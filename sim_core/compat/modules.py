@@ -1,7 +1,8 @@
-"""Modules of the first release, as views of today's."""
+"""Modules of earlier releases, and where their names are today."""
 
 from __future__ import annotations
 
+import sys
 from importlib import import_module
 from importlib.abc import Loader
 from importlib.machinery import ModuleSpec
@@ -14,6 +15,7 @@ from quorumlab.sim_core.compat.plugins import old_base_class
 _NETWORK = "sim_core.network"
 _SETTINGS = ("", ".communication", ".detectors", ".protocol", ".traffic")
 MOVED = {
+    # The first release had no package `quorumlab`.
     "flows": ["flows.api"],
     "flows.api": ["flows.api"],
     "flows.cli": ["flows.cli.main"],
@@ -36,10 +38,62 @@ MOVED = {
     "sim_core.errors": ["sim_core.errors"],
     "sim_core.model": ["sim_core.models.network.mesa_view"],
     "sim_core.network": [f"{_NETWORK}.topology", f"{_NETWORK}.dissemination"],
-    "sim_core.plugins": ["sim_core.plugins"],
+    "sim_core.plugins": [f"{_NETWORK}.plugins"],
     "sim_core.randomness": [f"{_NETWORK}.random_streams"],
     "sim_core.traffic": [f"{_NETWORK}.traffic", f"{_NETWORK}.traffic.base"],
     "sim_core.traffic.base": [f"{_NETWORK}.traffic.base"],
+    # Moved in 0.3.0.
+    "quorumlab.sim_core.delimited": ["sim_core.text.delimited"],
+    "quorumlab.sim_core.escaping": ["sim_core.text.escaping"],
+    "quorumlab.sim_core.fault_points": ["sim_core.machine.fault_points"],
+    "quorumlab.sim_core.messages": ["sim_core.text.messages"],
+    "quorumlab.sim_core.model_settings": ["sim_core.schema"],
+    "quorumlab.sim_core.needs": ["sim_core.model_interface.needs"],
+    "quorumlab.sim_core.operations": ["sim_core.ledger.operations"],
+    "quorumlab.sim_core.plugins": ["sim_core.network.plugins"],
+    "quorumlab.sim_core.project": ["sim_core.folders.project"],
+    "quorumlab.sim_core.rules": ["sim_core.ledger.rules"],
+    "quorumlab.sim_core.run_row": ["sim_core.runs.run_row"],
+    "quorumlab.sim_core.simulation": [
+        "sim_core.compat.wide_model",
+        "sim_core.model_interface.simulation",
+        "sim_core.model_interface.entries",
+        "sim_core.model_interface.capabilities",
+        "sim_core.metrics.meanings",
+        "sim_core.schema",
+    ],
+    "quorumlab.sim_core.system": ["sim_core.machine.operating_system"],
+    "quorumlab.sim_core.user_folders": ["sim_core.folders.user_folders"],
+    "quorumlab.sim_core.versions.moment": ["sim_core.model_interface.planning_cache"],
+    "quorumlab.sim_core.workspace": ["sim_core.folders.workspace"],
+    "quorumlab.sim_core.yaml_limits": ["sim_core.text.yaml_limits"],
+    "quorumlab.tasks.execution.utilisation": ["tasks.monitoring.utilisation"],
+    "quorumlab.tasks.expectations": [
+        "tasks.validation.ledger_rules",
+        "tasks.validation.user_expectations",
+    ],
+    "quorumlab.tasks.json_files": ["tasks.report.json_files"],
+    "quorumlab.tasks.machine": ["tasks.execution.capacity", "tasks.monitoring.environment"],
+    "quorumlab.tasks.mlflow_additions": ["tasks.mlflow.additions"],
+    "quorumlab.tasks.mlflow_client": ["tasks.mlflow.client"],
+    "quorumlab.tasks.mlflow_connections": ["tasks.mlflow.connections"],
+    "quorumlab.tasks.mlflow_content": ["tasks.mlflow.content"],
+    "quorumlab.tasks.mlflow_curves": ["tasks.mlflow.curves"],
+    "quorumlab.tasks.mlflow_database": ["tasks.mlflow.database"],
+    "quorumlab.tasks.mlflow_groups": ["tasks.mlflow.groups"],
+    "quorumlab.tasks.mlflow_runs": ["tasks.mlflow.runs"],
+    "quorumlab.tasks.nights": ["tasks.history.nights"],
+    "quorumlab.tasks.orchestrator": ["tasks.execution.orchestrator"],
+    "quorumlab.tasks.prefect_artifacts": ["tasks.prefect.artifacts"],
+    "quorumlab.tasks.prefect_records": ["tasks.prefect.flow_run_states"],
+    "quorumlab.tasks.prefect_tasks": ["tasks.prefect.stages"],
+    "quorumlab.tasks.rounds": ["tasks.execution.rounds"],
+    "quorumlab.tasks.simulate_batch": ["tasks.execution.simulate_batch"],
+    "quorumlab.tasks.start_over": ["tasks.history.start_over"],
+    "quorumlab.tasks.versions": [
+        "tasks.history.earlier_results",
+        "sim_core.models.external.reuse_notes",
+    ],
 }
 """Each old module, and the modules below `quorumlab` that have its names now."""
 RENAMED = {
@@ -51,11 +105,12 @@ RENAMED = {
     "Stationary": "Detector",
     "Unavailable": "ServiceUnavailable",
 }
+"""Names of the first release."""
 PROGRAMS = {"flows.register": "quorumlab.flows.services.register"}
 """Modules that are run with `python -m`."""
 REMOVED = {
     "sim_core.contracts": "To check a plug-in, run an experiment with it, then `quorumlab verify` and "
-    "`quorumlab replay`. The contract tests are in tests/unit/contracts of quorumlab's source",
+    "`quorumlab replay`. The contract tests are in tests/unit/sim_core/network/contracts of quorumlab's source",
 }
 
 
@@ -69,10 +124,27 @@ def spec_of(name: str) -> ModuleSpec | None:
         raise ImportError(f"{name} was removed. {REMOVED[name]}", name=name)
     if name in PROGRAMS and (program := find_spec(PROGRAMS[name])):
         return spec_from_file_location(name, program.origin)
-    return ModuleSpec(name, _ViewLoader(), is_package=True) if name in MOVED else None
+    if name not in MOVED:
+        return None
+    is_whole = not _is_of_first_release(name) and len(MOVED[name]) == 1
+    return ModuleSpec(name, _AliasLoader() if is_whole else _ViewLoader(), is_package=True)
+
+
+def _is_of_first_release(module: str) -> bool:
+    return not module.startswith("quorumlab.")
+
+
+class _AliasLoader(Loader):
+    """Gives a module that has moved as a whole its old name too."""
+
+    def exec_module(self, module: ModuleType) -> None:
+        (today,) = MOVED[module.__name__]
+        sys.modules[module.__name__] = import_module(f"quorumlab.{today}")
 
 
 class _ViewLoader(Loader):
+    """Makes a module that looks its names up in several of today's."""
+
     def create_module(self, spec: ModuleSpec) -> ModuleType:
         return _View(spec.name)
 
@@ -85,14 +157,16 @@ class _View(ModuleType):
 
     def __getattr__(self, name: str) -> Any:
         modules = (import_module(f"quorumlab.{each}") for each in MOVED[self.__name__])
+        is_first = _is_of_first_release(self.__name__)
+        renamed = RENAMED if is_first else {}
         if name == "__all__":
             names = {each for module in modules for each in vars(module) if each[0] != "_"}
-            return sorted(names | {old for old, new in RENAMED.items() if new in names})
+            return sorted(names | {old for old, new in renamed.items() if new in names})
         if f"{self.__name__}.{name}" in MOVED:
             return import_module(f"{self.__name__}.{name}")
-        current = RENAMED.get(name, name)
+        current = renamed.get(name, name)
         for module in () if name.startswith("__") else modules:
             if hasattr(module, current):
                 found = getattr(module, current)
-                return old_base_class(found) if isinstance(found, type) else found
+                return old_base_class(found) if is_first and isinstance(found, type) else found
         raise AttributeError(f"module {self.__name__!r} has no attribute {name!r}")

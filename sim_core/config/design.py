@@ -6,8 +6,8 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, Field, ValidationError, model_validator
 
-from quorumlab.sim_core.messages import describe_validation, shown
 from quorumlab.sim_core.schema import Added, Frozen, Positive, Texts
+from quorumlab.sim_core.text.messages import describe_validation, shown
 
 
 class Range(Frozen):

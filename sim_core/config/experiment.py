@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from functools import cache
 from pathlib import Path
 from typing import Any, ClassVar, Literal, Self, TypeVar
 
@@ -17,9 +18,8 @@ from quorumlab.sim_core.config.design import (
 )
 from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, SqliteLedger
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import describe_validation
-from quorumlab.sim_core.model_settings import ModelSettings
-from quorumlab.sim_core.schema import Frozen, Name, Positive
+from quorumlab.sim_core.schema import Frozen, ModelSettings, Name, Positive
+from quorumlab.sim_core.text.messages import describe_validation
 
 NO_RAY_CLIENT = (
     "addresses of Ray Client (ray://) and of the dashboard (http://) are not supported. Join the cluster "
@@ -241,7 +241,7 @@ class ExecutorConfig(Frozen):
 class ExperimentConfig(ModelSettings):
     """Configuration of an experiment: the base settings of its points and how to run them.
 
-    Each model has a subclass with its own settings, see `simulation.Model.experiment`.
+    Each model has a subclass with its own settings, see `experiment_with`.
     """
 
     settings: ClassVar[type[ModelSettings]] = ModelSettings
@@ -284,6 +284,31 @@ class ExperimentConfig(ModelSettings):
             ConfigurationError: a setting is invalid.
         """
         return validated(type(self), {**self.model_dump(), **settings})
+
+
+@cache
+def experiment_with(settings: type[ModelSettings]) -> type[ExperimentConfig]:
+    """Return the schema of experiments with a model's settings.
+
+    Raises:
+        ConfigurationError: the model uses a key that every experiment has.
+    """
+    common = {*ExperimentConfig.model_fields, "settings", "points", "choices"}
+    if taken := sorted((settings.model_fields.keys() - ModelSettings.model_fields.keys()) & common):
+        raise ConfigurationError(
+            f"{settings.__name__}.{taken[0]}: quorumlab uses this key itself. Rename the setting"
+        )
+
+    def reduce(self: ExperimentConfig) -> tuple[Any, ...]:  # pickle cannot import this class
+        return _experiment, (settings, self.model_dump())
+
+    bases = (ExperimentConfig,) if settings is ModelSettings else (settings, ExperimentConfig)
+    members = {"__module__": __name__, "settings": settings, "__reduce__": reduce}
+    return type(f"{settings.__name__}Experiment", bases, members)
+
+
+def _experiment(settings: type[ModelSettings], values: dict[str, Any]) -> ExperimentConfig:
+    return experiment_with(settings).model_validate(values)
 
 
 Validated = TypeVar("Validated", bound=Frozen)

@@ -28,6 +28,7 @@ from quorumlab.sim_core.errors import (
     WorkspaceError,
 )
 from quorumlab.sim_core.ledger.migrations.upgrade import schema_of, upgrade
+from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.row_checks import read_json
 from quorumlab.sim_core.ledger.sqlite_files import (
     connect_read_only,
@@ -36,8 +37,7 @@ from quorumlab.sim_core.ledger.sqlite_files import (
     read_only_options,
 )
 from quorumlab.sim_core.ledger.tables import HEAD
-from quorumlab.sim_core.messages import shortened
-from quorumlab.sim_core.operations import Operations
+from quorumlab.sim_core.text.messages import shortened
 
 LOG = logging.getLogger("quorumlab.ledger")
 URL_VARIABLE = "QUORUMLAB_LEDGER_URL"

@@ -13,13 +13,15 @@ from dataclasses import replace
 from functools import cache
 
 from quorumlab.sim_core.config.ledger import DETAILS
-from quorumlab.sim_core.rules import CHAIN as CHAIN
-from quorumlab.sim_core.rules import Compared as Compared
-from quorumlab.sim_core.rules import Query as Query
-from quorumlab.sim_core.rules import Rules as Rules
-from quorumlab.sim_core.run_row import RunRow
+from quorumlab.sim_core.ledger.rules import CHAIN as CHAIN
+from quorumlab.sim_core.ledger.rules import Compared as Compared
+from quorumlab.sim_core.ledger.rules import Query as Query
+from quorumlab.sim_core.ledger.rules import Rules as Rules
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY
-from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind, Model
 
 Run = RunRow
 """A row of `Ledger.runs_of`."""
@@ -37,15 +39,16 @@ MISSING_BLOCKS = f"""
 @cache
 def rules_of(model: Model) -> Rules:
     """Return the common rules plus the model's own."""
-    kinds, own = model.entries, model.expectations() or Rules()
+    stored = OwnEntries.of(model)
+    kinds, own = stored.entries, stored.expectations() or Rules()
     blocks = Query("every step has a block", gaps("block"))
-    if model.has_series:
+    if stored.has_series:
         blocks = Query(f"every {BLOCK_EVERY}th step has a block", MISSING_BLOCKS)
     common = (
         blocks,
         Query("entries of committed steps only", " UNION ALL ".join(map(uncommitted, kinds))),
         Query(
-            "entries of kept kinds only", " UNION ALL ".join(unkept(model.kept, k) for k in kinds)
+            "entries of kept kinds only", " UNION ALL ".join(unkept(stored.kept, k) for k in kinds)
         ),
     )
     return replace(own, queries=(*common, *own.queries))

@@ -34,7 +34,7 @@ from quorumlab.sim_core.ledger.tables import (
     row_tables,
 )
 from quorumlab.sim_core.ledger.transactions import Database, execute_many
-from quorumlab.sim_core.run_row import RunRow, State
+from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 
 KEYS_AT_ONCE = 1_000

@@ -10,14 +10,12 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.row_checks import label_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.plan import Plan, plan_runs, result_relevant
-from quorumlab.sim_core.versions.store import changed_files
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.messages import listed
 
-CODE_IN_SETTINGS = {"reader": "the way its data files are read", "plugins": "a plug-in"}
-"""Parts of a run's identity that are not the user's settings."""
 DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
 
 
@@ -35,16 +33,13 @@ def why_start_over(
     runs = ledger.runs_of(existing.name)
     if {run.model_version for run in runs} - {load_model(config.model).version()}:
         return f"the code that simulates {existing.name} has changed{_upgrades(existing)}"
+    provenance = Provenance.of(load_model(config.model))
     stored = {label_of(existing, run): run.config for run in runs}
     for label, now in zip(plan.labels, map(result_relevant, plan.configs), strict=True):
         before = stored.get(label, now)
         keys = {key for key in before | now if before.get(key) != now.get(key)}
-        if "corrections" in keys and keys <= {"corrections", "parameters", "seeding"}:
-            return f"{existing.name} rests on a guess about the model that has been corrected"
-        if keys - {"parameters"} == {"seeding"}:  # further seeds have left the parameters
-            return f"{existing.name} gave all of the model's random generators the same seed"
-        if keys and keys <= CODE_IN_SETTINGS.keys():
-            return f"{CODE_IN_SETTINGS[min(keys)]} has changed since {existing.name} began"
+        if keys and (reason := provenance.why_outdated(existing.name, keys)):
+            return reason
     if config.experiment.keep_old and (conflicts := _conflicts(existing, plan, config)):
         return f"{existing.name} exists with different settings: {'; '.join(conflicts)}"
     return None
@@ -71,7 +66,7 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
             ". To extend it with the files that it began with: "
             f"quorumlab resume {plan.name} experiment.replicates=N"
         )
-        has_other_files = changed_files(config.workspace, existing.config, config.model_dump())
+        has_other_files = _changed_files(existing, config)
         raise ExperimentConflict(
             f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
             "add points, replicates and steps. Change or omit experiment.name, or add "
@@ -80,10 +75,15 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
         )
 
 
+def _changed_files(existing: Experiment, config: ExperimentConfig) -> list[str]:
+    provenance = Provenance.of(load_model(config.model))
+    return provenance.changed_files(config.workspace, existing.config, config.model_dump())
+
+
 def _conflicts(existing: Experiment, plan: Plan, config: ExperimentConfig) -> list[str]:
     before, points = stored_points(existing)
     conflicts = []
-    if files := changed_files(config.workspace, existing.config, config.model_dump()):
+    if files := _changed_files(existing, config):
         are_added = all(file.endswith(" added") for file in files)
         advice = "; if the model does not use a file, list it in ignore=[...]" * are_added
         conflicts.append(f"its runs differ in code or data ({listed(files)}{advice})")

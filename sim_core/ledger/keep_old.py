@@ -8,12 +8,12 @@ from itertools import count
 from sqlalchemy import Connection, delete, select, update
 
 from quorumlab.sim_core.errors import ExperimentConflict, FileWriteError
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, EXPERIMENTS, Experiment
-from quorumlab.sim_core.run_row import State
-from quorumlab.sim_core.workspace import Workspace
+from quorumlab.sim_core.runs.run_row import State
 
 FORMER_NAME = "former_name"
 """Key in the environment of a kept experiment. MLflow learns of the new name at the next publication."""

@@ -23,8 +23,8 @@ from quorumlab.sim_core.ledger.tables import (
     SUMMARIES,
 )
 from quorumlab.sim_core.ledger.transactions import explained, kind_of
-from quorumlab.sim_core.run_row import State
 from quorumlab.sim_core.runs.checkpoints import NAME, CheckpointFolder
+from quorumlab.sim_core.runs.run_row import State
 
 
 @dataclass(frozen=True)

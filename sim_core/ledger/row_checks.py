@@ -13,24 +13,24 @@ from typing import Annotated, Any
 import msgspec
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError
 
-from quorumlab.sim_core.compat.keys import upgrade_settings
+from quorumlab.sim_core.compat.keys import FIRST_MODEL, upgrade_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import ConfigurationError, LedgerFailed, PluginError
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.messages import shortened, shown
 from quorumlab.sim_core.metrics.meanings import from_json
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.model import Model, Note
+from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import ABSENT, experiment_config, stored_model
-from quorumlab.sim_core.run_row import RunRow, Seconds, StoredState, Text
 from quorumlab.sim_core.runs.plan import Label, Point
+from quorumlab.sim_core.runs.run_row import RunRow, Seconds, StoredState, Text
 from quorumlab.sim_core.schema import Name
-from quorumlab.sim_core.simulation import Model
+from quorumlab.sim_core.text.messages import shortened, shown
 
 ADVICE = "Another program or quorumlab version may have written it: restore a copy of the ledger, or choose another workspace"
 MAX_REASON = 200
-FIRST_MODEL = "network"
-"""The model of stored settings that name none: the first release had no other."""
 
 
 class _Row(BaseModel):
@@ -124,6 +124,12 @@ def model_of(run: Mapping[str, Any]) -> Model:
     return stored_model(name)
 
 
+def how_it_runs(experiment: Experiment) -> Sequence[Note]:
+    """Return what the model says about how an experiment's first point is run."""
+    model = Provenance.of(stored_model(experiment.config["model"]))
+    return model.how_it_runs(experiment.first_point)
+
+
 def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]]:
     """Return an experiment's stored configuration and points.
 
@@ -135,7 +141,7 @@ def stored_points(experiment: Experiment) -> tuple[ExperimentConfig, list[Point]
     points = [Point(label=p["label"], settings=p["settings"]) for p in experiment.points]
     if not points:
         raise damaged(location, "points", "the list is empty")
-    if stored_model(model := str(experiment.config.get("model", "network"))) is ABSENT:
+    if stored_model(model := str(experiment.config.get("model", FIRST_MODEL))) is ABSENT:
         raise ConfigurationError(
             f"{location} needs the model {shown(model)}, which does not load. Install its package"
         )
@@ -176,7 +182,7 @@ def kept_kinds(model: Model, run_key: str, detail: str) -> frozenset[str]:
     if detail not in DETAILS:
         reason = f"expected one of {', '.join(DETAILS)}, found {shown(detail)}"
         raise damaged(f"run {run_key[:12]}", "detail", reason)
-    return model.kept(detail)
+    return OwnEntries.of(model).kept(detail)
 
 
 def label_of(experiment: Experiment, row: RunRow) -> str:

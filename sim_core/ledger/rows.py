@@ -16,12 +16,12 @@ from sqlalchemy import Connection, Table, literal, select, tuple_
 from quorumlab.sim_core.ledger.experiments import among, in_parts
 from quorumlab.sim_core.ledger.series import value_rows
 from quorumlab.sim_core.ledger.tables import row_tables
-from quorumlab.sim_core.simulation import STEP_METRIC, Entries, EntryKind
+from quorumlab.sim_core.model_interface.entries import STEP_METRIC, Entries, EntryKind
 
 if TYPE_CHECKING:
     import pandas as pd
 
-    from quorumlab.sim_core.simulation import LedgerReader
+    from quorumlab.sim_core.model_interface.capabilities import LedgerReader
 
 Row = Sequence[Any]
 NAN = float("nan")

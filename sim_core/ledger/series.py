@@ -15,11 +15,11 @@ from sqlalchemy import select
 from quorumlab.sim_core.ledger.experiments import among, in_parts
 from quorumlab.sim_core.ledger.row_checks import damaged
 from quorumlab.sim_core.ledger.tables import RUNS, SERIES
-from quorumlab.sim_core.run_row import MAX_STEPS
+from quorumlab.sim_core.model_interface.capabilities import LedgerReader
+from quorumlab.sim_core.runs.run_row import MAX_STEPS
 from quorumlab.sim_core.runs.series import Series, count_values, decode_values, encode_values
 from quorumlab.sim_core.runs.series_chain import Span
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.simulation import LedgerReader
 
 
 def series_rows(run: int, segment: Segment, first_new: int) -> Iterator[tuple[Any, ...]]:

@@ -9,7 +9,7 @@ from contextlib import closing
 from pathlib import Path
 from urllib.parse import urlencode
 
-from quorumlab.sim_core.fault_points import fault_point
+from quorumlab.sim_core.machine.fault_points import fault_point
 
 
 def is_read_only(path: Path) -> bool:

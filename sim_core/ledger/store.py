@@ -13,9 +13,9 @@ from sqlalchemy import Connection, Engine, delete, select, tuple_, update
 
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost, QuorumlabError
-from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.engine import as_json
 from quorumlab.sim_core.ledger.experiments import ERASED, ExperimentTables, among, in_parts
+from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.rows import insert_entries, insert_rows
 from quorumlab.sim_core.ledger.series import series_rows
@@ -29,11 +29,12 @@ from quorumlab.sim_core.ledger.tables import (
     row_tables,
 )
 from quorumlab.sim_core.ledger.transactions import execute_many
-from quorumlab.sim_core.operations import Operations
-from quorumlab.sim_core.run_row import State
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
-from quorumlab.sim_core.simulation import Model
 
 CLAIM_RUN = """
     UPDATE run SET state = 'running', error = NULL, epoch = ?, tries = ?, detail = ?, claimed_at = ?
@@ -126,7 +127,7 @@ class Ledger(ExperimentTables):
                 row = rows[spec.run_key]
                 run, steps, detail = row["id"], row["steps"], row["detail"]
                 known = [place for step, place in stored[run] if step <= spec.steps]
-                is_kept = spec.model.kept(spec.detail) <= kept_kinds(
+                is_kept = OwnEntries.of(spec.model).kept(spec.detail) <= kept_kinds(
                     spec.model, spec.run_key, detail
                 )
                 if is_kept and (run, spec.steps) in summaries:
@@ -449,5 +450,6 @@ def _gap(segment: Segment, steps: int) -> LedgerFailed:
 
 def _detail_of_both(model: Model, one: str, other: str) -> str:
     """Return the smallest detail that keeps what either of two keeps."""
-    both = model.kept(one) | model.kept(other)
-    return min((d for d in DETAILS if both <= model.kept(d)), key=lambda d: len(model.kept(d)))
+    kept = OwnEntries.of(model).kept
+    both = kept(one) | kept(other)
+    return min((d for d in DETAILS if both <= kept(d)), key=lambda d: len(kept(d)))

@@ -24,8 +24,8 @@ from sqlalchemy import (
 from sqlalchemy.schema import CreateIndex, CreateTable
 from sqlmodel import Field, SQLModel
 
+from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
 from quorumlab.sim_core.model_registry import entry_kinds
-from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind
 
 
 class Experiment(SQLModel, table=True):
@@ -45,6 +45,11 @@ class Experiment(SQLModel, table=True):
     updated_at: float
     metrics: dict[str, Any] | None = Field(default=None, sa_column=Column(JSON(none_as_null=True)))
     """The model's descriptions of its metrics, by name."""
+
+    @property
+    def first_point(self) -> dict[str, Any]:
+        """The settings of the first point, complete with those of the experiment."""
+        return self.config | (self.points[0]["settings"] if self.points else {})
 
 
 class Run(SQLModel, table=True):

@@ -29,8 +29,8 @@ from quorumlab.sim_core.errors import (
     LedgerSlow,
 )
 from quorumlab.sim_core.ledger.engine import MAX_REASON, watch_queries
-from quorumlab.sim_core.messages import shortened
-from quorumlab.sim_core.operations import Operations
+from quorumlab.sim_core.ledger.operations import Operations
+from quorumlab.sim_core.text.messages import shortened
 
 LOG = logging.getLogger("quorumlab.ledger")
 FIRST_WAIT_SECONDS = 0.1

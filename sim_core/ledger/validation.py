@@ -19,7 +19,7 @@ from quorumlab.sim_core.ledger.expectations import CHAIN, Compared, Rules, Run, 
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import in_batches, verify_runs
-from quorumlab.sim_core.simulation import Model
+from quorumlab.sim_core.model_interface.model import Model
 
 FINGERPRINTED = attrgetter(
     "run_key",

@@ -21,10 +21,12 @@ from quorumlab.sim_core.ledger.rows import Row, pack_records
 from quorumlab.sim_core.ledger.series import spans_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, RUNS, SERIES, SUMMARIES, row_tables
-from quorumlab.sim_core.messages import shown
+from quorumlab.sim_core.model_interface.capabilities import Hashing, OwnEntries
+from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
+from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.hash_chain import HASH_BYTES, block_hash, first_hash
 from quorumlab.sim_core.runs.series_chain import BLOCK_EVERY, series_digests
-from quorumlab.sim_core.simulation import STEP_METRIC, EntryKind, Model
+from quorumlab.sim_core.text.messages import shown
 
 Columns = Mapping[str, Any]
 """A row of the table `run`, unchecked."""
@@ -65,7 +67,7 @@ def verify_runs(ledger: Ledger, runs: Iterable[Run]) -> dict[int, Break]:
 
 def runs_at_once(model: Model, steps: int) -> int:
     """Return how many runs of a length can be read within seconds."""
-    n_blocks = steps // BLOCK_EVERY if model.has_series else steps
+    n_blocks = steps // BLOCK_EVERY if OwnEntries.of(model).has_series else steps
     return max(1, min(MAX_RUNS, MAX_BLOCKS // max(1, n_blocks)))
 
 
@@ -168,8 +170,10 @@ def _breaks(run: Columns, steps: Mapping[str, _Steps], heads: Mapping[int, str])
     if content_hash(identity | {"model": run["model_version"]}) != run["run_key"]:
         yield 0, "run", "configuration, seed, replicate and model do not match the run's key"
     yield from _strays(run, steps, before=0)
-    model = model_of(run).as_of(run["model_version"])
-    yield from (_series_chain if model.has_series else _chain)(model, run, steps, heads)
+    model = model_of(run)
+    model = Hashing.of(model).as_of(run["model_version"]) or model
+    chain = _series_chain if OwnEntries.of(model).has_series else _chain
+    yield from chain(model, run, steps, heads)
     yield from _strays(run, steps)
 
 
@@ -188,15 +192,16 @@ def _chain(
     model: Model, run: Columns, steps: Mapping[str, _Steps], heads: Mapping[int, str]
 ) -> Mismatches:
     """Yield a break for each digest or hash that differs from its recomputed value."""
-    wanted, number = model.kept(run["detail"]), run["id"]
+    own, digest = OwnEntries.of(model), Hashing.of(model).digest
+    wanted, number = own.kept(run["detail"]), run["id"]
     kept = [
-        (HASH_BYTES * index, kind, steps[kind.name].take, model.digest(kind.name, 0, b""))
-        for index, kind in enumerate(model.entries)
+        (HASH_BYTES * index, kind, steps[kind.name].take, digest(kind.name, 0, b""))
+        for index, kind in enumerate(own.entries)
         if kind.name in wanted
     ]
     previous, sizes = (
         first_hash(run["run_key"]),
-        [HASH_BYTES] * 2 + [HASH_BYTES * len(model.entries)],
+        [HASH_BYTES] * 2 + [HASH_BYTES * len(own.entries)],
     )
     for step in range(run["steps"]):
         block = steps[BLOCKS.name].take(number, step)
@@ -263,6 +268,6 @@ def _series_chain(
 def _digest(model: Model, kind: EntryKind, rows: Sequence[Row]) -> bytes | str:
     """Return the digest of a step's rows, or an error message if they cannot be packed."""
     try:
-        return model.digest(kind.name, len(rows), pack_records(kind, rows))
+        return Hashing.of(model).digest(kind.name, len(rows), pack_records(kind, rows))
     except ValueError as error:
         return str(error)

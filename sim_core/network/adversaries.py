@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from quorumlab.sim_core.compat.plugins import current_adversary
 from quorumlab.sim_core.network.arrays import Doubles, Floats, Mask
+from quorumlab.sim_core.network.plugins import load
 from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.settings.protocol import (
@@ -19,7 +20,6 @@ from quorumlab.sim_core.network.settings.protocol import (
     SybilAdversary,
     malicious_count,
 )
-from quorumlab.sim_core.plugins import load
 
 Ballots = NDArray[np.uint8]
 

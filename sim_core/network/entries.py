@@ -14,8 +14,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from quorumlab.sim_core.model_interface.entries import Entries, EntryKind, digest_records
 from quorumlab.sim_core.network.arrays import BLOCK_NODES
-from quorumlab.sim_core.simulation import Entries, EntryKind, digest_records
 
 KINDS = ("alert", "proposal", "support", "vote", "decision", "metrics")
 KEPT: dict[str, frozenset[str]] = {

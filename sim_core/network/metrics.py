@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
+from quorumlab.sim_core.model_interface.entries import Entries
+from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.network.adversaries import Ballot
 from quorumlab.sim_core.network.arrays import Array, Doubles, Ints, Mask
 from quorumlab.sim_core.network.consensus import Outcome
@@ -21,7 +23,6 @@ from quorumlab.sim_core.network.dissemination.base import (
 from quorumlab.sim_core.network.entries import METRIC_COUNTS, METRICS, make_entries
 from quorumlab.sim_core.network.state import RUN_BITS, Proposals, State
 from quorumlab.sim_core.network.traffic.base import Target
-from quorumlab.sim_core.simulation import Entries, Metrics
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.network.network import Network

@@ -7,6 +7,8 @@ from typing import Any
 
 import numpy as np
 
+from quorumlab.sim_core.model_interface.entries import Entries
+from quorumlab.sim_core.model_interface.simulation import ExecutionOptions
 from quorumlab.sim_core.network.adversaries import choose_malicious, joined_nodes, make_adversary
 from quorumlab.sim_core.network.arrays import Array, Doubles, Ints, Mask
 from quorumlab.sim_core.network.dissemination import DISSEMINATIONS
@@ -29,7 +31,6 @@ from quorumlab.sim_core.network.state import (
 from quorumlab.sim_core.network.topology import TOPOLOGIES
 from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.worms import seed_worms
-from quorumlab.sim_core.simulation import Entries, ExecutionOptions
 
 DEFAULT_OPTIONS = ExecutionOptions(detail="all")
 

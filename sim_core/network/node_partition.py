@@ -14,6 +14,7 @@ from typing import Annotated, Any
 import numpy as np
 from numpy.typing import NDArray
 
+from quorumlab.sim_core.model_interface.entries import Entries
 from quorumlab.sim_core.network import kernels
 from quorumlab.sim_core.network.adversaries import Ballot, make_adversary
 from quorumlab.sim_core.network.arrays import BLOCK_NODES, Array, Floats, Ints, Mask
@@ -40,7 +41,6 @@ from quorumlab.sim_core.network.state import (
 from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.traffic.base import Flows, Traffic
 from quorumlab.sim_core.network.traffic.side_by_side import SideBySide
-from quorumlab.sim_core.simulation import Entries
 
 CHUNK_FLOATS = 1 << 18
 """Feature values per chunk: one MiB, so that a chunk stays in the CPU cache."""

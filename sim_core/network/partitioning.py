@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, RemoteObject
 from quorumlab.sim_core.network.arrays import BLOCK_NODES, Array, Floats, Ints, Mask
 from quorumlab.sim_core.network.entries import KEPT
 from quorumlab.sim_core.network.node_partition import NodePartition, StepDetections, StepInputs
@@ -21,7 +22,6 @@ from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.state import Nodes, State
 from quorumlab.sim_core.network.traffic.base import Traffic
-from quorumlab.sim_core.simulation import ExecutionOptions, RemoteObject
 
 
 class PartitionReplica(NodePartition):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import numpy as np
 
+from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.network.state import (
     Layout,
     Nodes,
@@ -16,7 +17,6 @@ from quorumlab.sim_core.network.state import (
     State,
     layout_of,
 )
-from quorumlab.sim_core.simulation import Arrays
 
 PARTS = {
     "": State,

@@ -17,6 +17,10 @@ from itertools import chain
 from typing import Any
 
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError
+from quorumlab.sim_core.machine.operating_system import peak_rss_mb
+from quorumlab.sim_core.model_interface.capabilities import Branching, LookAhead, OwnEntries, Sizing
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.simulation import RemoteObject, Replicate
 from quorumlab.sim_core.runs.checkpoints import next_step, rebind_to_run
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 from quorumlab.sim_core.runs.run_files import FilePart, parts_of
@@ -28,8 +32,7 @@ from quorumlab.sim_core.runs.simulate import (
     Segment,
     simulate_replicates,
 )
-from quorumlab.sim_core.simulation import Model, ModelSettings, RemoteObject, Replicate
-from quorumlab.sim_core.system import peak_rss_mb
+from quorumlab.sim_core.schema import ModelSettings
 
 
 @dataclass(frozen=True)
@@ -70,7 +73,7 @@ def simulate_jobs(
     advance = partial(_advance, shared=shared, open_remote=open_remote, clock=clock)
     batches = deque(_batches(jobs))
     while batches:
-        batches[0][0][0].model.look_ahead(_upcoming(batches), clock)
+        LookAhead.of(batches[0][0][0].model).look_ahead(_upcoming(batches), clock)
         batch = batches.popleft()
         remaining: list[Job] = []
         for spec, checkpoint in batch:
@@ -125,7 +128,7 @@ def _batches(jobs: Sequence[Job]) -> list[list[Job]]:
     """Return jobs in groups that can advance together: replicates of one configuration at the same step."""
     batches: list[tuple[RunSpec, int, list[Job]]] = []
     for spec, checkpoint in jobs:
-        max_size = spec.model.together(spec.config) if spec.partitions == 1 else 1
+        max_size = Sizing.of(spec.model).together(spec.config) if spec.partitions == 1 else 1
         if max_size == 1:
             batches.append((spec, 0, [(spec, checkpoint)]))
             continue
@@ -146,7 +149,7 @@ MAX_KEPT_BYTES = 256 << 20
 
 def shared_steps(spec: RunSpec) -> int:
     """Return the length of the prefix that a run can share with its group."""
-    return min(spec.steps, spec.model.change_step(spec.config) or spec.steps)
+    return min(spec.steps, Branching.of(spec.model).change_step(spec.config) or spec.steps)
 
 
 def prefix_batches(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
@@ -154,11 +157,11 @@ def prefix_batches(specs: Sequence[RunSpec]) -> list[list[RunSpec]]:
 
     Within a group, the longest prefix comes first. A run that shares nothing has its own group.
     """
-    if not any(spec.model.change_step(spec.config) for spec in specs):
+    if not any(Branching.of(spec.model).change_step(spec.config) for spec in specs):
         return [[spec] for spec in specs]
     configs = {id(spec.config): spec for spec in specs}  # the runs of a point share one config
     before = {
-        key: spec.model.settings_before_change(spec.config).model_dump_json()
+        key: Branching.of(spec.model).settings_before_change(spec.config).model_dump_json()
         for key, spec in configs.items()
     }
     groups: dict[Hashable, list[RunSpec]] = {}
@@ -222,7 +225,7 @@ class SharedSteps:
 def _rehashed(segment: Segment, model: Model, head: bytes) -> tuple[tuple[Block, ...], bytes]:
     """Return the blocks and the head that a segment has after another head."""
     first = segment.first_step
-    if model.has_series:
+    if OwnEntries.of(model).has_series:
         spans = [Span(first, name, decode_values(text)) for name, text in segment.series.items()]
         return series_blocks(model, head, spans, first, segment.next_step)
     blocks = chain_blocks(head, first, [block.digests for block in segment.blocks])

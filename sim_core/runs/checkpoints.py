@@ -23,16 +23,15 @@ import zstandard
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import CheckpointMismatch, FileWriteError
-from quorumlab.sim_core.fault_points import fault_point
-from quorumlab.sim_core.messages import shortened, shown
-from quorumlab.sim_core.simulation import Arrays, Model
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.model_interface.capabilities import Checkpointing
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.simulation import ALLOWED_DTYPES, Arrays
+from quorumlab.sim_core.text.messages import shortened, shown
 
 SCHEMA = 5
 NAME = re.compile(r"\.?(?P<key>[0-9a-f]{24})-\d+-(?P<epoch>\d+)\.ckpt(\.tmp)?")
 """File names in a folder of checkpoints, temporary ones too."""
-ALLOWED_DTYPES = frozenset(
-    {"<f4", "<f8", "<i8", "<i4", "<i2", "|i1", "<u8", "<u4", "<u2", "|u1", "|b1"}
-)
 COMPRESSED = zstandard.FRAME_HEADER
 """First bytes of a compressed checkpoint."""
 COMPRESSION_LEVEL = 1
@@ -109,7 +108,7 @@ def decode(
                 path=source, expected=f"run {run_key}", found=shortened(found.run_key)
             )
         state = {name: _unpack(part) for name, part in found.arrays.items()}
-        model.check_state(state, found.step)
+        Checkpointing.of(model).check_state(state, found.step)
         return Checkpoint(run_key, found.step, found.head, state)
     except UNREADABLE as error:
         raise CheckpointMismatch(

@@ -17,13 +17,18 @@ from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import canonical_json, content_hash
-from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
+from quorumlab.sim_core.model_interface.capabilities import (
+    Checkpointing,
+    PointNames,
+    Sizing,
+    metrics_of,
+)
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
-from quorumlab.sim_core.schema import Frozen, dump_for_key
-from quorumlab.sim_core.simulation import ModelSettings
+from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
+from quorumlab.sim_core.text.messages import expect_known
 
 Label = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$")]
 
@@ -62,7 +67,7 @@ class Plan:
     @property
     def size(self) -> int:
         """Size of the largest simulation, in agents."""
-        return max(load_model(config.model).size(config) for config in self.configs)
+        return max(Sizing.of(load_model(config.model)).size(config) for config in self.configs)
 
 
 def plan_runs(
@@ -99,13 +104,15 @@ def plan_runs(
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
     rule = dump_for_key(section, include={"until", "replicates"})
     key = experiment_key(configs, section.seed, rule)
+    names = PointNames.of(load_model(config.model))
     return Plan(
         key=key,
         name=section.name or f"{section.title}-{key[:8]}",
         configs=configs,
         labels=labels,
         values=differing_settings(
-            [part.model_dump(mode="json", exclude=set(part.derived)) for part in configs]
+            [part.model_dump(mode="json", exclude=set(names.derived_keys)) for part in configs],
+            names,
         ),
         runs=_planned_runs(
             config, configs, labels, counts or [section.first_replicates] * len(configs)
@@ -125,7 +132,7 @@ def _planned_runs(
     seen: dict[str, int] = {}
     for index, (part, count) in enumerate(zip(configs, counts, strict=True)):
         every = config.checkpoint.every or part.simulation.steps
-        every = load_model(part.model).checkpoint_every(part, every)
+        every = Checkpointing.of(load_model(part.model)).checkpoint_every(part, every)
         for replicate, key in enumerate(run_keys(part, config.experiment.seed, range(count))):
             if seen.setdefault(key, index) != index:
                 raise ConfigurationError(
@@ -152,7 +159,7 @@ def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None
     """Check that there is a choice, and that it is clear which values are better."""
     key = "experiment.until.best"
     expect_metrics(config.model, key, [best])
-    declared = load_model(config.model).describe_metrics(config)
+    declared = metrics_of(load_model(config.model), config)
     ((name, better),) = directed([best]).items()
     meaning = Meanings(declared, has_cost=bool(config.comparison.cost)).of(name)
     if (better or meaning.better) == Direction.NEITHER:

@@ -6,39 +6,47 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from quorumlab.sim_core.model_interface.capabilities import PointNames
+
 Scalar = str | int | float | bool | None
 
 
-def differing_settings(configs: Sequence[Mapping[str, Any]]) -> tuple[dict[str, Scalar], ...]:
+def differing_settings(
+    configs: Sequence[Mapping[str, Any]], names: PointNames
+) -> tuple[dict[str, Scalar], ...]:
     """Return, per configuration, the keys whose values are not the same in all of them.
 
-    A config group's option appears under the group's name (`detector: zscore`). The option's
-    settings appear only if they vary between points with that option. Sections that an intervention
+    A config group's option appears under the group's name (`policy: strict`). The option's
+    settings appear only if they vary between points with that option. Sections that a mid-run change
     does not replace keep their original values.
 
-    >>> differing_settings([{"detector": {"kind": "ecod"}}, {"detector": {"kind": "zscore"}}])
-    ({'detector': 'ecod'}, {'detector': 'zscore'})
-    >>> differing_settings([{"campaigns": [{"start": 1}]}, {"campaigns": [{"start": 2}]}])
-    ({'campaigns.0.start': 1}, {'campaigns.0.start': 2})
+    >>> differing_settings([{"policy": {"kind": "lax"}}, {"policy": {"kind": "strict"}}], PointNames())
+    ({'policy': 'lax'}, {'policy': 'strict'})
+    >>> differing_settings([{"waves": [{"start": 1}]}, {"waves": [{"start": 2}]}], PointNames())
+    ({'waves.0.start': 1}, {'waves.0.start': 2})
     """
-    flat = [flatten(config) for config in _expand_lists(_fill_interventions(configs))]
+    section = names.change_section
+    filled = configs if section is None else _fill_changes(configs, section)
+    flat = [flatten(config) for config in _expand_lists(filled)]
     keys = sorted({key for values in flat for key in values})
     differing = []
     for key in keys:
         present = [json.dumps(values[key]) for values in flat if key in values]
-        group = _group_of(key)
+        group = _group_of(key, section)
         chosen = len({values.get(group) for values in flat}) > 1
         partly = len(present) < len(flat)
-        if len(set(present)) > 1 or (partly and not chosen):
+        if (
+            len(set(present)) > 1
+            or (partly and not chosen)
+            or (partly and key.endswith(names.informative_keys) and set(present) != {"null"})
+        ):
             differing.append(key)
-        elif partly and key.endswith(("share", "adversary.count")) and set(present) != {"null"}:
-            differing.append(key)  # a share is informative even if only some points have it
     return tuple({key: values[key] for key in differing if key in values} for values in flat)
 
 
-def _fill_interventions(configs: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Fill in each intervention's unchanged sections if another point replaces them."""
-    changes = [config.get("intervention", {}) for config in configs]
+def _fill_changes(configs: Sequence[Mapping[str, Any]], section: str) -> list[Mapping[str, Any]]:
+    """Fill in the sections that a point's mid-run change leaves alone, if another point replaces them."""
+    changes = [config.get(section, {}) for config in configs]
     if not all(isinstance(change, Mapping) for change in changes):  # a plug-in's own setting
         return list(configs)
     replaced = {name for change in changes for name in change if change[name] is not None}
@@ -47,18 +55,18 @@ def _fill_interventions(configs: Sequence[Mapping[str, Any]]) -> list[Mapping[st
     for config, change in zip(configs, changes, strict=True):
         unchanged = {name for name in replaced & config.keys() if change.get(name) is None}
         kept = {name: config[name] for name in unchanged}
-        filled.append({**config, "intervention": {**change, **kept}} if kept else config)
+        filled.append({**config, section: {**change, **kept}} if kept else config)
     return filled
 
 
-def _group_of(key: str) -> str:
+def _group_of(key: str, change_section: str | None) -> str:
     """Return the config group of a key.
 
-    >>> _group_of("detector.threshold.share"), _group_of("intervention.adversary.share")
-    ('detector', 'intervention.adversary')
+    >>> _group_of("policy.limit.days", "later"), _group_of("later.policy.limit", "later")
+    ('policy', 'later.policy')
     """
     parts = key.split(".")
-    return ".".join(parts[: 2 if parts[0] == "intervention" else 1])
+    return ".".join(parts[: 2 if parts[0] == change_section else 1])
 
 
 def _expand_lists(settings: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
@@ -84,8 +92,8 @@ def _is_sections(part: Any) -> bool:
 def flatten(value: Mapping[str, Any], prefix: str = "") -> dict[str, Scalar]:
     """Flatten settings to dotted keys. `kind` becomes the group's value, and lists become JSON.
 
-    >>> flatten({"detector": {"kind": "zscore", "learn": True}, "n": [1, 2]})
-    {'detector': 'zscore', 'detector.learn': True, 'n': '[1, 2]'}
+    >>> flatten({"policy": {"kind": "strict", "adapts": True}, "n": [1, 2]})
+    {'policy': 'strict', 'policy.adapts': True, 'n': '[1, 2]'}
     """
     flat: dict[str, Scalar] = {}
     for key, part in value.items():

@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.workspace import write_whole
 
 PRINTED = "printed.txt"
 KEY_DIGITS = 24

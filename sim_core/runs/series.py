@@ -11,9 +11,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.errors import ModelFailed
-from quorumlab.sim_core.messages import shown
-from quorumlab.sim_core.run_row import INFINITE
-from quorumlab.sim_core.simulation import Metrics, Progress
+from quorumlab.sim_core.model_interface.simulation import Metrics, Progress
+from quorumlab.sim_core.runs.run_row import INFINITE
+from quorumlab.sim_core.text.messages import shown
 
 Series = dict[str, NDArray[np.float64]]
 """The values `[n_steps]` of each metric of a run, with NaN where it has none."""

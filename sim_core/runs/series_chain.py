@@ -12,8 +12,10 @@ from itertools import pairwise, repeat
 from struct import Struct
 from typing import Any, NamedTuple
 
+from quorumlab.sim_core.model_interface.capabilities import Hashing
+from quorumlab.sim_core.model_interface.entries import STEP_METRIC
+from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.hash_chain import Block, block_hash
-from quorumlab.sim_core.simulation import STEP_METRIC, Model
 
 BLOCK_EVERY = 100
 """The blocks of steps 0, 100, 200 and so on are stored. They show where a chain is broken."""
@@ -53,7 +55,7 @@ def series_blocks(
 
 def series_digests(model: Model, spans: Sequence[Span], first: int, last: int) -> Iterator[bytes]:
     """Yield the digests of steps `first` to `last - 1`. That of a single step covers all values."""
-    digest, kind = model.digest, STEP_METRIC.name
+    digest, kind = Hashing.of(model).digest, STEP_METRIC.name
     if last - first == 1:
         fields = sorted(
             (step, name, value)

@@ -14,10 +14,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
+from quorumlab.sim_core.folders.user_folders import is_writable, private_folder
+from quorumlab.sim_core.model_interface.capabilities import Checkpointing
+from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.checkpoints import next_step
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.simulation import Model
-from quorumlab.sim_core.user_folders import is_writable, private_folder
 
 KEY_FILE = "QUORUMLAB_CHECKPOINT_KEY_FILE"
 SIGNATURE_BYTES, MIN_KEY_BYTES = 32, 16
@@ -25,7 +26,7 @@ SIGNATURE_BYTES, MIN_KEY_BYTES = 32, 16
 
 def signed(segment: Segment, model: Model) -> Segment:
     """Return a segment to commit: with a signature after its checkpoint, if its model needs one."""
-    if segment.checkpoint is None or not model.state_is_code:
+    if segment.checkpoint is None or not Checkpointing.of(model).state_is_code:
         return segment
     signature = _signature(segment.checkpoint, segment.run_key, segment.next_step)
     return replace(segment, checkpoint=segment.checkpoint + signature)
@@ -37,7 +38,7 @@ def verified(stored: bytes, run_key: str, model: Model, source: str) -> bytes:
     Raises:
         CheckpointMismatch: it needs one, and was not signed with this user's key for this run.
     """
-    if not model.state_is_code:
+    if not Checkpointing.of(model).state_is_code:
         return stored
     content, signature = stored[:-SIGNATURE_BYTES], stored[-SIGNATURE_BYTES:]
     if not hmac.compare_digest(signature, _signature(content, run_key, next_step(content))):

@@ -10,24 +10,26 @@ from typing import Any
 
 from quorumlab.sim_core.config.experiment import ProfileKind
 from quorumlab.sim_core.errors import RunTimeout, RunTooLarge
-from quorumlab.sim_core.fault_points import fault_point
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.machine.operating_system import peak_rss_mb, resident_mb
+from quorumlab.sim_core.model_interface.capabilities import Branching, OwnEntries
+from quorumlab.sim_core.model_interface.entries import Entries
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.outputs import FilePlace, Outputs
+from quorumlab.sim_core.model_interface.simulation import (
+    ExecutionOptions,
+    Metrics,
+    Progress,
+    RemoteObject,
+    Replicate,
+    Simulation,
+)
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.outputs import FilePlace, Outputs
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, decode, encode
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 from quorumlab.sim_core.runs.series import encode_values, storable_results, storable_series
 from quorumlab.sim_core.runs.series_chain import Span, series_blocks
-from quorumlab.sim_core.simulation import (
-    Entries,
-    ExecutionOptions,
-    Metrics,
-    Model,
-    ModelSettings,
-    Progress,
-    RemoteObject,
-    Replicate,
-)
-from quorumlab.sim_core.system import peak_rss_mb, resident_mb
+from quorumlab.sim_core.schema import ModelSettings
 
 
 @dataclass(frozen=True)
@@ -49,7 +51,7 @@ class RunSpec:
     point: str = ""
     profile: ProfileKind = "off"
     is_checked: bool = False
-    """See `Model.checks_seed`."""
+    """See `SeedCheck`."""
     times_checkpoints: bool = False
 
     @property
@@ -128,12 +130,14 @@ def simulate_replicates(
     open_remote: Callable[..., RemoteObject] | None = None,
     clock: Callable[[], float] = time.monotonic,
     resident: Callable[[], float] = resident_mb,
+    start: Callable[..., Simulation] | None = None,
 ) -> Iterator[Segment]:
     """Yield the segments of runs that start at step 0 or from checkpoints of the same step.
 
     The runs differ only in key and replicate. They advance together, with the same results as if
     run separately. Segments end at checkpoints, at the end of a shared prefix and at `cuts`. The
-    last segment has the summary. Resuming at the horizon yields one empty segment.
+    last segment has the summary. Resuming at the horizon yields one empty segment. `start` takes
+    the place of `Model.start`.
 
     Raises:
         UserError: the settings cannot be simulated, for example because a data file is missing.
@@ -150,10 +154,10 @@ def simulate_replicates(
         else decode(content, run.run_key, run.model)
         for run, content in zip(specs, checkpoints, strict=True)
     ]
-    step, heads = starts[0].step, [start.head for start in starts]
+    step, heads = starts[0].step, [each.head for each in starts]
     replicates = [
-        Replicate(run.seed, run.replicate, start.state or None)
-        for run, start in zip(specs, starts, strict=True)
+        Replicate(run.seed, run.replicate, each.state or None)
+        for run, each in zip(specs, starts, strict=True)
     ]
     options = ExecutionOptions(
         spec.detail,
@@ -165,7 +169,7 @@ def simulate_replicates(
         is_checked=spec.is_checked,
     )
     began = time.monotonic()
-    simulation = spec.model.start(spec.config, replicates, options)
+    simulation = (start or spec.model.start)(spec.config, replicates, options)
     start_seconds = time.monotonic() - began
 
     def after_step(n_done: int) -> None:
@@ -206,7 +210,7 @@ def _segment(
 ) -> Segment:
     """Build the segment for steps `first` to `step - 1`, extending the chain from `head`."""
     model, series = run.model, {}
-    if model.has_series:
+    if OwnEntries.of(model).has_series:
         is_one_call = run.steps == 1 and progress.state is None
         series = storable_series(progress, None if is_one_call else step - first)
         spans = [Span(first, name, values) for name, values in series.items()]
@@ -239,5 +243,5 @@ def _segment(
 def next_end(spec: RunSpec, first: int, cuts: frozenset[int] = frozenset()) -> int:
     """Return the end (exclusive) of the segment that starts at `first`."""
     due = first - first % spec.checkpoint_every + spec.checkpoint_every
-    ends = (*cuts, spec.model.change_step(spec.config) or 0)
+    ends = (*cuts, Branching.of(spec.model).change_step(spec.config) or 0)
     return min(spec.steps, due, *(end for end in ends if end > first))

@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
-from quorumlab.sim_core.outputs import Output
+from quorumlab.sim_core.model_interface.outputs import Output
 from quorumlab.sim_core.versions.checkout import Checkout, Content
 from quorumlab.sim_core.versions.fingerprints import sha256_of_part
 from quorumlab.sim_core.versions.manifest import READ_UNOBSERVED, Opened

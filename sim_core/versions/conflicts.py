@@ -6,8 +6,8 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
+from quorumlab.sim_core.folders.user_folders import private_folder
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.user_folders import private_folder
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.manifest import Opened
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from quorumlab.sim_core.user_folders import private_folder
+from quorumlab.sim_core.folders.user_folders import private_folder
 
 
 def new_folder(owner: object) -> tuple[Path, Callable[[], object]]:

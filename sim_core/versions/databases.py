@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from quorumlab.sim_core.outputs import Output, Outputs
+from quorumlab.sim_core.model_interface.outputs import Output, Outputs
 from quorumlab.sim_core.versions.checkout import stamp_of
 from quorumlab.sim_core.versions.mentions import absolute
 

@@ -17,9 +17,9 @@ from itertools import islice
 from pathlib import Path
 from typing import BinaryIO, cast
 
-from quorumlab.sim_core.hashing import content_hash, meaning
-from quorumlab.sim_core.user_folders import private_folder
-from quorumlab.sim_core.workspace import Workspace, write_whole
+from quorumlab.sim_core.folders.user_folders import private_folder
+from quorumlab.sim_core.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.hashing import content_hash, meaning, sha256_of_streams
 
 MISSING = "missing"
 TOO_MANY = "too many files"
@@ -146,13 +146,9 @@ def reading(path: Path) -> Iterator[BinaryIO]:
 
 def sha256_of_part(path: Path, begin: int, size: int) -> str:
     """Return the hash of some bytes of a file."""
-    digest = hashlib.sha256()
     with path.open("rb") as file:
         file.seek(begin)
-        while size > 0 and (chunk := file.read(min(size, 2**20))):
-            digest.update(chunk)
-            size -= len(chunk)
-    return digest.hexdigest()
+        return sha256_of_streams(file, n_bytes=size)
 
 
 def _of_file(path: Path) -> str:
@@ -185,4 +181,4 @@ def _read(path: Path) -> str:
 
 def _sha256(path: Path) -> str:
     with reading(path) as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()  # type: ignore[arg-type]
+        return sha256_of_streams(file)

@@ -14,7 +14,7 @@ from typing import Any
 from pathspec import GitIgnoreSpec
 
 from quorumlab.sim_core.errors import ModelFailed
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Checkout, outdated, stamp_of
 from quorumlab.sim_core.versions.fingerprints import (
     MAX_FILES,

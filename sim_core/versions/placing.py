@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import codecs
 import fcntl
-import hashlib
 import os
 import re
 import shutil
@@ -13,8 +12,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from quorumlab.sim_core.fault_points import fault_point
-from quorumlab.sim_core.outputs import Output
+from quorumlab.sim_core.hashing import sha256_of_streams
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.model_interface.outputs import Output
 from quorumlab.sim_core.versions.checkout import Stamp, stamp_of
 from quorumlab.sim_core.versions.fingerprints import TEMPORARY, sha256_of_part
 from quorumlab.sim_core.versions.pending import DeliveryRecord
@@ -111,9 +111,8 @@ def append(source: Path, begin: int, path: Path, record: DeliveryRecord) -> None
 def sha256_after(source: Path, begin: int, path: Path) -> str:
     """Return the hash that a file will have after `append`."""
     with path.open("rb") as file, source.open("rb") as added:
-        digest = hashlib.file_digest(file, "sha256")
         added.seek(begin)
-        return hashlib.file_digest(added, lambda: digest).hexdigest()
+        return sha256_of_streams(file, added)
 
 
 def position_after(source: Path, begin: int, path: Path, size: int) -> int:

@@ -6,7 +6,7 @@ import os
 from collections.abc import Iterable
 from pathlib import Path
 
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.layout import MAX_BYTES, MAX_ENTRIES
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.version import Kind, Version

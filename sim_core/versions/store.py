@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import WorkspaceError
+from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.versions.version import Version, differences
-from quorumlab.sim_core.workspace import write_whole
 
 SHIPPED = "QUORUMLAB_VERSIONS"
 """Variable that names the folder of `VersionStore.export` on a machine without the workspace."""

@@ -21,8 +21,8 @@ from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.running_sums import Curve
-from quorumlab.sim_core.escaping import for_file
 from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings
 from quorumlab.tasks.charts.theme import (
     BLUE,

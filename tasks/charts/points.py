@@ -16,7 +16,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import digits_of
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.simulation import Direction, Metric
+from quorumlab.sim_core.metrics.meanings import Direction, Metric
 from quorumlab.tasks.charts.theme import (
     BLUE,
     GREEN,

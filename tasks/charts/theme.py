@@ -17,9 +17,9 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.events import are_events, share_interval
 from quorumlab.sim_core.analysis.intervals import CONFIDENCE
-from quorumlab.sim_core.escaping import for_json, printable
-from quorumlab.sim_core.simulation import Metric
-from quorumlab.sim_core.workspace import write_whole
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.metrics.meanings import Metric
+from quorumlab.sim_core.text.escaping import for_json, printable
 from quorumlab.tasks.charts.drawing import as_png, as_svg
 
 PALETTE = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")

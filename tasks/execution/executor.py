@@ -6,7 +6,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 
 from quorumlab.sim_core.runs.batch import Item, Job
-from quorumlab.tasks.execution.utilisation import WorkerId
+from quorumlab.tasks.monitoring.utilisation import WorkerId
 
 CLOSED = "the executor is closed"
 WORKER_ENVIRONMENT = {

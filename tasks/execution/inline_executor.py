@@ -8,8 +8,8 @@ from collections.abc import Callable, Iterator, Sequence
 from quorumlab.sim_core.errors import Interrupted
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.tasks.execution.executor import CLOSED, Executor
-from quorumlab.tasks.execution.utilisation import WorkerId, here
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
+from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 
 class InlineExecutor(Executor):

@@ -9,8 +9,8 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ExecutorStartError
-from quorumlab.sim_core.needs import Needs
-from quorumlab.sim_core.system import usable_memory_mb, usable_processors
+from quorumlab.sim_core.machine.operating_system import usable_memory_mb, usable_processors
+from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.inline_executor import InlineExecutor
 from quorumlab.tasks.monitoring.logs import LogTarget

@@ -27,8 +27,8 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, Executor
-from quorumlab.tasks.execution.utilisation import WorkerId, here
 from quorumlab.tasks.monitoring.logs import LogTarget
+from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 WORKER = "quorumlab.tasks.execution.worker_process"
 MAX_DEATH_SECONDS = 10.0

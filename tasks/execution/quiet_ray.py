@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from quorumlab.sim_core.user_folders import private_folder
+from quorumlab.sim_core.folders.user_folders import private_folder
 
 
 @contextmanager

@@ -8,8 +8,8 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.needs import Needs
-from quorumlab.sim_core.system import MIB
+from quorumlab.sim_core.machine.operating_system import MIB
+from quorumlab.sim_core.model_interface.needs import Needs
 
 GROWTH_SECONDS = 1_800.0
 """Default time to wait for a cluster that may grow."""

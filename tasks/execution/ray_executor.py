@@ -32,17 +32,17 @@ from quorumlab.sim_core.errors import (
     UserError,
     WorkerDied,
 )
-from quorumlab.sim_core.messages import listed, shortened, without_logins
-from quorumlab.sim_core.needs import Needs
+from quorumlab.sim_core.machine.operating_system import MAX_SOCKET_PATH, MIB, usable_processors
+from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.system import MAX_SOCKET_PATH, MIB, usable_processors
+from quorumlab.sim_core.text.messages import listed, shortened, without_logins
 from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, Executor
 from quorumlab.tasks.execution.quiet_ray import quiet_ray, token_file
 from quorumlab.tasks.execution.ray_capacity import Capacity
 from quorumlab.tasks.execution.ray_worker import PACKED, LacksLibraries, program, simulate_on_node
-from quorumlab.tasks.execution.utilisation import WorkerId
 from quorumlab.tasks.monitoring.logs import LogTarget
+from quorumlab.tasks.monitoring.utilisation import WorkerId
 
 LOCAL_SETTINGS = {
     # Workers import this before Ray puts the current folder on their search path.

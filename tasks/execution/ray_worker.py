@@ -15,15 +15,16 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ModelFailed, RayNodeDiffers, UserError
+from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.run_files import PART_BYTES, FilePart
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.simulation import ModelSettings
-from quorumlab.tasks.execution.utilisation import WorkerId, here
+from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
+from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 GATHERING_SECONDS = 0.5
 PACKED = "quorumlab_model_files"
@@ -92,7 +93,7 @@ def _for_this_node(jobs: Sequence[Job], *, is_installed: bool) -> list[Job]:
     folder = Path(packed.origin).parent if packed and packed.origin else None
     points = {id(spec.config): spec for spec, _ in jobs}
     settings = {
-        key: spec.model.on_node(spec.config, folder, is_installed=is_installed)
+        key: Placement.of(spec.model).on_node(spec.config, folder, is_installed=is_installed)
         for key, spec in points.items()
     }
     return [(replace(spec, config=settings[id(spec.config)]), state) for spec, state in jobs]

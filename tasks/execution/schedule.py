@@ -13,6 +13,7 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
+from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.batch import prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.batches import Batch
@@ -198,7 +199,7 @@ class Schedule:
 def _unit_runs(specs: Sequence[RunSpec], n_workers: int) -> int:
     """Return how many replicates should advance together, so that each worker gets as many."""
     points = {id(spec.config): spec for spec in specs}.values()
-    together = min(GOOD_TOGETHER, *(spec.model.together(spec.config) for spec in points))
+    together = min(GOOD_TOGETHER, *(Sizing.of(spec.model).together(spec.config) for spec in points))
     if together == 1:
         return 1
     each = len(specs) / n_workers

@@ -20,6 +20,7 @@ from collections.abc import Sequence
 from multiprocessing.connection import Connection
 from typing import Any
 
+from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.sim_core.runs.batch import Item
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
@@ -42,13 +43,16 @@ def _serve(driver: Connection) -> None:
     jobs, outbox = queue.SimpleQueue[list[Any]](), Outbox(driver)
     threading.Thread(target=_listen, args=(driver, jobs), daemon=True).start()
     while True:
-        for result in simulate_with_profilers(jobs.get()):
+        batch = jobs.get()
+        Placement.of(batch[0][0].model).load_in_worker()
+        for result in simulate_with_profilers(batch):
             outbox.add(result)
             if not _can_wait(result):
                 outbox.flush()
             del result  # it may be large
         outbox.flush()
         driver.send(None)
+        del batch  # its checkpoints may be large
 
 
 def _can_wait(item: Item) -> bool:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Literal
 from quorumlab.sim_core.compat.alerts import OldReceivers
 from quorumlab.sim_core.config import AlertsConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.operations import OperationFigures
+from quorumlab.sim_core.ledger.operations import OperationFigures
 
 if TYPE_CHECKING:
     from apprise import Apprise

@@ -22,9 +22,9 @@ from tempfile import TemporaryDirectory
 
 from quorumlab.sim_core.config import ProfileKind
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.simulation import RemoteObject
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
-from quorumlab.sim_core.simulation import RemoteObject
 from quorumlab.tasks.monitoring.logs import logged
 
 LIBRARIES: dict[ProfileKind, str] = {"time": "pyinstrument", "memory": "memray"}

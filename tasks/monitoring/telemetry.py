@@ -15,8 +15,9 @@ from statistics import fmean
 from typing import Any
 
 from quorumlab.sim_core.config import AlertsConfig, MonitoringConfig
+from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.writer import QueueCounts
-from quorumlab.sim_core.operations import Operations
+from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.tasks.monitoring.exporters import PUSH_GATEWAY, Row, Traces, push, serving
 from quorumlab.tasks.monitoring.issues import Alerts, Changes, Issue, find_issues
@@ -177,7 +178,7 @@ class Telemetry:
         with self._lock:
             self._progressed = self._clock()
             self.steps += n_steps
-            self.node_steps += n_steps * spec.model.size(spec.config)
+            self.node_steps += n_steps * Sizing.of(spec.model).size(spec.config)
             self._seconds[segment.run_key] += seconds
         if not segment.shared and n_steps:
             self.operations.record("segment", seconds)

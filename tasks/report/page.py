@@ -33,8 +33,9 @@ from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval, in_words, shown_metrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.run_warnings import run_warnings
+from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.sim_core.workspace import write_whole
+from quorumlab.sim_core.model_interface.model import Note
 
 if TYPE_CHECKING:  # charts are slow to import
     from jinja2 import Template
@@ -80,7 +81,7 @@ class Origin(NamedTuple):
     finished: int
     planned: int
     environment: Mapping[str, Any]
-    how_it_runs: Sequence[tuple[str, str]] = ()
+    how_it_runs: Sequence[Note] = ()
 
 
 @dataclass(frozen=True)

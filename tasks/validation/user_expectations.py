@@ -11,8 +11,8 @@ from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.validation import (
     Failure,
 )
-from quorumlab.sim_core.messages import shortened
 from quorumlab.sim_core.metrics.names import under_own_names
+from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.validation.library import imported_quietly, new_context
 
 MAX_REASON = 400

@@ -9,7 +9,7 @@ from contextlib import chdir
 from pathlib import Path
 from statistics import median
 
-from tests.projects import run
+from tests.support.commands.projects import run
 
 MODEL = "mesa.examples.advanced.pd_grid.model:PdGrid"
 ROUNDS = 3

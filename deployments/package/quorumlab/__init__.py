@@ -4,26 +4,97 @@ from quorumlab import run
 
 done = run("simulation.nodes=50", points={"honest": [], "poisoned": ["adversary=poisoner"]})
 done.runs.groupby("label")["f1"].mean()
+
+This module also has what a plug-in model needs. The other public modules are `stages`,
+`capabilities`, `network` and `mesa`.
 """
 
 from __future__ import annotations
 
+import sys
+from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from quorumlab.flows.api import Results, load, run
+    from importlib.machinery import ModuleSpec
 
-__all__ = ["Results", "load", "run"]
+    from quorumlab.flows.api import Results, load, run
+    from quorumlab.sim_core.errors import UserError
+    from quorumlab.sim_core.metrics.meanings import Direction, Metric
+    from quorumlab.sim_core.model_interface.model import Model, Note
+    from quorumlab.sim_core.model_interface.simulation import (
+        ExecutionOptions,
+        Progress,
+        Replicate,
+        Simulation,
+    )
+    from quorumlab.sim_core.model_interface.step_model import StepModel
+    from quorumlab.sim_core.schema import Frozen, ModelSettings, Positive, PositiveShare, Share
+
+__all__ = [
+    "Direction",
+    "ExecutionOptions",
+    "Frozen",
+    "Metric",
+    "Model",
+    "ModelSettings",
+    "Note",
+    "Positive",
+    "PositiveShare",
+    "Progress",
+    "Replicate",
+    "Results",
+    "Share",
+    "Simulation",
+    "StepModel",
+    "UserError",
+    "load",
+    "run",
+]
+_HOMES = {
+    "flows.api": ["Results", "load", "run"],
+    "sim_core.errors": ["UserError"],
+    "sim_core.metrics.meanings": ["Direction", "Metric"],
+    "sim_core.model_interface.model": ["Model", "Note"],
+    "sim_core.model_interface.simulation": [
+        "ExecutionOptions",
+        "Progress",
+        "Replicate",
+        "Simulation",
+    ],
+    "sim_core.model_interface.step_model": ["StepModel"],
+    "sim_core.schema": ["Frozen", "ModelSettings", "Positive", "PositiveShare", "Share"],
+}
+"""Where each public name is defined. It is imported on first use, so that commands start quickly."""
 
 
 def __getattr__(name: str) -> Any:
-    if name in __all__:  # commands do not need pandas
-        from quorumlab.flows.extras import explain_missing_extra
-        from quorumlab.sim_core.system import expect_unix
+    home = next((module for module, names in _HOMES.items() if name in names), None)
+    if home is None:
+        raise AttributeError(f"module 'quorumlab' has no attribute {name!r}")
+    if not home.startswith("flows"):  # the nodes of a cluster do not get `flows`
+        return getattr(import_module(f"quorumlab.{home}"), name)
+    from quorumlab.flows.extras import explain_missing_extra
+    from quorumlab.sim_core.machine.operating_system import expect_unix
 
-        expect_unix(f"quorumlab.{name}")
-        with explain_missing_extra(f"quorumlab.{name}"):
-            from quorumlab.flows import api
+    expect_unix(f"quorumlab.{name}")
+    with explain_missing_extra(f"quorumlab.{name}"):
+        return getattr(import_module(f"quorumlab.{home}"), name)
 
-        return getattr(api, name)
-    raise AttributeError(f"module 'quorumlab' has no attribute {name!r}")
+
+def __dir__() -> list[str]:
+    return sorted({*globals(), *__all__})
+
+
+class _MovedModuleFinder:
+    """Python asks it last, when it has not found a module. That may be one of an earlier release."""
+
+    def find_spec(self, name: str, *_: object, **__: object) -> ModuleSpec | None:
+        if not name.startswith("quorumlab."):
+            return None
+        from quorumlab.sim_core.compat.modules import spec_of
+
+        return spec_of(name)
+
+
+sys.meta_path.append(_MovedModuleFinder())

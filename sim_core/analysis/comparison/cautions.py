@@ -25,6 +25,7 @@ from quorumlab.sim_core.analysis.events import (
 )
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.metrics.names import COST
+from quorumlab.sim_core.model_registry import point_names
 
 MANY_MISSING = 0.2
 """With this share of runs missing, no finding stands, whatever the other runs show."""
@@ -219,13 +220,14 @@ def resource_caution(records: Sequence[RunRecord], metric: str) -> str:
                 f"{n} of {len(records)} runs are shared with a longer experiment, and their time "
                 "includes its steps. Measure in a new workspace"
             )
-        if any(map(_has_intervention, records)):
+        if _change_in_mid_run(records):
             reasons.append(
                 "points may share the steps before an intervention, and only one is timed"
             )
     return "; ".join(reasons)
 
 
-def _has_intervention(record: RunRecord) -> bool:
-    section = record.config.get("intervention")  # another model may use the name in its own way
-    return isinstance(section, Mapping) and bool(section.get("step"))
+def _change_in_mid_run(records: Sequence[RunRecord]) -> bool:
+    key = point_names(record.config for record in records).change_section
+    sections = (record.config.get(key) for record in records) if key else ()
+    return any(isinstance(section, Mapping) and section.get("step") for section in sections)

@@ -12,6 +12,7 @@ from typing import Any
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.intervals import Interval, point_intervals
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.model_registry import point_names
 from quorumlab.sim_core.runs.point_values import differing_settings
 
 
@@ -31,9 +32,16 @@ def point_results(
     intervals: Sequence[Mapping[str, Interval]] = (),
 ) -> list[PointResult]:
     """Return each point with its distinguishing settings and its means, which may be given."""
-    configs = {record.label: record.config for record in records}
-    values = differing_settings([configs.get(label, {}) for label in labels])
+    values = _differing_settings(labels, records)
     return list(map(PointResult, labels, values, intervals or point_intervals(records, labels)))
+
+
+def _differing_settings(
+    labels: Sequence[str], records: Sequence[RunRecord]
+) -> Sequence[Mapping[str, Any]]:
+    by_label = {record.label: record.config for record in records}
+    configs = [by_label.get(label, {}) for label in labels]
+    return differing_settings(configs, point_names(configs))
 
 
 @dataclass(frozen=True)
@@ -68,7 +76,7 @@ class Factor:
 def factors_of(points: Sequence[PointResult]) -> list[Factor]:
     """Return the factors that vary, except those that another factor determines.
 
-    For example, `adversary.share` is dropped if each kind of adversary has its own share.
+    For example, `policy.limit` is dropped if each kind of policy has its own limit.
 
     >>> values = [{"a": "none", "b": 1}, {"a": "liar", "a.share": 0.2, "b": 1}, {"a": "none", "b": 2}]
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
@@ -88,8 +96,7 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
 
 def factors_of_runs(labels: Sequence[str], records: Sequence[RunRecord]) -> list[Factor]:
     """Return the factors that vary between the points of some runs."""
-    configs = {record.label: record.config for record in records}
-    settings = differing_settings([configs.get(label, {}) for label in labels])
+    settings = _differing_settings(labels, records)
     return factors_of([PointResult("", values, {}) for values in settings])
 
 

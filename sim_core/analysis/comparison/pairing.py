@@ -10,7 +10,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.simulation import Metrics
+from quorumlab.sim_core.model_interface.simulation import Metrics
 
 LOST = ("failed", "quarantined")
 Key = tuple[int, int]

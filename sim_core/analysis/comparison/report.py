@@ -46,9 +46,8 @@ from quorumlab.sim_core.analysis.stopping import race_of
 from quorumlab.sim_core.compat import bootstrap
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.messages import expect_known
-from quorumlab.sim_core.metrics.meanings import Direction, directed
-from quorumlab.sim_core.simulation import Metric
+from quorumlab.sim_core.metrics.meanings import Direction, Metric, directed
+from quorumlab.sim_core.text.messages import expect_known
 
 ALPHA = 0.05
 """Default family-wise error rate."""

@@ -22,7 +22,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     with_interval,
 )
 from quorumlab.sim_core.analysis.comparison.pairing import Sample
-from quorumlab.sim_core.simulation import Direction, Metric
+from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
 
 class Verdict(StrEnum):

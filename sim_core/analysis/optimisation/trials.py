@@ -13,10 +13,10 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import CONSTRAINT
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import shown
-from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed
+from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric, directed
+from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_registry import expect_metrics, load_model
-from quorumlab.sim_core.simulation import Direction
+from quorumlab.sim_core.text.messages import shown
 
 Row = tuple[Any, ...]
 """A value of each factor."""
@@ -76,7 +76,7 @@ def aim_of(config: ExperimentConfig, meanings: Meanings | None = None) -> Aim:
     if meanings is None:
         expect_metrics(config.model, "optimise.metric", [settings.metric])
         expect_metrics(config.model, "optimise.constraints", [c.metric for c in constraints])
-        declared = load_model(config.model).describe_metrics(config)
+        declared = metrics_of(load_model(config.model), config)
         meanings = Meanings(declared, has_cost=bool(config.comparison.cost))
     ((metric, named),) = directed([settings.metric]).items()
     better = named or meanings.of(metric).better

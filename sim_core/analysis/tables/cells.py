@@ -12,9 +12,9 @@ from functools import cached_property
 import pandas as pd
 
 from quorumlab.sim_core.analysis.tables.numbers import decimal_signs, is_number, is_numeric
-from quorumlab.sim_core.delimited import is_filled
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import expect_known, listed, shown
+from quorumlab.sim_core.text.delimited import is_filled
+from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 SAMPLE = 500
 """Rows that decide how a table is read."""

@@ -27,9 +27,9 @@ from quorumlab.sim_core.analysis.tables.cells import (
 )
 from quorumlab.sim_core.analysis.tables.numbers import canonical, is_number
 from quorumlab.sim_core.analysis.tables.sizes import check_gzip, check_parquet, check_workbook
-from quorumlab.sim_core.delimited import FALLBACK_ENCODING, SEPARATORS
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import expect_known, listed
+from quorumlab.sim_core.text.delimited import FALLBACK_ENCODING, SEPARATORS
+from quorumlab.sim_core.text.messages import expect_known, listed
 
 SEPARATOR_NAMES = {"\t": "tabs", ";": "semicolons", "|": "bars", " ": "spaces"}
 WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")

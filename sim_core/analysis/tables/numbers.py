@@ -9,9 +9,9 @@ from decimal import Decimal
 
 import pandas as pd
 
-from quorumlab.sim_core.delimited import SPACES, grouped_number, thousands_separator
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import shown
+from quorumlab.sim_core.text.delimited import SPACES, grouped_number, thousands_separator
+from quorumlab.sim_core.text.messages import shown
 
 MISSING = frozenset(
     ["", "-", "--", "–", "—", "?", ".", "na", "n/a", "n.a.", "<na>", "nan", "-nan", "none", "null"]

@@ -11,7 +11,7 @@ from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.layouts import Layout, named
 from quorumlab.sim_core.analysis.tables.numbers import TRUTH
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.text.messages import listed
 
 FEW_FACTORS = 3
 MAX_SETTING_CHARACTERS = 7

@@ -19,8 +19,8 @@ from quorumlab.sim_core.analysis.tables.roles import Request, Roles, roles_of
 from quorumlab.sim_core.analysis.tables.steps import Reduced, clash, reduce_steps
 from quorumlab.sim_core.analysis.tables.wide import long_form
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric
+from quorumlab.sim_core.text.messages import listed
 
 OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
 """An outlier is this many times as far from the median as any other run of its point."""

@@ -14,8 +14,8 @@ from quorumlab.sim_core.analysis.tables.layouts import Layout, named
 from quorumlab.sim_core.analysis.tables.numbers import numbers_of
 from quorumlab.sim_core.analysis.tables.roles import Request, Roles
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
+from quorumlab.sim_core.text.messages import listed
 
 
 class Reduced(NamedTuple):

@@ -14,7 +14,7 @@ from quorumlab.sim_core.analysis.tables.layouts import Layout, named
 from quorumlab.sim_core.analysis.tables.numbers import numbers_of
 from quorumlab.sim_core.analysis.tables.roles import Request
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.text.messages import listed
 
 REPLICATE = re.compile(
     r"(?P<kind>split|fold|seed|run|rep|replicate|trial)[ _-]?(?P<number>\d+)(?:_(?P<metric>.+))?",

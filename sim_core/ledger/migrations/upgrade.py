@@ -11,7 +11,6 @@ from sqlalchemy.exc import DatabaseError
 from sqlmodel import SQLModel
 
 from quorumlab.sim_core.errors import LedgerVersion, WorkspaceError
-from quorumlab.sim_core.fault_points import fault_point
 from quorumlab.sim_core.ledger.sqlite_files import copy_database
 from quorumlab.sim_core.ledger.tables import (
     CHECKPOINTS,
@@ -20,6 +19,7 @@ from quorumlab.sim_core.ledger.tables import (
     STEP_METRIC_VIEW,
     all_tables,
 )
+from quorumlab.sim_core.machine.fault_points import fault_point
 
 LOG = logging.getLogger("quorumlab.ledger")
 RELEASED = (4, 7, 8, HEAD)

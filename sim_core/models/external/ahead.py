@@ -12,10 +12,10 @@ from itertools import chain, islice, takewhile
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.pool import Host, running_host
 from quorumlab.sim_core.models.external.request import request_for
 from quorumlab.sim_core.models.external.settings import ExternalSettings, isolation_of
-from quorumlab.sim_core.simulation import Replicate
 
 QUICK_SECONDS = 0.005
 QUICK_RUNS = 3

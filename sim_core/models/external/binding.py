@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Literal
+from typing import Literal
 
 from pydantic import Field
 
@@ -42,8 +42,6 @@ class Trial(Frozen):
 
 class Binding(Frozen):
     """The decisions about one model. A field in `guessed` was not set by the user."""
-
-    kind_is_choice: ClassVar = False
 
     kind: Kind
     method: str = ""

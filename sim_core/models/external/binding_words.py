@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.text.messages import listed
 
 RUNS_BY = {
     "function": "one call",

@@ -9,7 +9,7 @@ from contextlib import closing
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.detection.detect import own_way_advice
 from quorumlab.sim_core.models.external.detection.seeds import LIKE_A_SEED
@@ -20,7 +20,7 @@ from quorumlab.sim_core.models.external.script.parts.reading import mean_of
 from quorumlab.sim_core.models.external.script.writer import script_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
 from quorumlab.sim_core.models.external.steps import one_by_one
-from quorumlab.sim_core.simulation import Replicate
+from quorumlab.sim_core.text.messages import listed
 
 Values = dict[str, Any]
 Ask = Callable[[Values], Generator[Values]]

@@ -12,11 +12,11 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
-from quorumlab.sim_core.messages import listed, shown
+from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.models.external.frozen import executable_of
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.settings import ExternalExperiment, ExternalSettings
-from quorumlab.sim_core.needs import Needs
+from quorumlab.sim_core.text.messages import listed, shown
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.manifest import UNSTEADY

@@ -8,11 +8,13 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.models.external.pool import Host, adopt, described
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.models.external.worker.loading import is_script, may_be_started, parts_of
-from quorumlab.sim_core.project import project_folder
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import outdated
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.freeze import Project, freeze
@@ -26,12 +28,10 @@ from quorumlab.sim_core.versions.mentions import (
     module_files,
     words_in,
 )
-from quorumlab.sim_core.versions.moment import current_moment
 from quorumlab.sim_core.versions.store import VersionStore, hold
 from quorumlab.sim_core.versions.use import Contents, Use
 from quorumlab.sim_core.versions.version import Kind, Version
 from quorumlab.sim_core.versions.written import WrittenFiles, is_redirected_output, note_own_files
-from quorumlab.sim_core.workspace import Workspace
 
 SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "workspace"})
 """The settings that decide what is frozen."""
@@ -44,7 +44,7 @@ def todays_version(source: ExternalSettings) -> Version:
         ConfigurationError: the model cannot be loaded, or `inputs` names no file.
     """
     moment, key = (
-        current_moment(),
+        current_planning_cache(),
         source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates"}),
     )
     store = VersionStore(moment.workspace or source.workspace)

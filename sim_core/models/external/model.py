@@ -10,9 +10,25 @@ import numpy as np
 
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.metrics.meanings import Metric
+from quorumlab.sim_core.model_interface.capabilities import (
+    Checkpointing,
+    Hashing,
+    LookAhead,
+    Placement,
+    PointNames,
+    Preparation,
+    Rehearsing,
+    SeedCheck,
+    Sizing,
+)
+from quorumlab.sim_core.model_interface.entries import STEP_METRIC, digest_records
+from quorumlab.sim_core.model_interface.model import Model, Note
+from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
 from quorumlab.sim_core.models.external.ahead import look_ahead
 from quorumlab.sim_core.models.external.binding import Binding
-from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.cluster import needs_of, on_node
 from quorumlab.sim_core.models.external.detection.detect import detected, with_binding
 from quorumlab.sim_core.models.external.frozen import (
@@ -24,7 +40,9 @@ from quorumlab.sim_core.models.external.frozen import (
 )
 from quorumlab.sim_core.models.external.parameters import given_parameters, missing
 from quorumlab.sim_core.models.external.pool import described, host_of
-from quorumlab.sim_core.models.external.rehearsal import rehearse
+from quorumlab.sim_core.models.external.project_versions import ExternalVersions
+from quorumlab.sim_core.models.external.provenance import ExternalProvenance
+from quorumlab.sim_core.models.external.rehearsal import DryRun, notes_without_rehearsal, rehearse
 from quorumlab.sim_core.models.external.request import binding_of, edited_files, seed_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import (
@@ -34,19 +52,9 @@ from quorumlab.sim_core.models.external.settings import (
     name_of,
 )
 from quorumlab.sim_core.models.external.worker.loading import parts_of
-from quorumlab.sim_core.needs import Needs
+from quorumlab.sim_core.models.external.worker.snapshots import FIRST_SECONDS
 from quorumlab.sim_core.runs.signatures import signing_key
 from quorumlab.sim_core.schema import dump_for_key
-from quorumlab.sim_core.simulation import (
-    STEP_METRIC,
-    ExecutionOptions,
-    Metric,
-    Model,
-    Rehearsal,
-    Replicate,
-    digest_records,
-)
-from quorumlab.sim_core.versions.moment import current_moment
 from quorumlab.sim_core.versions.version import Version
 
 __all__ = ["EXTERNAL", "External", "ExternalExperiment", "ExternalSettings", "seed_of"]
@@ -64,33 +72,39 @@ UNDEFINED = np.array(np.nan, "<f8").tobytes()[-2:]
 """The bytes that tell the NaN of a record from all numbers."""
 
 
-class External(Model):
+class External(
+    Model,
+    Preparation,
+    Sizing,
+    Checkpointing,
+    PointNames,
+    Placement,
+    LookAhead,
+    SeedCheck,
+    Rehearsing,
+    Hashing,
+    ExternalProvenance,
+    ExternalVersions,
+):
     """A user's function, class, command or program."""
 
     name = "external"
+    settings = ExternalSettings
     experiment = ExternalExperiment
+    derived_keys = ("binding",)
     checks_seed = True
+    usual_seed_advice = "name its seed: seed_parameter=NAME"
     state_is_code = True
+    first_checkpoint_seconds = FIRST_SECONDS
+    is_first_step_slow = False
 
     def version(self) -> str:
         """Return the protocol version. The hash of the model's code is part of its settings."""
         return "2"
 
-    def describe_metrics(self, config: ExternalExperiment) -> dict[str, Metric]:
+    def declared_metrics(self, config: ExternalExperiment) -> dict[str, Metric]:
         """Return what the user has declared."""
         return {name: declared.meaning() for name, declared in config.metrics.items()}
-
-    def code_versions(self, identity: Mapping[str, Any]) -> dict[str, str]:
-        """Return the version of the user's program."""
-        return {identity["program"]: identity["code"]}
-
-    def how_it_runs(self, config: Mapping[str, Any]) -> Sequence[tuple[str, str]]:
-        """Return the binding in words. Experiments from before 0.3.0 have none."""
-        if not config.get("binding"):
-            return ()
-        values = {key: config[key] for key in ExternalSettings.model_fields.keys() & config.keys()}
-        settings = validated(ExternalSettings, values)
-        return binding_lines(settings, binding_of(settings))
 
     def together(self, settings: ExternalSettings) -> int:
         """Return 1: runs are executed one after the other."""
@@ -189,7 +203,9 @@ class External(Model):
         Raises:
             ConfigurationError: a parameter is missing or cannot be written, or an input without a copy has changed.
         """
-        current_moment().once(f"unchanged {settings.frozen}", lambda: expect_unchanged(settings))
+        current_planning_cache().once(
+            f"unchanged {settings.frozen}", lambda: expect_unchanged(settings)
+        )
         host = host_of(settings)
         described(host)
         settings = with_binding(settings, host)
@@ -205,7 +221,7 @@ class External(Model):
     ) -> ExternalRun:
         """Start or resume a run."""
         (replicate,) = replicates
-        return ExternalRun(settings, replicate, options)
+        return (DryRun if options.is_trial else ExternalRun)(settings, replicate, options)
 
     def look_ahead(
         self, upcoming: Iterable[tuple[ExternalSettings, Replicate]], poll: Callable[[], object]
@@ -213,11 +229,17 @@ class External(Model):
         """Execute quick runs of a stateless function in one go."""
         look_ahead(upcoming, poll)
 
-    def rehearse(
+    def rehearsal_notes(
         self, settings: ExternalSettings, seed: int, after_step: Callable[[int], None]
-    ) -> Rehearsal:
+    ) -> list[Note]:
         """Execute a few full runs, and check the seed."""
         return rehearse(settings, described(host_of(settings)), seed, after_step)
+
+    def notes_without_rehearsal(
+        self, settings: ExternalSettings, results: Metrics | None, details: Mapping[str, Any]
+    ) -> list[Note]:
+        """Describe the binding, the parameters and the results."""
+        return notes_without_rehearsal(settings, results, details)
 
 
 EXTERNAL = External()
@@ -226,7 +248,7 @@ EXTERNAL = External()
 class _FirstProtocol(External):
     """Verifies the runs of protocol 1, whose digests cover gaps too."""
 
-    digest = Model.digest
+    digest = Hashing.digest
 
 
 def _is_extendable(version: Version, binding: Binding, steps: int, saves: Any) -> bool:
@@ -235,7 +257,7 @@ def _is_extendable(version: Version, binding: Binding, steps: int, saves: Any) -
 
     if binding.kind != "steps":  # the others get their number of steps
         return binding.kind == "program" and bool(saves)
-    horizons = current_moment().once(
+    horizons = current_planning_cache().once(
         f"horizons {version.code}", lambda: unrepeatable_horizons(version)
     )
     return not horizons or steps in list(horizons)

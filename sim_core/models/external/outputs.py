@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import ModelFailed
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.models.external.usage import usage_of
-from quorumlab.sim_core.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Content
 from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
 from quorumlab.sim_core.versions.conflicts import collisions, missed_outputs

@@ -2,18 +2,17 @@
 
 from __future__ import annotations
 
-import difflib
 import json
 from collections.abc import Iterator, Sequence
 from functools import reduce
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.signatures import names_of, nested, paths
 from quorumlab.sim_core.models.external.worker.arguments import NUMBER_KEYS, REPLACE, key_text
+from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
 
 Values = dict[str, Any]
 SIMILAR = 0.8
@@ -165,11 +164,11 @@ def _doubt(name: str, signature: Values, words: list[str]) -> str | None:
     known = names_of(signature)
     if name in (*known, REPLACE, NUMBER_KEYS, *words) or not name.isidentifier() or not words:
         return None
-    similar = difflib.get_close_matches(name, known, 1, SIMILAR)
+    similar = similar_names(name, known, likeness=SIMILAR)
     if name[-1].isdigit() and not similar:  # the code may build it, as in f"x{i}"
         return None
-    if similar := similar or difflib.get_close_matches(name, words, 1, SIMILAR):
-        return f"did you mean {similar[0]}?"
+    if similar := similar or similar_names(name, words, likeness=SIMILAR):
+        return did_you_mean(similar)
     is_open = signature.get("is_data") or signature.get("has_config")
     return None if is_open else "the model's code does not mention it."
 

@@ -11,7 +11,6 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.editing import EditedFiles
 from quorumlab.sim_core.models.external.parameters import Call, call_of
 from quorumlab.sim_core.models.external.process import ModelProcess
@@ -19,6 +18,7 @@ from quorumlab.sim_core.models.external.settings import ExternalSettings, name_o
 from quorumlab.sim_core.models.external.signatures import signature_of
 from quorumlab.sim_core.models.external.worker.libraries import COPY
 from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore

@@ -23,10 +23,10 @@ from typing import Any
 import psutil
 
 from quorumlab.sim_core.errors import ModelFailed
-from quorumlab.sim_core.messages import shortened
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.models.external.worker.protocol import MAX_LINE_BYTES
 from quorumlab.sim_core.models.external.worker.text import MAX_BYTES
+from quorumlab.sim_core.text.messages import shortened
 
 WORKER = Path(__file__).with_name("worker") / "__main__.py"
 POLL_SECONDS = 0.5

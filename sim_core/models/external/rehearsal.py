@@ -7,15 +7,19 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.model_interface.simulation import (
+    ExecutionOptions,
+    Metrics,
+    Progress,
+    Replicate,
+)
 from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import ExternalSettings, isolation_of
-from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.simulation import ExecutionOptions, Metrics, Progress, Rehearsal, Replicate
 
-Note = tuple[str, str]
 TINY_SECONDS = 0.02
 """Below this, a fork is a large part of a run."""
 
@@ -35,7 +39,7 @@ def rehearse(
     description: dict[str, Any],
     seed: int,
     after_step: Callable[[int], None],
-) -> Rehearsal:
+) -> list[Note]:
     """Execute runs with two seeds, and repeat one of them in a fresh interpreter."""
 
     def run(seed: int, *, is_checked: bool) -> Progress:
@@ -56,15 +60,21 @@ def rehearse(
     if would_pay and is_isolated and settings.isolation is None:
         obstacle = description["obstacle_to_fork"]
         why = f"each run starts a new interpreter, as {obstacle}. " if obstacle else ""
-        notes.append(("speed", f"{why}isolation=none is faster, if runs change no global state"))
-    return Rehearsal(seconds, other.state, tuple(notes))
+        notes.append(
+            Note("speed", f"{why}isolation=none is faster, if runs change no global state")
+        )
+    return notes
 
 
-def notes_without_rehearsal(settings: ExternalSettings, last: Segment | None) -> list[Note]:
+def notes_without_rehearsal(
+    settings: ExternalSettings, results: Metrics | None, details: Mapping[str, Any]
+) -> list[Note]:
     """Describe a model whose runs are too long to repeat, given the end of one if there was time."""
     notes = _model_notes(settings)
-    if last is not None:
-        notes += _run_notes(last.metrics, last.details, "not checked, because a run takes long")
+    if results is not None:
+        notes += _run_notes(
+            results, details, Note("check", "not checked, because a run takes long")
+        )
     return notes
 
 
@@ -74,13 +84,14 @@ def _model_notes(settings: ExternalSettings) -> list[Note]:
     parameters = [
         f"{name}={_format_value(value)}" for name, value in _shown(settings, signature).items()
     ]
-    return [*binding_lines(settings, binding), ("parameters", ", ".join(parameters) or "none")]
+    lines = [*binding_lines(settings, binding), ("parameters", ", ".join(parameters) or "none")]
+    return [Note(title, text) for title, text in lines]
 
 
-def _run_notes(results: Metrics, details: Mapping[str, Any], seed_note: str) -> list[Note]:
+def _run_notes(results: Metrics, details: Mapping[str, Any], seed_note: Note) -> list[Note]:
     metrics = [f"{k} undefined" if v is None else f"{k} {v:.4g}" for k, v in results.items()]
-    warnings = [("note", f"WARNING: {text}") for text in details.get("warnings", ())]
-    return [("results", ", ".join(metrics)), ("check", seed_note), *warnings]
+    warnings = [Note("note", text, is_warning=True) for text in details.get("warnings", ())]
+    return [Note("results", ", ".join(metrics)), seed_note, *warnings]
 
 
 def _shown(settings: ExternalSettings, signature: dict[str, Any]) -> dict[str, Any]:
@@ -92,13 +103,14 @@ def _shown(settings: ExternalSettings, signature: dict[str, Any]) -> dict[str, A
     return values
 
 
-def _seed_note(one: Progress, other: Progress) -> str:
+def _seed_note(one: Progress, other: Progress) -> Note:
     if one.details.get("reproducible") is False:
-        return "WARNING: two runs with the same seed differ"
+        return Note("check", "two runs with the same seed differ", is_warning=True)
     if _numbers(one) == _numbers(other):
-        return "WARNING: another seed changes nothing, so all replicates may be identical"
+        text = "another seed changes nothing, so all replicates may be identical"
+        return Note("check", text, is_warning=True)
     is_checked = "reproducible" in one.details
-    return "two runs with the same seed agree" if is_checked else "not checked"
+    return Note("check", "two runs with the same seed agree" if is_checked else "not checked")
 
 
 def _numbers(run: Progress) -> object:

@@ -5,11 +5,11 @@ from __future__ import annotations
 import hashlib
 from typing import Any
 
+from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
-from quorumlab.sim_core.simulation import Replicate
 
 Values = dict[str, Any]
 FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed")

@@ -12,10 +12,10 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.simulation import Arrays
-from quorumlab.sim_core.workspace import write_whole
 
 Values = dict[str, Any]
 

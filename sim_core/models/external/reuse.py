@@ -9,6 +9,7 @@ from typing import Any
 
 from sqlalchemy import Text, cast, select
 
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
@@ -19,7 +20,6 @@ from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Contents
 from quorumlab.sim_core.versions.version import Version
-from quorumlab.sim_core.workspace import Workspace
 
 
 def identified(

@@ -11,8 +11,8 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.metrics.names import stored_name
+from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.models.external.ahead import note_time, take_answer
 from quorumlab.sim_core.models.external.check import Check
 from quorumlab.sim_core.models.external.detection.detect import with_binding
@@ -26,7 +26,7 @@ from quorumlab.sim_core.models.external.settings import (
 )
 from quorumlab.sim_core.models.external.steps import Steps, by_name, one_by_one
 from quorumlab.sim_core.runs.run_files import PRINTED
-from quorumlab.sim_core.simulation import ExecutionOptions, Progress, Replicate
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.manifest import Opened
 
 Values = dict[str, Any]

@@ -12,8 +12,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
 from quorumlab.sim_core.models.external.binding import STOP_WHEN, Binding
 from quorumlab.sim_core.models.external.worker.loading import parts_of
-from quorumlab.sim_core.schema import Added, Frozen, Texts
-from quorumlab.sim_core.simulation import ModelSettings
+from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Texts
 
 DEFAULT_STEPS = 100
 Seeding = Literal["shared", "single", "separate"]
@@ -49,8 +48,6 @@ class CollectSection(Frozen):
 
 class ExternalSettings(ModelSettings):
     """Settings of a user's model."""
-
-    derived: ClassVar = ("binding",)
 
     model: Literal["external"] = "external"
     program: str = Field(min_length=1)

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from sqlalchemy import ColumnElement, Text, cast, exists, func, select
 
 from quorumlab.sim_core.errors import CheckpointMismatch
+from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
 from quorumlab.sim_core.model_registry import load_model
@@ -15,7 +16,6 @@ from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored, decode
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.versions.use import Contents, Record
-from quorumlab.sim_core.workspace import Workspace
 
 CODE, PROGRAM = (RUNS.c.config[key].as_string() for key in ("code", "program"))
 USED = cast(SUMMARIES.c.details["used"], Text)

@@ -20,9 +20,9 @@ from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.network.adversaries import choose_malicious, joined_nodes
 from quorumlab.sim_core.network.consensus import Tally, draw_voters
 from quorumlab.sim_core.network.entries import unpack_ballots
+from quorumlab.sim_core.network.plugins import PLUGINS, plugins_in
 from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
-from quorumlab.sim_core.plugins import PLUGINS, plugins_in
 
 Counts = NDArray[np.int64]
 COLUMNS = ("step", "proposal", "outcome", "accept", "reject", "abstain", "registered", "ballots")

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.messages import listed
+from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
@@ -16,6 +16,7 @@ from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.traffic.features import describe_left_out
 from quorumlab.sim_core.network.traffic.replay import Replay
 from quorumlab.sim_core.network.traffic.side_by_side import SideBySide
+from quorumlab.sim_core.text.messages import listed
 
 MAX_SMALL_NODES = 1_000
 """The memory of networks up to this size is not estimated."""
@@ -71,7 +72,7 @@ def changed_values(traffic: object) -> list[str]:
     return [f"traffic: {'; '.join(changes)}"] if changes else []
 
 
-def describe_traffic(config: NetworkConfig) -> Iterator[tuple[str, str]]:
+def describe_traffic(config: NetworkConfig) -> Iterator[Note]:
     """Yield a description of the replayed rows and feature columns."""
     traffic = make_traffic(config, Streams(0, 0))
     if not isinstance(traffic, Replay):
@@ -79,22 +80,28 @@ def describe_traffic(config: NetworkConfig) -> Iterator[tuple[str, str]]:
     recording = traffic.recording
     counts = np.bincount(recording.label, minlength=len(recording.families) + 1).tolist()
     kinds = ("benign", *recording.families)
-    yield "traffic", f"{recording.path}: {len(recording.label):,} rows to replay"
-    yield "", listed([f"{n:,} {kind}" for n, kind in zip(counts, kinds, strict=True) if n])
+    yield Note("traffic", f"{recording.path}: {len(recording.label):,} rows to replay")
+    yield Note("", listed([f"{n:,} {kind}" for n, kind in zip(counts, kinds, strict=True) if n]))
     for note in recording.notes:
-        yield "", note
+        yield Note("", note)
+    for warning in recording.warnings:
+        yield Note("", warning, is_warning=True)
     n_pools, n_rows, _ = recording.pool.shape
     each = f" for each of {n_pools} groups of nodes" if n_pools > 1 else ""
-    yield "warm-up", f"{n_rows:,} additional benign rows{each}"
+    yield Note("warm-up", f"{n_rows:,} additional benign rows{each}")
     names = recording.feature_names
     scale = " on a log scale" if getattr(config.traffic, "transform", "") == "log1p" else ""
-    yield "features", f"{len(names)}{scale}: {', '.join(names)}"
+    yield Note("features", f"{len(names)}{scale}: {', '.join(names)}")
     for number, reason in enumerate(describe_left_out(recording.left_out)):
-        yield "" if number else "left out", reason
+        yield Note("" if number else "left out", reason)
     if recording.owner is not None and getattr(config.traffic, "split", "") == "column":
         owners = np.unique(recording.owner)
-        yield "nodes", f"{config.simulation.nodes:,}, for {len(owners):,} values of the id column"
+        yield Note(
+            "nodes", f"{config.simulation.nodes:,}, for {len(owners):,} values of the id column"
+        )
         benign = np.unique(recording.owner[recording.label == 0])
         if (n_hostile := len(owners) - len(benign)) > 0:
             hint = "The column should identify the monitored machines, not the attackers."
-            yield "", f"WARNING: {n_hostile:,} of these values have attacks only. {hint}"
+            yield Note(
+                "", f"{n_hostile:,} of these values have attacks only. {hint}", is_warning=True
+            )

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import stat
-import sys
 from functools import cache
 from pathlib import Path
 from typing import Any
@@ -13,14 +12,27 @@ import numpy as np
 from yaml import YAMLError  # type: ignore[import-untyped]
 
 from quorumlab.sim_core.errors import ConfigurationError, DataError
-from quorumlab.sim_core.hashing import code_hash, content_hash, file_hash, library_versions
-from quorumlab.sim_core.messages import MAX_REASON, shortened, shown
+from quorumlab.sim_core.hashing import (
+    cached_sha256,
+    code_hash,
+    content_hash,
+    library_versions,
+    package_folder,
+)
 from quorumlab.sim_core.models.network.pin import file_hashes, read_pin
+from quorumlab.sim_core.network.plugins import (
+    ENTRY_POINTS,
+    PLUGINS,
+    load,
+    offers,
+    package_of,
+    plugins_in,
+)
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic import data_files
-from quorumlab.sim_core.plugins import ENTRY_POINTS, PLUGINS, load, offers, package_of, plugins_in
 from quorumlab.sim_core.schema import dump_for_key
-from quorumlab.sim_core.yaml_limits import open_yaml
+from quorumlab.sim_core.text.messages import MAX_REASON, shortened, shown
+from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 FOLDER = Path(__file__).parents[2] / "network"
 
@@ -91,10 +103,9 @@ def data_hashes(config: NetworkConfig) -> list[list[str]]:
 
 def _data_hash(path: Path) -> list[str]:
     """Return a file's name and SHA-256. Rejects devices, since reading them may never end."""
-    status = path.stat()
-    if not stat.S_ISREG(status.st_mode):
+    if not stat.S_ISREG(path.stat().st_mode):
         raise OSError(0, "not a regular file")
-    return [path.name, file_hash(path.absolute(), status.st_mtime_ns, status.st_size)]
+    return [path.name, cached_sha256(path)]
 
 
 def _check_catalogue(name: str) -> None:
@@ -142,18 +153,3 @@ def identity_of(group: str, kind: str) -> dict[str, Any]:
         "code": code,
         "libraries": library_versions(entry.dist),
     }
-
-
-def package_folder(module: str) -> Path:
-    """Return the path of a loaded module's top-level package, skipping namespace packages.
-
-    Raises:
-        OSError: it has no file.
-    """
-    parts = module.split(".")
-    for depth in range(1, len(parts) + 1):
-        file = getattr(sys.modules.get(".".join(parts[:depth])), "__file__", None)
-        if file is not None:
-            path = Path(file)
-            return path.parent if path.name == "__init__.py" else path
-    raise OSError(f"module {module} has no file")

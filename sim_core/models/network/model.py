@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar
 
@@ -11,28 +12,42 @@ from pydantic import model_validator
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.models.network.metric_meanings import METRICS
-from quorumlab.sim_core.network.arrays import Ints
-from quorumlab.sim_core.network.entries import ENTRIES, KEPT, METRIC_COUNTS, METRIC_VALUES, digest
-from quorumlab.sim_core.network.settings import InterventionConfig, NetworkConfig
-from quorumlab.sim_core.plugins import PLUGINS
-from quorumlab.sim_core.simulation import (
+from quorumlab.sim_core.model_interface.capabilities import (
+    Branching,
+    Checkpointing,
+    Hashing,
+    OwnEntries,
+    Placement,
+    PointNames,
+    Sizing,
+)
+from quorumlab.sim_core.model_interface.entries import Entries
+from quorumlab.sim_core.model_interface.model import Model, Note
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.simulation import (
     Arrays,
-    Entries,
     ExecutionOptions,
-    Model,
     Progress,
     Replicate,
 )
+from quorumlab.sim_core.models.network.metric_meanings import METRICS
+from quorumlab.sim_core.network.arrays import Ints
+from quorumlab.sim_core.network.entries import ENTRIES, KEPT, METRIC_COUNTS, METRIC_VALUES, digest
+from quorumlab.sim_core.network.plugins import PLUGINS
+from quorumlab.sim_core.network.settings import InterventionConfig, NetworkConfig
 
 if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.ledger.expectations import Rules
-    from quorumlab.sim_core.simulation import LedgerReader
+    from quorumlab.sim_core.model_interface.capabilities import LedgerReader
 
 MAX_FLOWS_PER_SECOND = 200_000_000
 """More than one processor can draw and score, by a wide margin."""
+CODE_IN_IDENTITY = {"reader": "the way its data files are read", PLUGINS: "a plug-in"}
+"""Parts of a run's identity that are not the user's settings."""
+UNUSED_BY_KERNELS = ("scipy.linalg.cython_blas", "scipy.linalg.cython_lapack")
+"""Numba imports these for linear algebra. They take 17 MB in each worker."""
 
 
 class NetworkExperiment(NetworkConfig, ExperimentConfig):
@@ -45,7 +60,9 @@ class NetworkExperiment(NetworkConfig, ExperimentConfig):
         return self  # points may complete the base; `model_part` checks each point
 
 
-class Network(Model):
+class Network(
+    Model, Sizing, Checkpointing, Branching, PointNames, Placement, Hashing, OwnEntries, Provenance
+):
     """Nodes monitor traffic, propose attack signatures, vote on them and block confirmed attacks."""
 
     name = "network"
@@ -60,7 +77,10 @@ class Network(Model):
         "benign_blocked_share",
     )
     entries = ENTRIES
+    settings = NetworkConfig
     experiment = NetworkExperiment
+    informative_keys = ("share", "adversary.count")
+    change_section = "intervention"
 
     def version(self) -> str:
         """Return a hash of the code of `network/`, and the versions of NumPy and Numba."""
@@ -79,6 +99,22 @@ class Network(Model):
         versions = {name: content_hash(code) for name, code in identity.get(PLUGINS, {}).items()}
         reader = f"the reader of traffic={identity['traffic']['kind']}"
         return versions | {reader: content_hash(identity.get("reader"))}
+
+    def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
+        """Return a reason if only the code of plug-ins or of the traffic's reader has changed."""
+        if keys <= CODE_IN_IDENTITY.keys():
+            return f"{CODE_IN_IDENTITY[min(keys)]} has changed since {experiment} began"
+        return None
+
+    def load_in_worker(self) -> None:
+        """Hide SciPy's linear algebra while Numba loads. Other code can still import it afterwards."""
+        absent = [name for name in UNUSED_BY_KERNELS if name not in sys.modules]
+        sys.modules |= dict.fromkeys(absent)  # type: ignore[arg-type]  # None: not to be found
+        try:
+            import numba.np.arraymath  # noqa: F401 - else loaded by the first kernel
+        finally:
+            for name in absent:
+                del sys.modules[name]
 
     def start(
         self, settings: NetworkConfig, replicates: Sequence[Replicate], options: ExecutionOptions
@@ -160,7 +196,7 @@ class Network(Model):
 
         return step_metrics(ledger, runs)
 
-    def describe(self, settings: NetworkConfig) -> Iterator[tuple[str, str]]:
+    def notes_on(self, settings: NetworkConfig) -> Iterator[Note]:
         """Yield a description of the replayed traffic."""
         if settings.traffic.kind != "synthetic":
             from quorumlab.sim_core.models.network.dry_run import describe_traffic

@@ -1,6 +1,6 @@
 """The pin: which code of `network/` is proved to give the results of which version.
 
-`python -m tests.pin` runs the proof and writes `pin.yaml`. Any other code is a version of its own.
+`python -m tests.support.network.pin` runs the proof and writes `pin.yaml`. Any other code is a version of its own.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from quorumlab.sim_core.hashing import code_hash
 from quorumlab.sim_core.schema import Frozen
 
 PIN_FILE = Path(__file__).with_name("pin.yaml")
-SHARED_RULES = "delimited.py"
+SHARED_RULES = "text/delimited.py"
 """It lies outside `network/`, but decides how traffic is read."""
 
 

@@ -1,4 +1,4 @@
-# Written by `python -m tests.pin`.
+# Written by `python -m tests.support.network.pin`.
 
 version: bc49df080c8f21128c71ce985ecaa61b2800f6be367a900488c405f143adbe09
 
@@ -8,17 +8,15 @@ baseline: 938a4b053de957dece4b76230fc7acbf7c2c59a0efd78ab5551bdbf3e4ec2b20
 
 files:
 
-  ../delimited.py: 4e280372f69a52e3e179f3d9c79d4dc9
-
   __init__.py: 459917876f8ea8b37a098c69bd8d9de1
 
-  adversaries.py: 4bd70aaff5ca156624d16e3326e60e1d
+  adversaries.py: 6946ed4f46729fb8a1363c3c19a10d90
 
   arrays.py: 6a66209aeabae4412ca4314ec1c24f2d
 
   consensus.py: 72c4b30d2d93eb2311c3c50c3abd022b
 
-  detectors/__init__.py: 2b99d58b8344a586de2cb937cd3c7263
+  detectors/__init__.py: c1c21ccd80622801f514782e91a89e9b
 
   detectors/base.py: 438a634be9999b1052c0f6face501035
 
@@ -42,35 +40,37 @@ files:
 
   dissemination/gossip.py: 6aae77b92d01aaa7115c58c54e70919d
 
-  entries.py: b6c5700a0634bc34ed5e3fc062c775d8
+  entries.py: 5d16deaae66af3271a0fd6d2c0edcc76
 
   kernels.py: 535c32c41cde72b84def751f4d773eef
 
-  metrics.py: 4976be300b36f5f1906aa3f0ae52dae8
+  metrics.py: e3017a6109ba9e641a892c17e5d44783
 
-  network.py: 98ee438a21795c25512b88432b75e74f
+  network.py: 05c8f36f8f840cb752de024a72e833aa
 
-  node_partition.py: be158295db4bd093e1f6b584da2c4762
+  node_partition.py: 9378d65a78ab5565d448faab8dbc5f13
 
-  partitioning.py: afa10196afa082efc1f74312ab1c4515
+  partitioning.py: d98fc43fe9bc1eb6e21fe265f18844ba
 
   phases.py: cc051144c7ea183aa83e1a4e9df31ed1
 
   philox.py: 01ee894affe9827bf916e43a6713560a
 
+  plugins.py: fb32c2519616ce5b7adac046a6fc2e1c
+
   proposing.py: 2f1d5ff1fdf46fac98627f8207128ee5
 
   random_streams.py: 2760386b273e9ee9b6139bf71b47655e
 
-  settings/__init__.py: bac563553b6d35d9cdf06fba4bc06d48
+  settings/__init__.py: edcfe51dbcbb7c33a52c7406b700a9a6
 
   settings/communication.py: ff4a53f8f67438dfcbc62f22bd558b24
 
-  settings/detectors.py: e1da88305dc43fc6ffc79b11ab12af94
+  settings/detectors.py: 3381d71f1cd4d72be971c8fdcd144509
 
-  settings/protocol.py: 2139ee37fd950afa74dc637f75a526ce
+  settings/protocol.py: 47e4bfc5c9f8dee4b58d54a16021e757
 
-  settings/traffic.py: f2b83bcecc9f8872724a5c222bda37e5
+  settings/traffic.py: b491cab6f110217ec2cbb275e325418c
 
   signatures.py: e54986c20eefb6a31d186202ea347fcd
 
@@ -78,19 +78,19 @@ files:
 
   state.py: 57144711d90b0664b708c32ce037d28e
 
-  state_layout.py: 6f1b48a8f51b150716671cb0f475a3da
+  state_layout.py: d148b8daa66f69dd84060a39c9d74cb1
 
   topology.py: 933f309a1131dc8a6df10d505bde6a76
 
-  traffic/__init__.py: 0ba3736df7854743e52b08acb17a9113
+  traffic/__init__.py: 6afbef3b0eaf8826b3b9dd50ebb91ffc
 
   traffic/base.py: eb336b64f1bcfd7480941081181c557f
 
-  traffic/catalogue.py: c469b9f1e0852ae471c7dfa43077e316
+  traffic/catalogue.py: 4e991e3bc72f40a2ccc8f64ca39d90e5
 
   traffic/catalogue.yaml: 130525456566f872c5b50f14d5a81e3b
 
-  traffic/datasets.py: f7e3250d206e9274a230ed2040cd6ec1
+  traffic/datasets.py: 978c86154ca2ee423475898b7e9a2f95
 
   traffic/features.py: 0b8a03819946d68bb4ea890f03c5b444
 
@@ -104,9 +104,9 @@ files:
 
   traffic/replay.py: 05be1f84d6f5311d226e74c8ad038e83
 
-  traffic/rows.py: 246eb3eef0066866ef1c1aea45fd8778
+  traffic/rows.py: b2ee3ed6394b5243444bc61b74292a8f
 
-  traffic/scaling.py: de715443ed295bee999683265c9d540b
+  traffic/scaling.py: bccf65504f46b0131cad9302b43a4c22
 
   traffic/side_by_side.py: 2f9b6d899c78a49fe6cbfb642c5ebd2c
 
@@ -116,8 +116,10 @@ files:
 
   traffic/synthetic.py: 065af4b9661e2ef86b0431222d244a5a
 
-  traffic/tables.py: 9a77f77d4282bf301b72055a165e6362
+  traffic/tables.py: 726cc57c141690d7113206e2f1465a5d
 
-  traffic/user_table.py: 2ab12ab4a33019eec2386fa5a5a0c8ac
+  traffic/user_table.py: f43766e3bd0aa48dcabae5ff7099d746
 
   worms.py: 8d551c66dd47f21cb029fb5289ddcdbe
+
+  ../text/delimited.py: 4e280372f69a52e3e179f3d9c79d4dc9

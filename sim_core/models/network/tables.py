@@ -9,9 +9,9 @@ import numpy as np
 
 from quorumlab.sim_core.ledger.rows import read_table
 from quorumlab.sim_core.ledger.tables import entry_table
+from quorumlab.sim_core.model_interface.capabilities import LedgerReader
 from quorumlab.sim_core.network.entries import ENTRIES, METRIC_VALUES
 from quorumlab.sim_core.network.metrics import derived_ratios
-from quorumlab.sim_core.simulation import LedgerReader
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -12,9 +12,9 @@ from quorumlab.sim_core.network.detectors.hbos import Hbos
 from quorumlab.sim_core.network.detectors.isolation_forest import make_forest
 from quorumlab.sim_core.network.detectors.mahalanobis import Mahalanobis
 from quorumlab.sim_core.network.detectors.moments import Cusum, Ewma, ZScore
+from quorumlab.sim_core.network.plugins import load
 from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import DetectorBase
-from quorumlab.sim_core.plugins import load
 
 DETECTORS: dict[str, Callable[[Any, Streams], Detector]] = {
     "zscore": ZScore,

@@ -30,8 +30,14 @@ from quorumlab.sim_core.network.settings.protocol import (
     malicious_count,
 )
 from quorumlab.sim_core.network.settings.traffic import SyntheticTraffic, TrafficConfig
-from quorumlab.sim_core.schema import Added, Frozen, PositiveShare, Share
-from quorumlab.sim_core.simulation import ModelSettings, StepsSection
+from quorumlab.sim_core.schema import (
+    Added,
+    Frozen,
+    ModelSettings,
+    PositiveShare,
+    Share,
+    StepsSection,
+)
 
 __all__ = ["AdversaryBase", "DetectorBase", "InterventionConfig", "NetworkConfig"]
 MAX_FLOODED_CLIQUE = 5_000

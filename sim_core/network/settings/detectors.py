@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import Discriminator, Field, SerializeAsAny
 
-from quorumlab.sim_core.plugins import or_plugin
+from quorumlab.sim_core.network.plugins import or_plugin
 from quorumlab.sim_core.schema import Added, Frozen, Positive, PositiveShare
 
 

@@ -6,7 +6,7 @@ from typing import Annotated, Literal
 
 from pydantic import Discriminator, Field, SerializeAsAny, model_validator
 
-from quorumlab.sim_core.plugins import or_plugin
+from quorumlab.sim_core.network.plugins import or_plugin
 from quorumlab.sim_core.schema import Added, Frozen, Positive, PositiveShare, Share, Texts
 
 ATTACK_FAMILIES = ("port_scan", "ddos", "brute_force", "exfiltration", "beacon", "worm")

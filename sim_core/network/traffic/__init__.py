@@ -6,6 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from quorumlab.sim_core.network.plugins import load
 from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic.base import Traffic
@@ -15,7 +16,6 @@ from quorumlab.sim_core.network.traffic.side_by_side import SideBySide
 from quorumlab.sim_core.network.traffic.smtp import replay_smtp, smtp_files
 from quorumlab.sim_core.network.traffic.synthetic import Synthetic
 from quorumlab.sim_core.network.traffic.user_table import replay_table, table_files
-from quorumlab.sim_core.plugins import load
 
 TRAFFIC: dict[str, Callable[..., Traffic]] = {
     "synthetic": Synthetic,

@@ -12,10 +12,10 @@ import yaml  # type: ignore[import-untyped]
 from pydantic import BeforeValidator, TypeAdapter, ValidationError
 
 from quorumlab.sim_core.errors import DataError
-from quorumlab.sim_core.messages import describe_validation
 from quorumlab.sim_core.network.settings.traffic import DEFAULT_BENIGN, Missing, TableColumns
 from quorumlab.sim_core.network.traffic.tables import Table
 from quorumlab.sim_core.schema import Frozen, Texts
+from quorumlab.sim_core.text.messages import describe_validation
 
 BUILT_IN = Path(__file__).with_name("catalogue.yaml")
 LABELS = ("label", "class", "attack_cat", "category", "attack", "type", "target", "y", "is_attack")

@@ -7,10 +7,10 @@ import json
 import os
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import cache
 from pathlib import Path
 
 from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.hashing import cached_sha256
 
 STREAMS = {
     "ec2_network_in_257a54": "realAWSCloudwatch/ec2_network_in_257a54.csv",
@@ -128,7 +128,7 @@ def require_published(path: Path, sha256: str, content: bytes | None = None) -> 
         DataError: its SHA-256 differs, or it cannot be read.
     """
     try:
-        found = sha256_of(path) if content is None else hashlib.sha256(content).hexdigest()
+        found = cached_sha256(path) if content is None else hashlib.sha256(content).hexdigest()
     except OSError as error:
         raise DataError(f"data file {path} cannot be read: {error.strerror}") from error
     if found != sha256:
@@ -149,17 +149,3 @@ def known_labels(content: bytes) -> bytes:
         raise ValueError("not a JSON object")
     known = {key: value for key, value in labels.items() if key in STREAMS.values()}
     return json.dumps(known, indent=1).encode()
-
-
-def sha256_of(path: Path) -> str:
-    """Return the SHA-256 of a file; the result is cached until the file changes."""
-    status = path.stat()
-    return _sha256(path.absolute(), status.st_mtime_ns, status.st_size)
-
-
-@cache
-def _sha256(path: Path, modified: int, size: int) -> str:
-    """Hash a file. `modified` and `size` only serve as part of the cache key."""
-    del modified, size
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()

@@ -20,7 +20,8 @@ from quorumlab.sim_core.network.traffic.catalogue import (
     recognised,
 )
 from quorumlab.sim_core.network.traffic.features import NOT_NUMERIC, choose_features
-from quorumlab.sim_core.network.traffic.tables import Table, did_you_mean
+from quorumlab.sim_core.network.traffic.tables import Table
+from quorumlab.sim_core.text.messages import did_you_mean, similar_names
 
 PROTOCOLS = {"tcp": TCP, "udp": UDP, "icmp": ICMP}
 UNKNOWN_PROTOCOL = 255
@@ -192,10 +193,11 @@ def _labels(
     ]
     if families is None:
         if not any(is_benign):
+            similar = [near for name in columns.benign for near in similar_names(name, distinct)]
             raise DataError(
                 f"{table.path}, column {columns.label}: no row has a benign label "
                 f"(traffic.columns.benign: {', '.join(columns.benign)}); its labels: "
-                f"{', '.join(distinct[:12])}{did_you_mean(columns.benign, distinct)}"
+                f"{', '.join(distinct[:12])}{did_you_mean(similar[:1], '; ')}"
             )
         family_of: dict[str, str] = {}
         for key, name, is_known in zip(keys, distinct, is_benign, strict=True):

@@ -37,6 +37,8 @@ class Recording(Records):
     """Benign warm-up rows `[n_pools, n_warmup, n_features]`. Node i uses pool `i % n_pools`."""
     pool_number: Ints
     """Rows of the pool in their file `[n_warmup]`."""
+    warnings: tuple[str, ...] = ()
+    """Why results on these rows may mislead."""
 
 
 def prepare(
@@ -105,17 +107,17 @@ def prepare(
             "traffic.symbolic=one_hot"
         )
     leaks = [name for name, is_leak in zip(names, leak_flags, strict=True) if is_leak]
-    share = float((label > 0).mean())
+    share, warnings = float((label > 0).mean()), []
     if share == 0:
-        notes.append("WARNING: there are no attacks, so there is nothing to detect")
+        warnings.append("there are no attacks, so there is nothing to detect")
     elif share > HALF and settings.attack_share is None:
-        notes.append(
-            f"WARNING: {share:.0%} of the rows are attacks, so a detector that keeps learning will treat "
+        warnings.append(
+            f"{share:.0%} of the rows are attacks, so a detector that keeps learning will treat "
             "them as normal. Set traffic.attack_share=0.05 to replay fewer"
         )
     if leaks:
-        notes.append(
-            f"WARNING: {', '.join(leaks)} alone separates attacks from benign flows. If this is label "
+        warnings.append(
+            f"{', '.join(leaks)} alone separates attacks from benign flows. If this is label "
             "leakage, exclude it with traffic.columns.ignore"
         )
     arrays: dict[str, Any] = {
@@ -127,6 +129,7 @@ def prepare(
         **{"owner": None, "timestamp": None, **arrays},
         left_out=left_out,
         notes=tuple(notes),
+        warnings=tuple(warnings),
         feature_names=tuple(features),
         values=values.T,
         pool=np.ascontiguousarray(pools.T)[None],

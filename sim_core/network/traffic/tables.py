@@ -7,7 +7,6 @@ DuckDB does the reading. It is restricted to these files and cannot load extensi
 from __future__ import annotations
 
 import codecs
-import difflib
 import glob
 import gzip
 import math
@@ -15,7 +14,7 @@ import re
 import tempfile
 import zipfile
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -24,14 +23,15 @@ from typing import Any, BinaryIO
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.delimited import (
+from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.text.delimited import (
     FALLBACK_ENCODING,
     SEPARATORS,
     grouped_number,
     is_filled,
     thousands_separator,
 )
-from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.text.messages import did_you_mean, similar_names
 
 NUMBERS = "TINYINT SMALLINT INTEGER BIGINT HUGEINT UTINYINT USMALLINT UINTEGER UBIGINT BIGNUM FLOAT DOUBLE BOOLEAN"
 TIMES = ("DATE", "TIME", "TIMESTAMP")
@@ -174,7 +174,7 @@ class Table:
         """Raise a DataError with the nearest match if there is no such column."""
         if name not in self.types:
             known = ", ".join(self.names[:12]) + (", ..." if len(self.names) > 12 else "")
-            hint = did_you_mean([name], self.names)
+            hint = did_you_mean(similar_names(name, self.names), "; ")
             raise DataError(f"{self.path} has no column {name}; its columns: {known}{hint}")
 
     def _number(self, name: str) -> str:
@@ -196,19 +196,6 @@ class Table:
 
     def _scalar(self, expression: str) -> Any:
         return self.connection.execute(f"SELECT {expression} FROM flows").fetchone()[0]
-
-
-def did_you_mean(names: Iterable[str], known: Iterable[str]) -> str:
-    """Return a suggestion of the closest known name, or an empty string.
-
-    >>> did_you_mean(["LABLE"], ["Label", "Size"]), did_you_mean(["x"], ["Label"])
-    ('; did you mean Label?', '')
-    """
-    folded = {name.casefold(): name for name in known}
-    for name in names:
-        for near in difflib.get_close_matches(name.casefold(), folded, n=1):
-            return f"; did you mean {folded[near]}?"
-    return ""
 
 
 @contextmanager

@@ -15,7 +15,8 @@ from quorumlab.sim_core.network.traffic.features import describe_left_out
 from quorumlab.sim_core.network.traffic.reading import read_rows
 from quorumlab.sim_core.network.traffic.replay import Replay, replay_rows
 from quorumlab.sim_core.network.traffic.rows import Rows
-from quorumlab.sim_core.network.traffic.tables import did_you_mean, files_of
+from quorumlab.sim_core.network.traffic.tables import files_of
+from quorumlab.sim_core.text.messages import did_you_mean, similar_names
 
 LOG = logging.getLogger("quorumlab.traffic")
 
@@ -46,7 +47,7 @@ def replay_table(config: NetworkConfig, streams: Streams) -> Replay:
     LOG.info(
         "%s: %s; features: %s; left out: %s",
         rows.path,
-        "; ".join(replay.recording.notes) or "as configured",
+        "; ".join([*replay.recording.notes, *replay.recording.warnings]) or "as configured",
         ", ".join(replay.feature_names),
         "; ".join(describe_left_out(replay.recording.left_out)) or "none",
     )
@@ -65,7 +66,7 @@ def _require_benign(columns: TableColumns, rows: Rows, warmup: Rows | None) -> N
         ):
             raise DataError(
                 f"traffic.columns.benign: {rows.path} has no label {name}; its labels: "
-                f"{', '.join(sorted(labels)[:12])}{did_you_mean([name], labels)}"
+                f"{', '.join(sorted(labels)[:12])}{did_you_mean(similar_names(name, labels), '; ')}"
             )
 
 

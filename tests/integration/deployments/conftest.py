@@ -1,5 +1,5 @@
 """The wheel."""
 
-from tests.integration.deployments.installed import wheel
+from tests.support.commands.installed import wheel
 
 __all__ = ["wheel"]

@@ -8,8 +8,15 @@ import httpx
 import psycopg
 import pytest
 
-from tests.composed import PASSWORDS, Composed, address, connect, query, with_databases
-from tests.postgres import Postgres
+from tests.support.services.composed import (
+    PASSWORDS,
+    Composed,
+    address,
+    connect,
+    query,
+    with_databases,
+)
+from tests.support.services.postgres import Postgres
 
 SERVERS = ("prefect", "mlflow", "dashboard")
 UPGRADE = {

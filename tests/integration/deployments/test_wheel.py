@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.integration.deployments.installed import install
-from tests.pages import ROOT
-from tests.program import Program
+from tests.support.commands.installed import install
+from tests.support.commands.program import Program
+from tests.support.docs.pages import ROOT
 
 MAX_PLAIN_PACKAGES = 21
 

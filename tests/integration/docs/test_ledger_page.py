@@ -17,8 +17,8 @@ import pytest
 
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.network.settings import NetworkConfig
-from tests.ledger_tools import execute, open_ledger, register, run_specs
-from tests.pages import ROOT, blocks_of
+from tests.support.docs.pages import ROOT, blocks_of
+from tests.support.ledger.ledger_tools import execute, open_ledger, register, run_specs
 
 PAGE = ROOT / "docs" / "reference" / "ledger.md"
 KINDS = ("alert", "proposal", "support", "vote", "decision", "metrics")

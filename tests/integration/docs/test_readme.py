@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from tests.pages import README, ROOT, assert_output_is_shown, follow_page
-from tests.program import Program
+from tests.support.commands.program import Program
+from tests.support.docs.pages import README, ROOT, assert_output_is_shown, follow_page
 
 GUIDES = ROOT / "docs" / "guides"
 

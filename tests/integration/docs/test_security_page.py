@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from tests.pages import ROOT
+from tests.support.docs.pages import ROOT
 
 IN_CI = ("tests/unit", "tests/integration")
 """What `make test-all` runs."""

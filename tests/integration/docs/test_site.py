@@ -8,7 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.pages import ROOT
+from tests.support.docs.pages import ROOT
 
 LOADED = re.compile(r"<(?:script|img|iframe|source)\b[^>]*\bsrc=\"([^\"]+)\"")
 STYLES = re.compile(r"<link\b[^>]*\brel=\"(?:stylesheet|preconnect|icon)\"[^>]*>")

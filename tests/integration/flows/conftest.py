@@ -9,10 +9,10 @@ from pathlib import Path
 import psutil
 import pytest
 
-from tests.inline import own_environment
-from tests.integration.flows.services import Services
-from tests.ports import free_port
-from tests.program import Program
+from tests.support.commands.inline import own_environment
+from tests.support.commands.program import Program
+from tests.support.services.ports import free_port
+from tests.support.services.workspace_services import Services
 
 
 @pytest.fixture(autouse=True)

@@ -9,10 +9,10 @@ import pytest
 from quorumlab.flows.api import load
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.tasks import simulate
-from quorumlab.tasks.mlflow_content import describe_experiment
-from quorumlab.tasks.rounds import next_round
-from tests.inline import call, heads, run_inline
-from tests.scripted_model import install, scripted
+from quorumlab.tasks.execution.rounds import next_round
+from quorumlab.tasks.mlflow.content import describe_experiment
+from tests.support.commands.inline import call, heads, run_inline
+from tests.support.own_models.scripted_model import install, scripted
 
 POINTS = scripted(0, 2, 3, 4, 9, replicates=10)
 UNTIL = 'experiment.until={best: "wait:lower", within: 1}'

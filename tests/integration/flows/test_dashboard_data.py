@@ -6,8 +6,8 @@ from pathlib import Path
 
 from quorumlab.dashboard.page_ledger import proposals, votes
 from quorumlab.dashboard.queries import metric_curves, newest_step, open_ledger, run_table
-from tests.inline import run_inline
-from tests.postgres import Postgres
+from tests.support.commands.inline import run_inline
+from tests.support.services.postgres import Postgres
 
 NAME = "shown"
 SMALL = (

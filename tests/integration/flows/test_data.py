@@ -12,8 +12,8 @@ from urllib.parse import unquote
 import pytest
 
 from quorumlab.sim_core.network.traffic.datasets import DATASETS, LABELS, SMTP
-from tests.inline import Done, call
-from tests.pages import ROOT, commands_of
+from tests.support.commands.inline import Done, call
+from tests.support.docs.pages import ROOT, commands_of
 
 
 class Mirror(ThreadingHTTPServer):

@@ -21,8 +21,8 @@ from quorumlab.flows.maintenance import benchmark, canary, reconcile
 from quorumlab.flows.sweep import compare, sweep
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
+from tests.support.docs.pages import ROOT
 
-ROOT = Path(__file__).parents[3]
 DEPLOYMENTS = yaml.safe_load((ROOT / "prefect.yaml").read_text())["deployments"]
 REQUIRED = {"config": {}, "points": [], "experiments": ["one"], "study": "quickstart"}
 TOO_MANY = {

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from quorumlab.flows.config.compose import compose_experiment
-from tests.integration.flows.services import Services
+from tests.support.services.workspace_services import Services
 
 
 @pytest.mark.parametrize(

@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 
-from tests.inline import call, run_inline
-from tests.program import Program
+from tests.support.commands.inline import call, run_inline
+from tests.support.commands.program import Program
 
 
 def examined(workspace: Path, code: int) -> Any:

@@ -46,19 +46,19 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
     WorkerDied,
 )
+from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.simulate import Segment, simulate
-from quorumlab.sim_core.workspace import write_whole
 from quorumlab.tasks.execution.open_executor import open_executor
 from quorumlab.tasks.execution.ray_executor import RayExecutor, invent_token
 from quorumlab.tasks.execution.ray_worker import expect_the_same
-from quorumlab.tasks.execution.utilisation import here
-from quorumlab.tasks.simulate_batch import load_checkpoint
-from tests import ledger_troubles
-from tests.inline import OutcomeListener, listening
-from tests.ledger_tools import rechain
-from tests.scene import CAUSES, Cause, Scene, caught, causes
+from quorumlab.tasks.execution.simulate_batch import load_checkpoint
+from quorumlab.tasks.monitoring.utilisation import here
+from tests.support.commands.inline import OutcomeListener, listening
+from tests.support.commands.scene import CAUSES, Cause, Scene, caught, causes
+from tests.support.ledger import ledger_troubles
+from tests.support.ledger.ledger_tools import rechain
 
 assert ledger_troubles, "importing it adds the causes of the ledger's rows"
 TESTS = Path(__file__).resolve().parents[2]

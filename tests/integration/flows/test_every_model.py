@@ -13,8 +13,8 @@ from quorumlab.dashboard.queries import metric_curves, open_ledger, step_metric_
 from quorumlab.flows.api import load
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.config import TrackingConfig
-from quorumlab.tasks.mlflow_client import mlflow_client
-from tests.inline import call
+from quorumlab.tasks.mlflow.client import mlflow_client
+from tests.support.commands.inline import call
 
 FUNCTION = """
 import random
@@ -42,7 +42,11 @@ import numpy as np
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.schema import Frozen
-from quorumlab.sim_core.simulation import Direction, Metric, Model, ModelSettings, Progress
+from quorumlab.sim_core.metrics.meanings import Direction
+from quorumlab.sim_core.metrics.meanings import Metric
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.sim_core.model_interface.simulation import Progress
 
 class Shape(Frozen):
     size: int = 8

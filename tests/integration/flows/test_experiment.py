@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.inline import FORKED, ledger_rows, run_inline
+from tests.support.commands.inline import FORKED, ledger_rows, run_inline
 
 
 @pytest.fixture(scope="module")

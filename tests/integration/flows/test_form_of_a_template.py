@@ -6,7 +6,7 @@ import quorumlab
 from quorumlab.flows.model_form import model_form
 from quorumlab.flows.sweep import sweep
 from quorumlab.sim_core.errors import ConfigurationError
-from tests.projects import write
+from tests.support.commands.projects import write
 
 QUICK = "executor=inline tracking=off validation=off output.plots=false check_seed=false"
 

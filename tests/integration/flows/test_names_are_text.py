@@ -3,7 +3,12 @@
 import pytest
 
 from quorumlab.flows.api import load
-from tests.arbitrary_model import assert_tables_have, check_every_output, run_model, write_model
+from tests.support.own_models.arbitrary_model import (
+    assert_tables_have,
+    check_every_output,
+    run_model,
+    write_model,
+)
 
 
 @pytest.fixture(autouse=True)

@@ -14,7 +14,7 @@ from prefect.settings import PREFECT_API_SSL_CERT_FILE, PREFECT_API_URL, tempora
 import quorumlab
 from quorumlab.flows.services.prefect_server import expect_server
 from quorumlab.sim_core.errors import PrefectUnreachable, RunFailed
-from tests.receivers import Receiver
+from tests.support.services.receivers import Receiver
 
 QUICK = (
     "executor=inline",

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import psutil
 
-from tests.program import Program
+from tests.support.commands.program import Program
 
 
 def test_a_killed_command_takes_its_server_with_it(tmp_path: Path) -> None:

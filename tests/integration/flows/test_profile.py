@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from tests.inline import call, heads, run_inline
+from tests.support.commands.inline import call, heads, run_inline
 
 SMALL = ("experiment.name=small", "experiment.replicates=2", "simulation={nodes: 8, steps: 20}")
 

@@ -22,8 +22,8 @@ from quorumlab.flows.study import study
 from quorumlab.flows.sweep import sweep
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.tasks.nights import accept_night, judge_night
-from tests.receivers import receiving
+from quorumlab.tasks.history.nights import accept_night, judge_night
+from tests.support.services.receivers import receiving
 
 MODEL = """
 import random

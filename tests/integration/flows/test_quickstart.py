@@ -14,7 +14,7 @@ from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.models.network.metric_meanings import METRICS
 from quorumlab.sim_core.network.metrics import Metrics
-from tests.inline import run_inline
+from tests.support.commands.inline import run_inline
 
 
 @pytest.fixture(scope="module")

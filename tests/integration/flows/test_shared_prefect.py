@@ -17,8 +17,8 @@ from quorumlab.flows.prefect_flow import call_flow, experiment
 from quorumlab.flows.services import register
 from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
 from quorumlab.flows.services.processes import PREFECT, Service, start_time, write_services
-from quorumlab.sim_core.workspace import Workspace
-from tests.inline import QUICK
+from quorumlab.sim_core.folders.workspace import Workspace
+from tests.support.commands.inline import QUICK
 
 SMALL = ("experiment.name=shared", "experiment.replicates=1", "simulation={nodes: 6, steps: 4}")
 

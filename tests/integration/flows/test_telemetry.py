@@ -16,10 +16,10 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.tasks.monitoring.exporters import METRICS
-from tests.inline import OutcomeListener, run_inline
-from tests.ports import free_port
-from tests.program import Program
-from tests.receivers import Receiver, receiving
+from tests.support.commands.inline import OutcomeListener, run_inline
+from tests.support.commands.program import Program
+from tests.support.services.ports import free_port
+from tests.support.services.receivers import Receiver, receiving
 
 SMALL = ("experiment.name=seen", "experiment.replicates=4", "simulation={nodes: 12, steps: 40}")
 

@@ -1,6 +1,6 @@
 """What the traffic reader changes is said beside the results."""
 
-from tests.inline import run_inline
+from tests.support.commands.inline import run_inline
 
 
 def test_replaced_values_are_a_warning(tmp_path):

@@ -14,9 +14,9 @@ import pytest
 
 from quorumlab.dashboard.components import links
 from quorumlab.flows.services import processes
-from tests.integration.flows.services import Services
-from tests.ports import free_port
-from tests.program import Program
+from tests.support.commands.program import Program
+from tests.support.services.ports import free_port
+from tests.support.services.workspace_services import Services
 
 NAMES = {"Prefect", "MLflow", "worker", "dashboard"}
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.config import TrackingConfig
-from quorumlab.tasks.mlflow_client import mlflow_client
+from quorumlab.tasks.mlflow.client import mlflow_client
 
 
 @pytest.fixture(scope="session")
@@ -20,5 +20,5 @@ def database(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def folder(tmp_path: Path, database: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return a workspace with an empty database of MLflow."""
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("quorumlab.tasks.mlflow_database.TEMPLATE", database)
+    monkeypatch.setattr("quorumlab.tasks.mlflow.database.TEMPLATE", database)
     return tmp_path

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.composed import Composed, query, with_databases
-from tests.postgres import Postgres
+from tests.support.services.composed import Composed, query, with_databases
+from tests.support.services.postgres import Postgres
 
 pytestmark = pytest.mark.timeout(900)
 PAGE = """

@@ -15,11 +15,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.pages import ROOT, blocks_of
-from tests.ports import free_port
-from tests.program import prefect_server
-from tests.ray_cluster import ANY_PORTS, PATIENT
-from tests.shell import Shell, copy_checkout
+from tests.support.commands.program import prefect_server
+from tests.support.commands.shell import Shell, copy_checkout
+from tests.support.docs.pages import ROOT, blocks_of
+from tests.support.services.ports import free_port
+from tests.support.services.ray_cluster import ANY_PORTS, PATIENT
 
 pytestmark = pytest.mark.timeout(3600)
 COMPOSE = "docker compose --file deployments/compose.yaml --env-file deployments/compose.env"

@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from tests.pages import ROOT
-from tests.program import Program
-from tests.slurm import slurm, wait_until
+from tests.support.commands.program import Program
+from tests.support.docs.pages import ROOT
+from tests.support.services.slurm import slurm, wait_until
 
 MODEL = """
 import os, random, time

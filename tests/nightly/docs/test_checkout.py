@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.pages import README, ROOT, assert_output_is_shown, blocks_of, text_of
-from tests.shell import Shell, copy_checkout
+from tests.support.commands.shell import Shell, copy_checkout
+from tests.support.docs.pages import README, ROOT, assert_output_is_shown, blocks_of, text_of
 
 pytestmark = pytest.mark.timeout(3_600)
 GUIDES = ROOT / "docs" / "guides"

@@ -14,8 +14,9 @@ import httpx
 import nbformat
 import pytest
 
-from tests.integration.flows.services import Services
-from tests.pages import (
+from tests.support.commands.program import Program
+from tests.support.commands.shell import Shell
+from tests.support.docs.pages import (
     PAGES,
     README,
     ROOT,
@@ -30,10 +31,9 @@ from tests.pages import (
     name_of,
     text_of,
 )
-from tests.ports import free_port
-from tests.program import Program
-from tests.real_data import data_file
-from tests.shell import Shell
+from tests.support.network.real_data import data_file
+from tests.support.services.ports import free_port
+from tests.support.services.workspace_services import Services
 
 pytestmark = pytest.mark.timeout(3_600)
 GUIDES = ROOT / "docs" / "guides"

@@ -11,10 +11,10 @@ import pandas as pd
 import pytest
 from scipy import stats
 
-from tests.inline import call
-from tests.pages import ROOT, text_of
-from tests.program import Program
-from tests.real_data import data_set
+from tests.support.commands.inline import call
+from tests.support.commands.program import Program
+from tests.support.docs.pages import ROOT, text_of
+from tests.support.network.real_data import data_set
 
 pytestmark = pytest.mark.timeout(3_600)
 PAGE = text_of(ROOT / "docs" / "explanation" / "studies.md")

@@ -14,8 +14,8 @@ from quorumlab.flows.model_form import model_form
 from quorumlab.flows.sweep import sweep
 from quorumlab.sim_core.errors import ConfigurationError
 from tests.integration.flows.conftest import _environment, prefect_here  # noqa: F401
-from tests.own_models import SEEDS
-from tests.projects import shared_project, write
+from tests.support.commands.projects import shared_project, write
+from tests.support.own_models.without_ledger import SEEDS
 
 QUICK = "executor=inline tracking=off validation=off output.plots=false check_seed=false experiment.replicates=1"
 FILES = {

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.arbitrary_model import check_every_output
+from tests.support.own_models.arbitrary_model import check_every_output
 
 
 @pytest.mark.parametrize("seed", range(3, 13))

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.postgres import Postgres
-from tests.program import Program
-from tests.ray_cluster import RayCluster, ray_cluster
+from tests.support.commands.program import Program
+from tests.support.services.postgres import Postgres
+from tests.support.services.ray_cluster import RayCluster, ray_cluster
 
 SWEEP = (
     "run", "-m", "experiment.name=sweep", "simulation.nodes=200", "simulation.steps=120",

@@ -8,11 +8,12 @@ from pathlib import Path
 from quorumlab.sim_core.models.network.identity import FOLDER
 from quorumlab.sim_core.models.network.pin import file_hashes
 
-SHARED = {"compat.plugins", "errors", "messages", "plugins", "schema", "simulation"}
+SHARED = {"compat", "compat.plugins", "errors", "hashing", "schema", "text.messages"}
+SHARED |= {"model_interface.entries", "model_interface.simulation"}
 """Modules that the network may import besides its own: none of them computes a result."""
-OF_SIMULATION = {"Arrays", "Entries", "EntryKind", "ExecutionOptions", "Metrics", "ModelSettings"}
-OF_SIMULATION |= {"RemoteObject", "StepsSection", "digest_records"}
-"""Types, and one function. The heads in `tests/baseline.yaml` hold that function in place."""
+OF_SIMULATION = {"Arrays", "Entries", "EntryKind", "ExecutionOptions", "Metrics"}
+OF_SIMULATION |= {"RemoteObject", "digest_records"}
+"""Types, and one function. The heads in `tests/support/network/baseline.yaml` hold that function in place."""
 
 
 def imports_of(path: Path) -> set[str]:
@@ -28,7 +29,9 @@ def imports_of(path: Path) -> set[str]:
 
 def test_network_imports_nothing_that_its_version_leaves_out() -> None:
     """Else a change there could change results without changing the keys of runs."""
-    pinned = {Path(name).stem for name in file_hashes(FOLDER) if name.startswith("../")}
+    pinned = {
+        name[3:-3].replace("/", ".") for name in file_hashes(FOLDER) if name.startswith("../")
+    }
     allowed = {f"quorumlab.sim_core.{name}" for name in SHARED | pinned}
     for path in FOLDER.rglob("*.py"):
         others = {n for n in imports_of(path) if not n.startswith("quorumlab.sim_core.network")}
@@ -40,7 +43,7 @@ def test_network_takes_no_other_computation_from_the_interface_of_models() -> No
         alias.name
         for path in FOLDER.rglob("*.py")
         for node in ast.walk(ast.parse(path.read_text("utf-8")))
-        if isinstance(node, ast.ImportFrom) and node.module == "quorumlab.sim_core.simulation"
+        if isinstance(node, ast.ImportFrom) and ".model_interface." in (node.module or "")
         for alias in node.names
     }
     assert taken == OF_SIMULATION

@@ -9,7 +9,8 @@ from typing import Any
 
 import yaml
 
-ROOT = Path(__file__).parents[3]
+from tests.support.docs.pages import ROOT
+
 DEPLOYMENTS = ROOT / "deployments"
 BASE = DEPLOYMENTS / "kubernetes" / "base"
 WORKLOADS = ("Deployment", "StatefulSet", "Job")

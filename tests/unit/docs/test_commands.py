@@ -9,7 +9,7 @@ import pytest
 
 from quorumlab.flows.cli.main import app
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
-from tests.pages import PAGES, ROOT, WITH_PLUGINS, blocks_of, commands_of, name_of
+from tests.support.docs.pages import PAGES, ROOT, WITH_PLUGINS, blocks_of, commands_of, name_of
 
 COMMANDS = {info.name or info.callback.__name__ for info in app.registered_commands}
 GROUPS = {group.name for group in app.registered_groups}

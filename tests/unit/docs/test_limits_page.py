@@ -6,16 +6,18 @@ import re
 from typing import Any
 
 from quorumlab.flows.config import overrides, sweeps
-from quorumlab.sim_core import outputs, run_row, yaml_limits
 from quorumlab.sim_core.analysis import designs
 from quorumlab.sim_core.analysis.tables import cells, formats, sizes
 from quorumlab.sim_core.config.experiment import LimitsConfig
+from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.models.external.worker import protocol, report, snapshots, text
 from quorumlab.sim_core.models.network import dry_run, model
 from quorumlab.sim_core.network.settings import SimulationConfig
 from quorumlab.sim_core.network.settings.traffic import TableTraffic
+from quorumlab.sim_core.runs import run_row
+from quorumlab.sim_core.text import yaml_limits
 from quorumlab.sim_core.versions import delivery, fingerprints, freeze, layout
-from tests.pages import ROOT
+from tests.support.docs.pages import ROOT
 
 UNITS = {"": 1, " MiB": 2**20, " GiB": 2**30}
 

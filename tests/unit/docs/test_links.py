@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.pages import PAGES, README, ROOT, anchors_of, links_of, name_of
+from tests.support.docs.pages import PAGES, README, ROOT, anchors_of, links_of, name_of
 
 MAX_PICTURE_BYTES = 150_000
 ELSEWHERE = ("http://", "https://", "mailto:")

@@ -36,8 +36,8 @@ from quorumlab.sim_core.network.entries import (
 )
 from quorumlab.sim_core.network.metrics import derived_ratios, summarise
 from quorumlab.tasks.monitoring.exporters import METRICS
-from tests.pages import ROOT
-from tests.surface import record
+from tests.support.docs.pages import ROOT
+from tests.support.surface import record
 
 DOCS = ROOT / "docs"
 RECORDS = (EXPERIMENTS, RUNS, EXPERIMENT_RUNS, SUMMARIES, CHECKPOINTS, BLOCKS, SERIES)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from tests.pages import ROOT
+from tests.support.docs.pages import ROOT
 
 FAULTS = ROOT / "tests" / "nightly" / "faults"
 
@@ -30,6 +30,9 @@ def test_the_matrix_reaches_every_fault_point_of_the_code() -> None:
         (FAULTS / f"test_{name}.py").read_text("utf-8") for name in ("matrix", "deliveries")
     )
     points = set(re.findall(r'^ +fault_point\("(.+)"\)', code, re.MULTILINE))
-    points -= {"upgrade.copied", "upgrade.migrated"}  # see tests/integration/releases
+    points -= {
+        "upgrade.copied",
+        "upgrade.migrated",
+    }  # see tests/integration/sim_core/compat/releases
     assert points
     assert points == set(re.findall(r'"([a-z.]+):[\d{]', matrix))

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from tests.inline import own_environment, run_inline
+from tests.support.commands.inline import own_environment, run_inline
 
 if TYPE_CHECKING:
     from streamlit.testing.v1 import AppTest

@@ -8,7 +8,7 @@ import pytest
 
 from quorumlab import load, run
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from tests.inline import call
+from tests.support.commands.inline import call
 
 SMALL = (
     "experiment.name=small", "experiment.replicates=3", "simulation.nodes=12", "simulation.steps=20",

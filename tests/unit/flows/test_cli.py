@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.errors import UserError
-from tests.inline import QUICK, call, run_inline
-from tests.real_data import data_set
+from tests.support.commands.inline import QUICK, call, run_inline
+from tests.support.network.real_data import data_set
 
 MISTAKES = {
     "unknown key": (["simulation.node=3"], "did you mean 'simulation.nodes'"),

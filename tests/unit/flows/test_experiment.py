@@ -11,8 +11,8 @@ import pandas as pd
 import pytest
 
 from quorumlab.sim_core.errors import ExperimentConflict
-from tests.inline import call, heads, run_inline
-from tests.ledger_tools import rechain
+from tests.support.commands.inline import call, heads, run_inline
+from tests.support.ledger.ledger_tools import rechain
 
 NAMED = (
     "experiment.name=small",

@@ -11,7 +11,7 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.tasks.execution import schedule
-from tests.inline import FORKED, ledger_rows, run_inline
+from tests.support.commands.inline import FORKED, ledger_rows, run_inline
 
 
 def planned(*overrides: str, multirun: bool = False) -> Plan:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.inline import run_inline
+from tests.support.commands.inline import run_inline
 
 SECRETS = {
     "RAY_AUTH_TOKEN": "ab12" * 16,

@@ -9,8 +9,8 @@ import pytest
 
 from quorumlab.flows import api
 from quorumlab.sim_core import model_registry
-from tests.inline import call, heads, run_inline
-from tests.pages import ROOT
+from tests.support.commands.inline import call, heads, run_inline
+from tests.support.docs.pages import ROOT
 from tests.unit.flows.conftest import PAGES, Show
 
 WALKS = (
@@ -24,7 +24,7 @@ DRIFTS = ("+points.still=[]", "+points.drifting=['walk.drift=1.5']")
 
 @pytest.fixture(autouse=True)
 def _installed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.syspath_prepend(ROOT / "tests/integration/plugins/example_package")
+    monkeypatch.syspath_prepend(ROOT / "tests/integration/end_to_end/plugins/example_package")
     model = import_module("quorumlab_example.random_walk").MODEL
     monkeypatch.setitem(model_registry.loaded, "random_walk", model)
 

@@ -12,8 +12,10 @@ from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import open_session
-from tests.inline import call
-from tests.integration.plugins.example_package.quorumlab_example.random_walk import RandomWalk
+from tests.support.commands.inline import call
+from tests.support.own_models.batched_walk import (
+    RandomWalk,
+)
 
 POINTS = [Point(label=f"drift-{n}", settings={"walk": {"drift": n}}) for n in range(4)]
 DOUBT = "the walk [has] no seed"

@@ -9,10 +9,10 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.config import AlertsConfig, MonitoringConfig
-from quorumlab.sim_core.operations import Operations
+from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.telemetry import Telemetry
-from tests.inline import heads, run_inline
+from tests.support.commands.inline import heads, run_inline
 
 SMALL = (
     "experiment.name=seen",

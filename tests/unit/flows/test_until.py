@@ -13,8 +13,8 @@ from quorumlab.sim_core.analysis.stopping import counts_so_far
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.tasks import simulate
-from quorumlab.tasks.rounds import next_round
-from tests.inline import heads, run_inline
+from quorumlab.tasks.execution.rounds import next_round
+from tests.support.commands.inline import heads, run_inline
 
 NAMED = (
     "experiment.name=known",

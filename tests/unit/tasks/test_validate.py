@@ -12,7 +12,7 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.ledger import verify
 from quorumlab.tasks.session import Session, open_session
 from quorumlab.tasks.validate import validate
-from tests.inline import run_inline
+from tests.support.commands.inline import run_inline
 
 SMALL = (
     "experiment.name=early",

@@ -6,7 +6,6 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import listed
 from quorumlab.sim_core.models.external.binding import Binding, Kind, Trial, takes_steps
 from quorumlab.sim_core.models.external.detection.seeds import SeedGuess
 from quorumlab.sim_core.models.external.detection.trials import trial_of
@@ -18,6 +17,7 @@ from quorumlab.sim_core.models.external.settings import (
     Seeding,
     name_of,
 )
+from quorumlab.sim_core.text.messages import listed
 
 Values = dict[str, Any]
 SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})

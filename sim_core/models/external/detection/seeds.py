@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known
 from quorumlab.sim_core.models.external.editing import value_at
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.signatures import names_of, paths
+from quorumlab.sim_core.text.messages import expect_known
 
 Values = dict[str, Any]
 RESERVED_SEEDS = ("rng", "seed", "random_state")

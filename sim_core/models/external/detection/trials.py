@@ -10,14 +10,14 @@ from typing import Any
 from quorumlab.sim_core.config.design import flat_factors
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding, Trial
 from quorumlab.sim_core.models.external.parameters import missing
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.request import binding_of, prepared_request
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process, name_of
 from quorumlab.sim_core.models.external.worker.arguments import with_values
-from quorumlab.sim_core.simulation import Replicate
-from quorumlab.sim_core.versions.moment import current_moment
 
 MAX_TRIALS = 3
 """Points of one experiment that are tried, if the first fail or show nothing."""
@@ -36,7 +36,7 @@ def trial_of(
         stored = map(Trial.model_validate, stored_trials(version, program))
         return {f"stored {n}": trial for n, trial in enumerate(stored) if trial.is_clear}
 
-    tried = current_moment().once(f"trials {version.code} {program}", earlier)
+    tried = current_planning_cache().once(f"trials {version.code} {program}", earlier)
     if clear := next((trial for trial in tried.values() if trial.is_clear), None):
         return clear
     settings = settings.model_copy(

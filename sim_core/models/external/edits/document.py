@@ -7,7 +7,6 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import expect_known, shortened
 from quorumlab.sim_core.models.external.edits.defaults import Path, Values, split
 from quorumlab.sim_core.models.external.edits.text import Text
 from quorumlab.sim_core.models.external.worker.arguments import (
@@ -16,6 +15,7 @@ from quorumlab.sim_core.models.external.worker.arguments import (
     converted,
     key_text,
 )
+from quorumlab.sim_core.text.messages import expect_known, shortened
 
 MARKERS = (REPLACE, NUMBER_KEYS)
 USE_TEMPLATE = "write {{NAME}} where a value goes, and set templates=[FILE]"

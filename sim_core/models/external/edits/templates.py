@@ -7,8 +7,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.messages import shown
 from quorumlab.sim_core.models.external.edits.text import WIDE_ENCODINGS, decoded
+from quorumlab.sim_core.text.messages import shown
 
 FIELD = re.compile(
     r"\{\{[ \t]*(?P<name>[^\W\d]\w*(?:\.\w+)*)[ \t]*"

@@ -7,13 +7,13 @@ import os
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
+from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.process import DEFAULTS
 from quorumlab.sim_core.models.external.request import binding_of, edited_files, prepared_request
 from quorumlab.sim_core.models.external.script.assembly import assembled, taken_names
 from quorumlab.sim_core.models.external.script.main_function import Found, MainFunction
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
-from quorumlab.sim_core.simulation import Replicate
 
 Values = dict[str, Any]
 Lines = Iterator[str]

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.inline import own_environment
+from tests.support.commands.inline import own_environment
 
 
 @pytest.fixture(autouse=True)

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.own_models import SEEDS
-from tests.projects import command, results, run, write
+from tests.support.commands.projects import command, results, run, write
+from tests.support.own_models.without_ledger import SEEDS
 
 TWO = "experiment.replicates=2"
 LOGGING = """

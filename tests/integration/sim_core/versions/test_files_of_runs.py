@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.user_folders import private_folder
+from quorumlab.sim_core.folders.user_folders import private_folder
 from quorumlab.sim_core.versions.mentions import find_mentions
-from tests.projects import command, results, run, write
+from tests.support.commands.projects import command, results, run, write
 
 TWO, THREE = "experiment.replicates=2", "experiment.replicates=3"
 FUNCTION, SCRIPT, POOL = "m.py:f", "python m.py {seed}", "m.py:pool"

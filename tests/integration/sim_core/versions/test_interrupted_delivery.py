@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 
 from quorumlab import load
-from quorumlab.sim_core import fault_points
-from tests.deliveries import BEFORE, expect_delivered_once, expect_whole
-from tests.inline import call
-from tests.program import COMMAND
-from tests.projects import SETTINGS, command, write
+from quorumlab.sim_core.machine import fault_points
+from tests.support.commands.inline import call
+from tests.support.commands.program import COMMAND
+from tests.support.commands.projects import SETTINGS, command, write
+from tests.support.own_models.deliveries import BEFORE, expect_delivered_once, expect_whole
 
 RUN = ("m.py:f", "experiment.replicates=2", "experiment.name=e")
 FULL = OSError(errno.ENOSPC, "No space left on device")

@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from quorumlab import load
-from tests.inline import call
-from tests.own_models import SEEDS
-from tests.program import COMMAND
-from tests.projects import SETTINGS, command, results, run, write
+from tests.support.commands.inline import call
+from tests.support.commands.program import COMMAND
+from tests.support.commands.projects import SETTINGS, command, results, run, write
+from tests.support.own_models.without_ledger import SEEDS
 
 TWO = "experiment.replicates=2"
 

@@ -12,8 +12,8 @@ import pytest
 from quorumlab.sim_core.models.external import pool
 from quorumlab.sim_core.runs.simulate import simulate
 from quorumlab.sim_core.versions import store
-from tests.inline import call
-from tests.projects import command, first_run, results, run, write
+from tests.support.commands.inline import call
+from tests.support.commands.projects import command, first_run, results, run, write
 
 READ = "def f(path='rate.csv'):\n    return float(open(path).read())\n"
 TWO = "experiment.replicates=2"

@@ -13,9 +13,9 @@ import pytest
 from quorumlab.sim_core.models.external.model import seed_of
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.runs.simulate import simulate
-from tests.inline import OutcomeListener, call, heads
-from tests.killed_models import check_resumes
-from tests.projects import first_run, run, write
+from tests.support.commands.inline import OutcomeListener, call, heads
+from tests.support.commands.projects import first_run, run, write
+from tests.support.own_models.killed_models import check_resumes
 
 MODEL = """
 import functools, itertools, os, pathlib, random

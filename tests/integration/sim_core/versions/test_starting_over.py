@@ -4,8 +4,8 @@ import shutil
 
 from quorumlab import load
 from quorumlab.sim_core.runs import checkpoints
-from tests.inline import OutcomeListener, call
-from tests.projects import run, write
+from tests.support.commands.inline import OutcomeListener, call
+from tests.support.commands.projects import run, write
 
 COUNTER = """
 import os, random

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from quorumlab.sim_core.ledger.access import opened
-from tests.inline import call
 from tests.integration.sim_core.versions.test_reuse import as_in_a_new_process
-from tests.projects import command, results, run, write
+from tests.support.commands.inline import call
+from tests.support.commands.projects import command, results, run, write
 
 TWO = "experiment.replicates=2"
 SCRIPT = "\nif __name__ == '__main__': print('result:', f())"

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 import requests
 
-from tests.ports import free_port
-from tests.program import COMMAND, kill_everything
-from tests.ray_cluster import PATIENCE_SECONDS, PATIENT, SMALL, TOKEN
-from tests.receivers import receiving
+from tests.support.commands.program import COMMAND, kill_everything
+from tests.support.services.ports import free_port
+from tests.support.services.ray_cluster import PATIENCE_SECONDS, PATIENT, SMALL, TOKEN
+from tests.support.services.receivers import receiving
 
 LOCAL = """
 import os, time

@@ -4,9 +4,9 @@ import zipfile
 
 import pytest
 
-from tests.own_models import SEEDS, notebook
-from tests.program import Program
-from tests.ray_cluster import ray_cluster
+from tests.support.commands.program import Program
+from tests.support.own_models.without_ledger import SEEDS, notebook
+from tests.support.services.ray_cluster import ray_cluster
 
 QUICK = (
     "orchestrator=none",

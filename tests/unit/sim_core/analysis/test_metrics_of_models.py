@@ -13,9 +13,11 @@ from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.verify import verify_runs
-from quorumlab.sim_core.simulation import Direction, EntryKind, Metric, Progress
-from tests.inline import run_inline
-from tests.scripted_model import install, scripted
+from quorumlab.sim_core.metrics.meanings import Direction, Metric
+from quorumlab.sim_core.model_interface.entries import EntryKind
+from quorumlab.sim_core.model_interface.simulation import Progress
+from tests.support.commands.inline import run_inline
+from tests.support.own_models.scripted_model import install, scripted
 
 
 def verdicts(folder, *metrics):

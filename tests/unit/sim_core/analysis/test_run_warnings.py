@@ -3,7 +3,7 @@
 import pytest
 
 from quorumlab.sim_core.analysis.run_warnings import run_warnings
-from tests.run_records import record
+from tests.support.statistics.run_records import record
 
 DROPPED = "Not kept, because they are not numbers or too many: {}."
 SERIES = (

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 
 from quorumlab.sim_core.analysis.selection import Race, select_best
-from tests.error_rates import selections
+from tests.support.statistics.error_rates import selections
 
 RACE = Race("x:higher", within=1, batch=10, maximum=200)
 

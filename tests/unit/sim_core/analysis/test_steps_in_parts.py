@@ -10,10 +10,10 @@ from pandas.testing import assert_frame_equal
 from quorumlab.sim_core.analysis import frames, running_sums, steps_file
 from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.analysis.steps_file import read_steps, write_steps
-from quorumlab.sim_core.simulation import Progress
-from tests.inline import run_inline
-from tests.run_records import record
-from tests.scripted_model import install, scripted
+from quorumlab.sim_core.model_interface.simulation import Progress
+from tests.support.commands.inline import run_inline
+from tests.support.own_models.scripted_model import install, scripted
+from tests.support.statistics.run_records import record
 
 
 def frame(run, **series):

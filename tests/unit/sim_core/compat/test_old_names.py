@@ -14,7 +14,7 @@ from quorumlab.sim_core.compat.plugins import current_adversary, old_base_class
 from quorumlab.sim_core.network.adversaries import Ballot, Colluder
 from quorumlab.sim_core.network.settings.protocol import AdversaryBase, malicious_count
 from quorumlab.sim_core.schema import dump_for_key
-from tests.inline import call
+from tests.support.commands.inline import call
 
 
 def test_renamed_keys_set_the_new_ones_with_one_note_each(capsys):
@@ -76,8 +76,8 @@ def test_flags_are_translated(old, new):
 @pytest.mark.parametrize(
     ("command", "advice"),
     [
-        ("laws --replicates 3", "tests/nightly/laws"),
-        ("run +study=laws/gossip", "tests/nightly/laws"),
+        ("laws --replicates 3", "tests/nightly/sim_core/network/test_laws.py"),
+        ("run +study=laws/gossip", "tests/nightly/sim_core/network/test_laws.py"),
         ("benchmark --suite ray", "sweep_300"),
         ("profile --summary", "WORKSPACE/profiles"),
         ("optimise optimise.metric=[f1,recall]", "optimise.constraints"),

@@ -15,7 +15,7 @@ from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.runs.series import count_values, decode_values, encode_values
 from quorumlab.sim_core.runs.simulate import simulate
-from tests.series_cases import counting, documented_head, documented_rows, view_rows
+from tests.support.ledger.series_cases import counting, documented_head, documented_rows, view_rows
 
 STEPS = 250
 

@@ -12,8 +12,8 @@ from quorumlab.sim_core.analysis.comparison.explanations import explanations, ot
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.results import in_words, interval
-from tests.error_rates import coverage, rates
-from tests.run_records import records
+from tests.support.statistics.error_rates import coverage, rates
+from tests.support.statistics.run_records import records
 
 SLOW, FAST = np.random.default_rng(1).normal([[30], [24]], 1, (2, 20))
 

@@ -10,7 +10,7 @@ from scipy import stats
 
 from quorumlab.sim_core.analysis.comparison.explanations import summary
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
-from tests.run_records import record, records
+from tests.support.statistics.run_records import record, records
 
 
 def ranking_of(points, *, is_paired=True, metric="x:lower"):

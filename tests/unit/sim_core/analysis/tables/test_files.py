@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 from scipy import stats
 
-from tests.inline import call
+from tests.support.commands.inline import call
 
 FILES = Path(__file__).with_name("files")
 TEXT = (FILES / "clean.csv").read_text()

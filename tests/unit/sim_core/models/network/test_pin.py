@@ -10,7 +10,7 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.models.network import identity
 from quorumlab.sim_core.models.network.pin import file_hashes, read_pin
 from quorumlab.sim_core.runs.plan import run_key
-from tests import pin
+from tests.support.network import pin
 
 RELEASED_KEY = "607c77b28cc59b22c5551a5755d6f0e1dcce0f8814a88d5f808706366b9bbb59"
 """What 5c4aa13 stored for the run of `key`, with the libraries below."""
@@ -31,8 +31,10 @@ def key(monkeypatch):
 
 
 def test_the_code_of_the_network_is_proved():
-    assert file_hashes(identity.FOLDER) == read_pin().files, "run python -m tests.pin"
-    assert pin.baseline_hash() == read_pin().baseline, "run python -m tests.pin"
+    assert file_hashes(identity.FOLDER) == read_pin().files, (
+        "run python -m tests.support.network.pin"
+    )
+    assert pin.baseline_hash() == read_pin().baseline, "run python -m tests.support.network.pin"
 
 
 def test_an_edit_keeps_the_released_key_only_once_it_is_recorded(key, tmp_path, monkeypatch):

@@ -1,1 +1,0 @@
-../../sim_core/compat/finder.py

@@ -1,0 +1,1 @@
+"""The folders that quorumlab works in: workspace, project and caches."""

@@ -1,0 +1,1 @@
+"""The machine that this program runs on: its operating system, and the faults that tests inject."""

@@ -1,0 +1,45 @@
+"""A cache that lasts while one experiment is planned, so that all its points see the same files."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, TypeVar, cast
+
+Fact = TypeVar("Fact")
+
+
+@dataclass(frozen=True)
+class PlanningCache:
+    """What models have found out for one experiment."""
+
+    workspace: Path | None = None
+    """The workspace, if it was chosen apart from the composed values."""
+    facts: dict[str, Any] = field(default_factory=dict)
+
+    def once(self, key: str, find: Callable[[], Fact]) -> Fact:
+        """Return what `find` returned the first time that this key was asked for."""
+        if key not in self.facts:
+            self.facts[key] = find()
+        return cast("Fact", self.facts[key])
+
+
+_current: ContextVar[PlanningCache] = ContextVar("planning_cache")
+
+
+@contextmanager
+def planning_cache(workspace: Path | None) -> Iterator[None]:
+    """Share one cache within a block."""
+    token = _current.set(PlanningCache(workspace))
+    try:
+        yield
+    finally:
+        _current.reset(token)
+
+
+def current_planning_cache() -> PlanningCache:
+    """Return the cache of the enclosing `planning_cache`, or a new one."""
+    return _current.get(PlanningCache())

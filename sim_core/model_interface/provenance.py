@@ -1,0 +1,92 @@
+"""Capabilities of models whose runs depend on code or files that change between experiments."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.model_interface.capabilities import Capability
+from quorumlab.sim_core.model_interface.model import Note
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.runs.plan import Point
+
+Stored = Mapping[str, Any]
+"""Settings as plain values, as the ledger stores them."""
+
+
+class Source(NamedTuple):
+    """The code that an experiment runs."""
+
+    name: str
+    short_name: str
+    version: str | None = None
+    """None if it is `Model.version`."""
+    commit: str | None = None
+    has_uncommitted_changes: bool = False
+
+
+class Provenance(Capability):
+    """The model explains stored experiments: which code they ran, and how two of them differ."""
+
+    version_keys: ClassVar[tuple[str, ...]] = ()
+    """Settings whose changes `changed_files` describes."""
+
+    def code_versions(self, identity: Stored) -> dict[str, str]:
+        """Return the version of each piece of code in a run's stored `identity`, by its name.
+
+        These are the pieces that `Model.version` does not cover. `compare` refuses two versions of one.
+        """
+        return {}
+
+    def source_of(self, workspace: Path | None, config: Stored) -> Source:
+        """Return the code that a point runs. Without a workspace, its commit stays unknown."""
+        return Source(config["model"], config["model"])
+
+    def changed_files(self, workspace: Path, old: Stored, new: Stored) -> list[str]:
+        """Return how the files of two experiments differ, as far as that is known."""
+        return []
+
+    def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
+        """Return why an experiment must start over, if these keys of its runs' identity have changed.
+
+        None means that the user has changed them, so that the name is refused.
+        """
+        return None
+
+    def how_it_runs(self, config: Stored) -> Sequence[Note]:
+        """Return how a point drives the model. The report shows it."""
+        return ()
+
+    def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[str]:
+        """Return warnings about a whole experiment, given the `Progress.details` of its runs."""
+        return ()
+
+
+class ProjectVersions(Capability):
+    """Runs execute a frozen version of the user's project, and versions may share runs."""
+
+    def continued(self, config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
+        """Return a configuration with the version that its experiment began with, if that still holds."""
+        return config
+
+    def notes_before_registering(self, ledger: Ledger, name: str, config: Stored) -> Sequence[str]:
+        """Return what to tell the user about the runs that an experiment is going to reuse."""
+        return ()
+
+    def notes_after_registering(self, ledger: Ledger, name: str) -> Sequence[str]:
+        """Return what to tell the user about the version that an experiment runs."""
+        return ()
+
+    def has_foreign_runs(self, ledger: Ledger, name: str) -> bool:
+        """Return whether another version has simulated runs of this experiment with other files."""
+        return False
+
+    def with_own_keys(
+        self, ledger: Ledger, config: ExperimentConfig, points: Sequence[Point]
+    ) -> tuple[ExperimentConfig, Sequence[Point]] | None:
+        """Return a stored experiment with new run keys, if it would otherwise get such runs."""
+        return None

@@ -1,0 +1,153 @@
+"""The easiest way to write a model: a first state, and a function for one step."""
+
+from __future__ import annotations
+
+import math
+from abc import abstractmethod
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.model_interface.capabilities import Sizing
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.model_interface.simulation import (
+    ALLOWED_DTYPES,
+    Arrays,
+    ExecutionOptions,
+    Progress,
+    Replicate,
+    Simulation,
+)
+from quorumlab.sim_core.text.messages import listed, shown
+
+State = dict[str, Any]
+"""Numbers and NumPy arrays, by name."""
+STEP = "step"
+"""The name under which a checkpoint has the number of finished steps."""
+RESULT, NUMBER, SCALAR, ARRAY = "result", "number", "scalar", "array"
+"""Prefixes of the other names in a checkpoint. They tell what to restore from an array."""
+
+
+class StepModel(Model, Sizing):
+    """A model that keeps everything in a dictionary of numbers and NumPy arrays.
+
+    quorumlab saves and restores that state, and gives each step its own random generator. So a
+    resumed run equals an uninterrupted one, as long as the model stores nothing in `self`.
+    """
+
+    @abstractmethod
+    def first_state(self, settings: Any, rng: np.random.Generator) -> State:
+        """Return the state before the first step."""
+
+    @abstractmethod
+    def step(
+        self, settings: Any, state: State, rng: np.random.Generator
+    ) -> Mapping[str, float | None]:
+        """Change the state in place, and return the metrics of this step.
+
+        Every step returns the same names, with None for an undefined value. The values of the
+        last step are the results of the run.
+        """
+
+    def together(self, settings: Any) -> int:
+        """Return 1: replicates share nothing."""
+        del settings
+        return 1
+
+    def start(
+        self, settings: Any, replicates: Sequence[Replicate], options: ExecutionOptions
+    ) -> Simulation:
+        """Start or resume one replicate."""
+        del options
+        (replicate,) = replicates
+        return _SteppedRun(self, settings, replicate)
+
+
+class _SteppedRun:
+    """One run of a `StepModel`. Between any two steps, its state is as a checkpoint holds it."""
+
+    def __init__(self, model: StepModel, settings: Any, replicate: Replicate) -> None:
+        self._model, self._settings, self._replicate = model, settings, replicate
+        self._n_done, self._results = 0, dict[str, float]()
+        if replicate.state is None:
+            self._saved = _saved(model.first_state(settings, self._generator(0)))
+            return
+        self._saved = dict(replicate.state)
+        self._n_done = int(self._saved.pop(STEP))
+        for key in [key for key in self._saved if key.startswith(f"{RESULT}:")]:
+            self._results[key.partition(":")[2]] = float(self._saved.pop(key))
+
+    def advance(self, to_step: int, after_step: Callable[[int], None]) -> list[Progress]:
+        rows = []
+        while self._n_done < to_step:
+            rows.append(self._step())
+            after_step(self._n_done)
+        results = {f"{RESULT}:{name}": np.array(value) for name, value in self._results.items()}
+        progress = Progress(
+            results=dict(self._results),
+            state={**self._saved, **results, STEP: np.array(self._n_done)},
+            metrics={name: np.array([row[name] for row in rows]) for name in self._results},
+        )
+        return [progress]
+
+    def _step(self) -> dict[str, float]:
+        state, number = _restored(self._saved), self._n_done + 1
+        metrics = _numbers(self._model.step(self._settings, state, self._generator(number)))
+        if self._n_done and metrics.keys() != self._results.keys():
+            raise ModelFailed(
+                f"step {number} returns other metrics than the step before: "
+                f"{listed(sorted(metrics.keys() ^ self._results.keys()))}. Return the same names "
+                "in every step, with None for an undefined value"
+            )
+        self._saved, self._results, self._n_done = _saved(state), metrics, number
+        return metrics
+
+    def _generator(self, step: int) -> np.random.Generator:
+        """Return the generator of a step. Step 0 makes the first state."""
+        place = (self._replicate.number, step)
+        return np.random.default_rng(np.random.SeedSequence(self._replicate.seed, spawn_key=place))
+
+
+def _numbers(metrics: Any) -> dict[str, float]:
+    try:
+        return {str(name): math.nan if v is None else float(v) for name, v in metrics.items()}
+    except (AttributeError, TypeError, ValueError) as error:
+        raise ModelFailed(
+            f"step() has returned {shown(metrics)}. Return a dictionary with one number for each metric"
+        ) from error
+
+
+def _saved(state: State) -> Arrays:
+    if not isinstance(state, dict):
+        raise ModelFailed(f"first_state() has returned {shown(state)}. Return a dictionary")
+    saved = {}
+    for name, value in state.items():
+        kind = _kind_of(value)
+        array = np.array(value, order="C") if kind and isinstance(name, str) else None
+        if array is None or array.dtype.str not in ALLOWED_DTYPES:
+            raise ModelFailed(
+                f"state[{shown(name)}] cannot be saved in a checkpoint: {shown(value)}. Use names "
+                "that are text, and values that are numbers or NumPy arrays of real numbers"
+            )
+        saved[f"{kind}:{name}"] = array
+    return saved
+
+
+def _kind_of(value: Any) -> str | None:
+    if isinstance(value, np.generic):
+        return SCALAR
+    if type(value) is np.ndarray:
+        return ARRAY
+    return NUMBER if type(value) in (bool, int, float) else None
+
+
+def _restored(saved: Arrays) -> State:
+    state = {}
+    for key, array in saved.items():
+        kind, _, name = key.partition(":")
+        state[name] = (
+            array.item() if kind == NUMBER else array[()] if kind == SCALAR else array.copy()
+        )
+    return state

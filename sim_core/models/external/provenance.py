@@ -1,0 +1,81 @@
+"""What the stored experiments of a user's model say about the code that they ran."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Sequence
+from pathlib import Path, PurePath
+
+from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_streams
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
+from quorumlab.sim_core.models.external.binding_words import binding_lines
+from quorumlab.sim_core.models.external.request import binding_of
+from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.versions.store import changed_files, version_of
+
+
+class ExternalProvenance(Provenance):
+    """Reads the program, its version and its binding from stored settings."""
+
+    version_keys = ("code", "frozen", "program", "python", "workspace", "extendable", "binding")
+
+    def code_versions(self, identity: Stored) -> dict[str, str]:
+        """Return the version of the user's program."""
+        return {identity["program"]: identity["code"]}
+
+    def source_of(self, workspace: Path | None, config: Stored) -> Source:
+        """Return the user's program, with the commit of its project."""
+        source = Source(config["program"], _short_name(config["program"]), config.get("code"))
+        if workspace is None or (version := version_of(workspace, config)) is None:
+            return source
+        return source._replace(commit=version.commit, has_uncommitted_changes=version.is_dirty)
+
+    def changed_files(self, workspace: Path, old: Stored, new: Stored) -> list[str]:
+        """Return the files and libraries in which two frozen versions differ."""
+        return changed_files(workspace, old, new)
+
+    def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
+        """Return a reason if an earlier release has seeded or read the model in another way."""
+        if "corrections" in keys and keys <= {"corrections", "parameters", "seeding"}:
+            return f"{experiment} rests on a guess about the model that has been corrected"
+        if keys - {"parameters"} == {"seeding"}:  # further seeds have left the parameters
+            return f"{experiment} gave all of the model's random generators the same seed"
+        return None
+
+    def how_it_runs(self, config: Stored) -> Sequence[Note]:
+        """Return the binding in words."""
+        return binding_notes(config)
+
+    def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[str]:
+        """Warn of a way of its own to run that no run has tried, and of the seeds of earlier releases."""
+        is_tried = any("own_way" in each for each in details)
+        untried = None if is_tried else (config.get("binding") or {}).get("if_untried")
+        twins = TWIN_STREAMS if may_have_twin_streams(config) else None
+        return [text for text in (untried, twins) if text]
+
+
+def binding_notes(config: Stored) -> list[Note]:
+    """Return the binding of stored settings in words. Experiments from before 0.3.0 have none."""
+    if not config.get("binding"):
+        return []
+    values = {key: config[key] for key in ExternalSettings.model_fields.keys() & config.keys()}
+    settings = validated(ExternalSettings, values)
+    return [Note(title, text) for title, text in binding_lines(settings, binding_of(settings))]
+
+
+def _short_name(program: str) -> str:
+    """Return a short name for a model.
+
+    >>> [_short_name(p) for p in ("/a/model.py:Fishery", "shop.py:simulate", "Rscript a/sir.R {n}")]
+    ['Fishery', 'shop', 'sir']
+    """
+    if found := re.fullmatch(r"(.+?)(?:\.py)?:([A-Za-z_][\w.]*)", program):
+        is_class = found[2][0].isupper()
+        name = found[2] if is_class else PurePath(found[1]).name
+    else:
+        words = program.split()
+        is_interpreter = len(words) > 1 and re.fullmatch(r"[^-].*\.[A-Za-z]+", words[1])
+        name = PurePath(words[1] if is_interpreter else words[0]).stem
+    return name

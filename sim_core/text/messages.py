@@ -1,0 +1,157 @@
+"""Formatting of validation errors, values and names for error messages."""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import pairwise
+from typing import Any, get_args
+
+from pydantic import ValidationError
+
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.schema import Frozen
+
+MAX_SHOWN = 80
+SHOWN_END = 16
+"""Characters kept from the end of a truncated string."""
+MAX_ERRORS = 10
+MAX_REASON = 400
+MAX_NAMES = 20
+
+
+def describe_validation(error: ValidationError) -> str:
+    """Return pydantic's errors as one paragraph, each with its key, problem and given value."""
+    choices = set(_choices(Frozen))
+    problems = []
+    for item in error.errors():
+        parts = [
+            part for above, part in pairwise([None, *item["loc"]]) if (above, part) not in choices
+        ]
+        key = ".".join(map(str, parts))
+        message = shortened(item["msg"].removeprefix("Value error, "), MAX_REASON)
+        is_hidden = isinstance(item["input"], dict) or "password" in message
+        given = "" if is_hidden else f" (given: {shown(item['input'])})"
+        problems.append(f"{shortened(key)}: {message}{given}" if key else message)
+    more = f"; and {len(problems) - MAX_ERRORS} more" if len(problems) > MAX_ERRORS else ""
+    return "invalid configuration: " + "; ".join(problems[:MAX_ERRORS]) + more
+
+
+def shown(value: object) -> str:
+    """Return a short, single-line representation of a value, without control characters.
+
+    >>> shown("a" * 100)
+    "'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa...aaaaaaaaaaaaaaa' (100 characters)"
+    """
+    try:
+        text = repr(value)
+    except (ValueError, RecursionError):  # huge integers, deep nesting
+        return f"a {type(value).__name__} that is too large to show"
+    if not isinstance(value, str):
+        return shortened(text)
+    if len(text) <= MAX_SHOWN:
+        return text
+    start, end = text[: MAX_SHOWN // 2], text[-SHOWN_END:]  # the end of a path matters most
+    return f"{start}...{end} ({len(value)} characters)"
+
+
+def shortened(text: str, most: int = MAX_SHOWN) -> str:
+    r"""Return text on one line, cut to `most` characters, with control characters escaped.
+
+    >>> shortened("abcdef", 3), shortened("a" + chr(27)), shortened("a\n\tb")
+    ('abc...', 'a\\x1b', 'a b')
+    """
+    text = " ".join(text.split())
+    plain = "".join(c if c.isprintable() else repr(c)[1:-1] for c in text[: most + 1])
+    return plain if len(text) <= most else f"{plain[:most]}..."
+
+
+def without_logins(text: str) -> str:
+    """Hide user names and passwords in the URLs of a text.
+
+    >>> without_logins("http://me:secret@localhost/api")
+    'http://***@localhost/api'
+    >>> without_logins("postgresql://me:a/b@host/db?password=c&port=1")
+    'postgresql://***@host/db?password=***&port=1'
+    """
+    return re.sub(r"(?<=://)[^/\s]\S*(?=@)|(?<=password=)[^&\s]+", "***", text)
+
+
+def _choices(base: type[Frozen]) -> Iterator[tuple[str, str]]:
+    """Yield each config group with each `kind`. Pydantic adds it to error locations, but users never type it."""
+    for member in base.__subclasses__():
+        for name, field in member.model_fields.items():
+            if len(kinds := set(_kinds(field.annotation))) > 1:
+                yield from ((name, kind) for kind in kinds)
+        yield from _choices(member)
+
+
+def _kinds(annotation: Any, *, is_in_union: bool = False) -> Iterator[str]:
+    if is_in_union and "kind" in getattr(annotation, "model_fields", {}):
+        yield from get_args(annotation.model_fields["kind"].annotation)
+    parts = [part for part in get_args(annotation) if part is not type(None)]
+    for part in parts:
+        yield from _kinds(part, is_in_union=len(parts) > 1)
+
+
+def similar_names(
+    name: str, known: Iterable[str], *, most: int = 1, likeness: float = 0.6
+) -> list[str]:
+    """Return the known names that were probably meant, the closest first. Case does not count.
+
+    >>> similar_names("LABLE", ["Label", "Size"]), similar_names("x", ["Label"])
+    (['Label'], [])
+    """
+    folded: dict[str, list[str]] = {}
+    for each in dict.fromkeys(known):
+        folded.setdefault(each.casefold(), []).append(each)
+    near = difflib.get_close_matches(name.casefold(), folded, most, likeness)
+    return [each for key in near for each in folded[key]][:most]
+
+
+def did_you_mean(names: Sequence[str], before: str = "") -> str:
+    """Return the question that suggests some names, or an empty text if there are none.
+
+    >>> did_you_mean(["size", "side"], "; "), did_you_mean([], "; ")
+    ('; did you mean size, side?', '')
+    """
+    return f"{before}did you mean {', '.join(names)}?" if names else ""
+
+
+def expect_known(what: str, asked: Iterable[str], known: Sequence[str], key: str = "") -> None:
+    """Check that all names are known. `key` is the setting they come from.
+
+    Raises:
+        UserError: a name is unknown. The message suggests similar names.
+    """
+    for name in asked:
+        if name not in known:
+            similar = similar_names(name, known, most=3, likeness=0.5)
+            hint = did_you_mean(similar) or f"available: {listed(known) or 'none'}"
+            if key:
+                raise ConfigurationError(f"{key}: no {what} {name!r}: {hint}")
+            raise UserError(f"no {what} {name!r}: {hint}")
+
+
+def listed(texts: Sequence[str]) -> str:
+    """Join the first MAX_NAMES items with commas and count the rest.
+
+    >>> listed(["a", "b"])
+    'a, b'
+    """
+    rest = len(texts) - MAX_NAMES
+    return ", ".join(texts[:MAX_NAMES]) + (f" and {rest} more" if rest > 0 else "")
+
+
+def once_in_full(error: str, known: set[str]) -> str:
+    r"""Return an error in full the first time, then only its first line. Updates `known`.
+
+    >>> known = set()
+    >>> [once_in_full("ValueError: no\n  model.py:3", known) for _ in range(2)]
+    ['ValueError: no\n  model.py:3', 'ValueError: no']
+    """
+    first = error.partition("\n")[0]
+    shown = first if first in known else error
+    known.add(first)
+    return shown

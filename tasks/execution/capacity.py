@@ -1,0 +1,51 @@
+"""How many runs fit on this machine."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from quorumlab.sim_core.config import ExecutorConfig
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.machine.operating_system import (
+    usable_memory_mb,
+    usable_processors,
+)
+from quorumlab.sim_core.model_interface.capabilities import Sizing
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.schema import ModelSettings
+
+MAX_ESTIMATES = 8
+"""Memory is estimated for this many of the largest configurations."""
+
+
+def refuse_what_does_not_fit(
+    configs: Sequence[ModelSettings],
+    n_runs: int,
+    executor: ExecutorConfig,
+    most_mb: float | None,
+) -> None:
+    """Check that the runs that are executed at once fit into memory: `most_mb`, or that of this machine.
+
+    Raises:
+        ConfigurationError: they do not fit.
+    """
+    sizes = [(Sizing.of(load_model(config.model)).size(config), config) for config in configs]
+    sizes.sort(key=lambda found: -found[0])
+    n_at_once = min(n_runs, n_workers(executor))
+    limit = usable_memory_mb() if most_mb is None else most_mb
+    source = "this machine has" if most_mb is None else "limits.max_estimated_mb allows"
+    for size, config in sizes[:MAX_ESTIMATES]:
+        each = Sizing.of(load_model(config.model)).memory_mb(config)
+        if each * n_at_once > limit:
+            raise ConfigurationError(
+                f"a run of size {size:,} needs about {each:,.0f} MiB, {n_at_once} at once "
+                f"{each * n_at_once:,.0f} MiB, but {source} {limit:,.0f}. Lower the size or "
+                "executor.num_cpus, or raise limits.max_estimated_mb"
+            )
+
+
+def n_workers(executor: ExecutorConfig) -> int:
+    """Return how many runs an executor executes at the same time."""
+    if executor.kind == "inline":
+        return 1
+    return max(1, (executor.num_cpus or usable_processors()) // executor.partitions)

@@ -1,0 +1,51 @@
+"""How stages and batches are run without Prefect. `prefect_tasks` has the other way."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, ParamSpec, TypeVar
+
+from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.simulate_batch import BatchContext, simulate_batch
+from quorumlab.tasks.monitoring.logs import Log
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.session import LOG
+
+P = ParamSpec("P")
+Result = TypeVar("Result")
+MAX_THREADS = 1_000
+"""A thread waits for each batch in flight; `executor.max_in_flight` limits their number."""
+
+
+class Orchestrator:
+    """Runs stages in this thread and batches in others, without any server."""
+
+    _threads: ThreadPoolExecutor | None = None
+
+    @property
+    def log(self) -> Log:
+        """Logger of the stage that is running."""
+        return LOG
+
+    def run(self, stage: Callable[P, Result], *arguments: P.args, **options: P.kwargs) -> Result:
+        """Run a stage and return its result."""
+        return stage(*arguments, **options)
+
+    def submit(self, batch: Batch, context: BatchContext) -> Any:
+        """Start a batch; return its future."""
+        if self._threads is None:
+            self._threads = ThreadPoolExecutor(MAX_THREADS, thread_name_prefix="batch")
+        return self._threads.submit(simulate_batch, batch, context, self.log)
+
+    def show_progress(self, done_steps: int, total_steps: int) -> None:
+        """Show how many steps are committed, besides what the terminal shows."""
+
+    def show_results(self, outcome: Outcome) -> None:
+        """Show the results, besides what the terminal shows."""
+
+    def close(self) -> None:
+        """Release the threads once no batch is running."""
+        if self._threads is not None:
+            self._threads.shutdown(wait=False, cancel_futures=True)
+            self._threads = None

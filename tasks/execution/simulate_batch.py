@@ -1,0 +1,282 @@
+"""Execute a batch of runs, from the claim to the last committed segment."""
+
+from __future__ import annotations
+
+import logging
+import threading
+import time
+from collections import deque
+from collections.abc import Callable, Sequence
+from concurrent.futures import Future
+from contextlib import closing, suppress
+from dataclasses import replace
+
+from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.errors import (
+    CheckpointMismatch,
+    FileWriteError,
+    Interrupted,
+    OwnershipLost,
+    QuorumlabError,
+    ServiceUnavailable,
+    WorkerDied,
+)
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.ledger.store import Claim
+from quorumlab.sim_core.ledger.writer import LedgerWriter
+from quorumlab.sim_core.model_interface.capabilities import SeedCheck
+from quorumlab.sim_core.model_interface.model import Model
+from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
+from quorumlab.sim_core.runs.run_files import FilePart, RunFiles
+from quorumlab.sim_core.runs.signatures import signed, verified
+from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.deliver_outputs import keep_files
+from quorumlab.tasks.execution.executor import Executor
+from quorumlab.tasks.execution.schedule import Pace
+from quorumlab.tasks.monitoring.logs import Log, about_run
+from quorumlab.tasks.monitoring.utilisation import Occupancy
+from quorumlab.tasks.session import Session
+
+LOG = logging.getLogger("quorumlab.runs")
+FIRST_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS = 0.1, 10.0
+
+
+class BatchContext:
+    """State that all batches share. Not a dataclass, because Prefect would copy its fields."""
+
+    def __init__(
+        self,
+        session: Session,
+        writer: LedgerWriter,
+        executor: Executor,
+        occupancy: Occupancy,
+        pace: Pace | None = None,
+    ) -> None:
+        self.session = session
+        self.writer = writer
+        self.executor = executor
+        self.occupancy = occupancy
+        self.pace = pace or Pace()
+        self.steps = 0
+        """Steps that were committed."""
+        self.errors: dict[str, str] = {}
+        """Why runs have failed, by run key."""
+        self.deliverable: deque[tuple[str, int]] = deque()
+        """Key and horizon of the runs whose result is in the ledger, and that have outputs."""
+        self.stopping = threading.Event()
+        """Set when the experiment ends early: batches release the runs that are not over."""
+
+
+def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, Execution]:
+    """Execute a batch's runs and commit their segments; return what was done for each run.
+
+    When a worker dies, its runs resume from their checkpoints in another one. Any of them may have
+    killed it, so each resumes alone. The run that kills its worker fails after
+    `limits.attempts` deaths without progress, and the others finish.
+    """
+    log.info("batch %d begins: %d runs", batch.index, len(batch.specs))
+    work = _Work(batch.index, context, log)
+    n_deaths = 0
+    waiting = deque(batch.specs)
+    while waiting:
+        if work.is_over(waiting[0].run_key):
+            waiting.popleft()
+            continue
+        try:
+            work.attempt([waiting[0]] if work.one_by_one else waiting)
+        except WorkerDied as error:
+            work.one_by_one, n_deaths = True, n_deaths + 1
+            text = f"{error}; its runs resume from their checkpoints"
+            log.warning("batch %d: %s", batch.index, text)
+            context.session.listener.warn(text)
+            time.sleep(min(FIRST_BACKOFF_SECONDS * 2**n_deaths, MAX_BACKOFF_SECONDS))
+    log.info("batch %d ends: %d runs", batch.index, len(batch.specs))
+    return work.done
+
+
+class _Work:
+    """The runs of a batch: their claims, and segments on their way into the ledger."""
+
+    def __init__(self, index: int, context: BatchContext, log: Log) -> None:
+        self.done: dict[str, Execution] = {}
+        self.one_by_one = False
+        """Whether each run is executed alone, to find the one that kills its process."""
+        self._death: str | None = None
+        """Why the last worker died."""
+        self._index, self._context, self._log = index, context, log
+        self._session, self._ledger = context.session, context.session.ledger
+        self._specs: dict[str, RunSpec] = {}
+        self._claims: dict[str, Claim] = {}
+        self._pending: deque[tuple[Future[None], Segment]] = deque()
+
+    def is_over(self, run_key: str) -> bool:
+        """Return whether a run has its result, or has failed."""
+        return run_key in self.done and self.done[run_key].is_over
+
+    def attempt(self, specs: Sequence[RunSpec]) -> None:
+        """Execute runs until they are over, their worker dies, or they must run one by one."""
+        specs = [spec for spec in specs if not self.is_over(spec.run_key)]
+        self._specs = {spec.run_key: spec for spec in specs}
+        self._claims = {claim.run_key: claim for claim in self._ledger.claim(specs)}
+        for spec in specs:
+            if spec.run_key not in self._claims:  # another command was faster
+                self.done[spec.run_key] = Execution(spec.steps, is_over=True)
+                self._session.listener.ended(spec.run_key, None)
+        specs = [spec for spec in specs if spec.run_key in self._claims]
+        if len(specs) > 1 and any(claim.was_abandoned for claim in self._claims.values()):
+            self.one_by_one = True
+            return
+        if not specs or (len(specs) == 1 and self._has_killed(specs[0])):
+            return
+        jobs = [self._job(spec) for spec in specs]
+        with (
+            self._session.telemetry.batch(self._index, len(specs)) as trace,
+            self._context.occupancy.batch(self._index, len(specs)) as placed,
+            closing(self._context.executor.execute(jobs, placed)) as items,  # type: ignore[type-var]
+        ):
+            try:
+                for item in items:
+                    self._take(item, trace)
+                    if self._context.stopping.is_set():
+                        raise Interrupted("the experiment was stopped")
+                self._await_written()
+            except BaseException as error:
+                if isinstance(error, WorkerDied):
+                    self._death = str(error)
+                while self._pending:  # segments after a failed one fail too
+                    with suppress(QuorumlabError):
+                        self._await_written()
+                if self._context.stopping.is_set() or isinstance(error, ServiceUnavailable):
+                    self._release()
+                raise
+
+    def _take(self, item: Item, trace: object) -> None:
+        if isinstance(item, Attachment):
+            self._keep(item)
+        elif isinstance(item, FilePart):
+            RunFiles(self._session.workspace.folder).receive(item, self._claims[item.run_key].epoch)
+        elif isinstance(item, RunError):
+            self._await_written()
+            with about_run(self._specs[item.run_key]):
+                self._fail(self._claims[item.run_key], item.message)
+        else:
+            if item.has_files:  # first, so that no result lacks them
+                keep_files(self._ledger, self._claims[item.run_key], item)
+                item = replace(item, files={})
+            spec, used = self._specs[item.run_key], item.resources
+            self._session.telemetry.segment(trace, item, spec)
+            if not item.shared and (n_steps := item.next_step - item.first_step):
+                self._context.pace.add(spec.point, used.wall_seconds - used.start_seconds, n_steps)
+            item = signed(item, spec.model)
+            written = self._context.writer.submit(self._claims[item.run_key], item)
+            self._pending.append((written, item))
+            while self._pending and self._pending[0][0].done():
+                self._count(*self._pending.popleft())
+
+    def _has_killed(self, spec: RunSpec) -> bool:
+        """Fail a run if its process has died too often, and return whether it has.
+
+        The death of a driver counts half, because it may have another cause.
+        """
+        claim, attempts = self._claims[spec.run_key], self._session.config.limits.attempts
+        was_seen = self._death is not None or self._context.executor.dies_with_driver
+        if claim.tries <= (attempts if was_seen else 2 * attempts):
+            return False
+        why = self._death or "the process that executed it died"
+        with about_run(spec, claim.steps):
+            self._fail(claim, f"{why} ({claim.tries - 1} times at step {claim.steps})")
+        return True
+
+    def _job(self, spec: RunSpec) -> Job:
+        """Return a run with its newest checkpoint; without a profiler where its worker has died."""
+        claim = self._claims[spec.run_key]
+        start, checkpoint, session = 0, None, self._session
+        if claim.checkpoints:
+            with about_run(spec), session.telemetry.operations.timed("checkpoint.read"):
+                start, checkpoint = load_checkpoint(
+                    spec.model, claim, session.checkpoints, self._log, session.listener.warn
+                )
+        if (
+            checkpoint is None
+            and 0 < claim.steps < spec.steps
+            and SeedCheck.of(spec.model).checks_seed
+        ):
+            # Such a model may ignore its seed, and new steps would not follow the stored ones.
+            self._claims[spec.run_key] = self._ledger.drop_steps(claim)
+        self.done[spec.run_key] = Execution(resumed_from_step=start)
+        profile = spec.profile if self._death is None else "off"
+        if (spec.detail, spec.profile) != (claim.detail, profile):
+            spec = replace(spec, detail=claim.detail, profile=profile)
+        return spec, checkpoint
+
+    def _await_written(self) -> None:
+        self._context.writer.flush()
+        while self._pending:
+            self._count(*self._pending.popleft())
+
+    def _count(self, written: Future[None], segment: Segment) -> None:
+        written.result()
+        key, n_steps = segment.run_key, segment.next_step - segment.first_step
+        is_over = segment.is_last
+        self.done[key] = self.done[key].advanced(n_steps, is_over=is_over, shared=segment.shared)
+        self._context.steps += n_steps
+        self._session.listener.committed(key, n_steps)
+        with about_run(self._specs[key], segment.next_step):
+            LOG.debug("committed steps %d to %d", segment.first_step, segment.next_step)
+            if is_over:
+                LOG.info("run finished")
+                if segment.outputs is not None:
+                    self._context.deliverable.append((key, segment.next_step))
+                self._session.telemetry.ended(None)
+                self._session.listener.ended(key, None)
+
+    def _keep(self, file: Attachment) -> None:
+        """Save a worker's profile. A failure does not affect the run."""
+        try:
+            write_whole(
+                self._session.folder / "profiles" / file.run_key[:12] / file.name, file.content
+            )
+        except FileWriteError as error:
+            LOG.warning("%s", error)
+            self._session.listener.warn(str(error))
+
+    def _fail(self, claim: Claim, message: str) -> None:
+        LOG.error("run failed: %s", message)
+        self._ledger.fail(claim, message)
+        self._context.errors[claim.run_key] = message
+        execution = self.done.get(claim.run_key, Execution(resumed_from_step=claim.steps))
+        self.done[claim.run_key] = execution.advanced(0, is_over=True)
+        self._session.telemetry.ended(message)
+        self._session.listener.ended(claim.run_key, message)
+
+    def _release(self) -> None:
+        """Give up the runs that are not over, so that stopping them counts as no failed try."""
+        for claim in self._claims.values():
+            if not self.is_over(claim.run_key):
+                with suppress(OwnershipLost):
+                    self._ledger.release_claim(claim)
+
+
+def load_checkpoint(
+    model: Model,
+    claim: Claim,
+    folder: CheckpointFolder,
+    log: Log,
+    warn: Callable[[str], None] = lambda _: None,
+) -> tuple[int, bytes | None]:
+    """Return step and bytes of a run's newest checkpoint that is whole; step 0 and None without."""
+    for stored in claim.checkpoints:
+        try:
+            content = verified(folder.read(stored), claim.run_key, model, stored.name)
+            step = decode(content, claim.run_key, model, source=stored.name).step
+            LOG.debug("resumes at step %d from checkpoint %s", step, stored.name)
+            return step, content
+        except CheckpointMismatch as error:
+            if stored is claim.checkpoints[-1]:
+                log.warning("%s; the run is simulated again from step 0", error)
+                warn(f"run {claim.run_key[:12]} starts over: {error}")
+            else:
+                log.warning("%s; the one before it is used", error)
+    return 0, None

@@ -1,0 +1,1 @@
+"""An experiment beside earlier ones: starting over, and nightly regression tests."""

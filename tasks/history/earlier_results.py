@@ -1,0 +1,28 @@
+"""Compare an experiment with the one that had its name before."""
+
+from __future__ import annotations
+
+from quorumlab.sim_core.analysis.comparison.report import Question
+from quorumlab.sim_core.analysis.records import meanings_of
+from quorumlab.sim_core.analysis.regression import compare_versions
+from quorumlab.sim_core.analysis.results import collect_results, shared_units
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.session import Session
+
+MAX_SENTENCES = 12
+
+
+def compare_with_old(session: Session, outcome: Outcome, old: str) -> None:
+    """Tell how each point's results differ from those of the experiment that had this name."""
+    after, asked = outcome.findings.records, Question.of(session.config)
+    units, named = shared_units(session.ledger, [session.name, old]), meanings_of(after).named
+    before = collect_results(session.ledger, old, metrics=named, units=units).records
+    question = Question(metrics=asked.metrics, alpha=asked.alpha, smallest=asked.smallest)
+    found = compare_versions(before, after, question)
+    ranked = sorted(found.comparisons, key=lambda each: not each.is_finding)
+    lines = [*(each.sentence for each in ranked[:MAX_SENTENCES]), *found.lost, *units.warnings()]
+    if len(ranked) > MAX_SENTENCES:
+        lines.append(f"and {len(ranked) - MAX_SENTENCES} more comparisons")
+    text = "\n  ".join([f"compared with {old}:", *(lines or ["no point and metric in common"])])
+    session.log.info("%s", text)
+    session.listener.note(f"{text}\nmore: quorumlab compare {old} {session.name} --across-versions")

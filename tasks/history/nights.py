@@ -1,0 +1,261 @@
+"""A repeated study as a regression test. A night is one dated experiment of it.
+
+Each night is compared with the last one that passed or was accepted. Its verdict is a file in its folder.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from enum import StrEnum
+from itertools import count
+from typing import Any
+
+from pydantic import BaseModel, Field
+
+from quorumlab.sim_core.analysis.comparison.report import Question
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.regression import compare_versions
+from quorumlab.sim_core.analysis.results import collect_results, run_warnings, shared_units
+from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
+from quorumlab.sim_core.errors import UserError, WorkspaceError
+from quorumlab.sim_core.folders.workspace import Workspace, write_whole
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.keep_old import MAX_NAME
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.sim_core.text.messages import listed, shortened
+from quorumlab.tasks.mlflow.client import mlflow_client
+from quorumlab.tasks.mlflow.owner import owner_of
+
+FILE = "regression.json"
+MAX_SENTENCES = 200
+MAX_TAG = 4_000
+
+
+class Status(StrEnum):
+    """How a night has ended."""
+
+    PASSED = "passed"
+    WORSE = "worse"
+    ACCEPTED = "accepted"
+
+
+class Night(BaseModel, frozen=True):
+    """The verdict on one dated experiment of a study."""
+
+    name: str
+    study: str
+    status: Status = Status.PASSED
+    reference: str | None = None
+    """The night that it was compared with; None for the first."""
+    changes: tuple[str, ...] = ()
+    """Files, libraries and settings that differ from the reference's."""
+    worse: tuple[str, ...] = ()
+    others: tuple[str, ...] = ()
+    """The remaining verdicts, significant ones first."""
+    notes: tuple[str, ...] = ()
+    decided_at: float = Field(default_factory=time.time)
+
+    @property
+    def headline(self) -> str:
+        """What has changed, and the first thing that got worse."""
+        if self.reference is None:
+            return "This is the first night of the study. The next will be compared with it."
+        if not self.changes:
+            return f"Nothing has changed since {self.reference}, so nothing was simulated."
+        more = f", and {len(self.worse) - 1} more" if len(self.worse) > 1 else ""
+        result = (
+            "No result is worse by more than the smallest effect"
+            if self.others
+            else "No result could be compared"
+        )
+        return f"Since {self.reference}: {listed(self.changes)}. {self.worse[0] + more if self.worse else result}."
+
+    @property
+    def advice(self) -> str:
+        """What to do about a worse night."""
+        return f"If this is intended, run: quorumlab accept {self.name}"
+
+    def to_markdown(self) -> str:
+        """Return the verdict as a page."""
+        parts = [f"# {self.name}: {self.status}", for_markdown(self.headline)]
+        if self.status == Status.WORSE:
+            parts.append(for_markdown(self.advice))
+        for title, lines in {
+            "Worse": self.worse,
+            "Notes": self.notes,
+            "Other results": self.others,
+        }.items():
+            items = [f"- {for_markdown(line)}" for line in lines[:MAX_SENTENCES]]
+            if len(lines) > MAX_SENTENCES:
+                items.append(f"- more in {FILE}")
+            parts += [f"## {title}", "\n".join(items)] if items else []
+        return "\n\n".join(parts)
+
+
+def dated_names(title: str) -> Iterator[str]:
+    """Yield the names for today's experiments of a study."""
+    day = time.strftime("-%Y-%m-%d")
+    endings = (day if number == 1 else f"{day}-{number}" for number in count(1))
+    return (title[: MAX_NAME - len(ending)] + ending for ending in endings)
+
+
+def name_for_tonight(workspace: Workspace, ledger: Ledger, title: str, key: str) -> str:
+    """Return a free dated name, or that of today's attempt at the same experiment if it has no verdict."""
+
+    def is_usable(name: str) -> bool:
+        existing = ledger.experiment(name)
+        return existing is None or (existing.key == key and read_night(workspace, name) is None)
+
+    return next(filter(is_usable, dated_names(title)))
+
+
+def judge_night(
+    workspace: Workspace, ledger: Ledger, study: str, config: ExperimentConfig
+) -> Night:
+    """Compare a finished experiment with the study's reference, and store the verdict.
+
+    Raises:
+        WorkspaceError: the verdict of an earlier night is damaged.
+    """
+    name = str(config.experiment.name)
+    after = collect_results(ledger, name).records
+    night = Night(name=name, study=study, notes=tuple(run_warnings(after)))
+    if (reference := _reference(workspace, ledger, study)) is not None:
+        units = shared_units(ledger, [name, reference])
+        shown = meanings_of(after).main(metric_names(after))
+        before = collect_results(ledger, reference, metrics=shown, units=units).records
+        found: dict[str, Any] = {"reference": reference}
+        if _runs(before) != _runs(after):
+            question = replace(Question.of(config), race=None)
+            regression = compare_versions(before, after, question)
+            worse = regression.worse
+            ranked = sorted(regression.comparisons, key=lambda each: not each.is_finding)
+            found |= {
+                "status": Status.WORSE if worse else Status.PASSED,
+                "changes": tuple(_changes(ledger, reference, name, before, after)),
+                "worse": tuple(worse),
+                "others": tuple(each.sentence for each in ranked if each.sentence not in worse),
+                "notes": tuple(dict.fromkeys([*night.notes, *units.warnings(), *regression.notes])),
+            }
+        night = night.model_copy(update=found)
+    _write(workspace, night)
+    return night
+
+
+def accept_night(workspace: Workspace, ledger: Ledger, name: str) -> Night:
+    """Make a night the reference of its study.
+
+    Raises:
+        UserError: there is no such night.
+    """
+    find_experiment(ledger, name)
+    if (night := read_night(workspace, name)) is None:
+        raise UserError(
+            f"{name} is no finished night of a study. The deployment `study` runs these"
+        )
+    night = night.model_copy(update={"status": Status.ACCEPTED, "decided_at": time.time()})
+    _write(workspace, night)
+    return night
+
+
+def read_night(workspace: Workspace, name: str) -> Night | None:
+    """Return the verdict on an experiment; None if it has none.
+
+    Raises:
+        WorkspaceError: its file is damaged.
+    """
+    file = workspace.experiment(name) / FILE
+    try:
+        night = Night.model_validate_json(file.read_bytes())
+    except FileNotFoundError:
+        return None
+    except ValueError as error:
+        raise WorkspaceError(
+            f"{file} is damaged. Restore it, or move it away to skip that night"
+        ) from error
+    return night.model_copy(update={"name": name})  # it may have been renamed
+
+
+def publish_night(ledger: Ledger, night: Night) -> None:
+    """Add the verdict to the experiment's run in MLflow, if it has one.
+
+    Raises:
+        ServiceUnavailable: MLflow does not answer.
+    """
+    point = next(
+        (run.mlflow_run_id for run in ledger.runs_of(night.name) if run.mlflow_run_id), None
+    )
+    experiment = find_experiment(ledger, night.name)
+    tracking = TrackingConfig.model_validate(experiment.config["tracking"])
+    if point is None or tracking.kind == "off":
+        return
+    with mlflow_client(tracking, ledger.workspace) as client:
+        group = client.get_run(point).info.experiment_id
+        for run in owner_of(ledger, experiment, tracking, ledger.workspace).runs(client, group):
+            if run.data.tags.get("quorumlab.kind") == "experiment":
+                client.set_tag(run.info.run_id, "regression", str(night.status))
+                client.set_tag(
+                    run.info.run_id, "regression.summary", shortened(night.headline, MAX_TAG)
+                )
+                client.log_text(run.info.run_id, night.to_markdown(), "regression.md")
+
+
+def _write(workspace: Workspace, night: Night) -> None:
+    write_whole(workspace.experiment(night.name) / FILE, night.model_dump_json(indent=2).encode())
+
+
+def _reference(workspace: Workspace, ledger: Ledger, study: str) -> str | None:
+    nights = filter(None, (read_night(workspace, each.name) for each in ledger.experiments()))
+    good = [night for night in nights if night.study == study and night.status != Status.WORSE]
+    return max(good, key=lambda night: night.decided_at).name if good else None
+
+
+def _runs(records: Sequence[RunRecord]) -> set[tuple[str, str, int]]:
+    return {(run.label, run.run_id, run.horizon) for run in records}
+
+
+def _changes(
+    ledger: Ledger,
+    reference: str,
+    name: str,
+    before: Sequence[RunRecord],
+    after: Sequence[RunRecord],
+) -> list[str]:
+    """Return why two nights have different runs."""
+    old, new = find_experiment(ledger, reference), find_experiment(ledger, name)
+    provenance = Provenance.of(stored_model(new.config["model"]))
+    changes = provenance.changed_files(ledger.workspace, old.config, new.config)
+    if old.environment.get("model_version") != new.environment.get("model_version"):
+        changes.append("the installed model changed")
+    earlier, later = _settings(before), _settings(after)
+    for label in earlier | later:
+        if label not in earlier or label not in later:
+            changes.append(f"point {label} {'added' if label in later else 'removed'}")
+            continue
+        was, now = earlier[label], later[label]
+        keys = [
+            key
+            for key in was | now
+            if was.get(key) != now.get(key) and key not in provenance.version_keys
+        ]
+        changes += [shortened(f"{key} {was.get(key)} -> {now.get(key)}", 200) for key in keys]
+    return list(dict.fromkeys(changes)) or ["the model's data or libraries changed"]
+
+
+def _settings(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
+    last = {run.label: run for run in records}
+    return {
+        label: flatten(run.config)
+        | {
+            "simulation.steps": run.horizon,
+            "experiment.seed": run.seed,
+            "replicates": run.replicate + 1,
+        }
+        for label, run in last.items()
+    }

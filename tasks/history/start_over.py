@@ -1,0 +1,46 @@
+"""Start an experiment over if today's code cannot continue it. Its results are kept under another name."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.folders.workspace import open_workspace, remember_ledger
+from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.growth import has_results, why_start_over
+from quorumlab.sim_core.ledger.keep_old import keep_old
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.plan import Plan
+
+
+@dataclass(frozen=True)
+class RenamedExperiment:
+    """An experiment that has given up its name."""
+
+    name: str
+    """Its new name."""
+    reason: str
+
+    def __str__(self) -> str:
+        return f"{self.reason}, so the experiment starts over. Its earlier results are kept as {self.name}"
+
+
+def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperiment | None:
+    """Rename the stored experiment of a plan's name, if their runs must not be mixed.
+
+    Raises:
+        UserError: the workspace cannot be used, or that experiment is still running.
+    """
+    workspace = open_workspace(config.workspace)
+    remember_ledger(workspace, config.ledger)
+    engine = open_engine(workspace.database, config.ledger)
+    ledger = Ledger(engine, CheckpointFolder(workspace.checkpoints))
+    try:
+        existing = ledger.experiment(plan.name)
+        if existing is None or not has_results(ledger, existing):
+            return None
+        reason = why_start_over(ledger, existing, plan, config)
+        return RenamedExperiment(keep_old(ledger, workspace, plan.name), reason) if reason else None
+    finally:
+        ledger.dispose()

@@ -1,0 +1,1 @@
+"""Publication of experiments to MLflow."""

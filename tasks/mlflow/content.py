@@ -1,0 +1,287 @@
+"""What MLflow shows of an experiment: parameters, means, curves and origin of each of its runs."""
+
+from __future__ import annotations
+
+import json
+import math
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property, partial
+from pathlib import Path
+from typing import Any, Literal
+
+from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
+from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.intervals import Interval
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.metrics.expressions import LENGTH
+from quorumlab.sim_core.model_interface.provenance import Provenance, Source
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.text.escaping import csv_lines, for_json, for_markdown, mlflow_keys
+from quorumlab.tasks.mlflow.curves import (
+    BOUNDS,
+    MAX_ROWS,
+    Thinned,
+    Value,
+    mean_curves,
+    system_metrics,
+)
+from quorumlab.tasks.outcome import Outcome
+
+FEW_POINTS, FEWER_ROWS = 10, 33
+"""A larger experiment gets coarser curves, since their values take most of the time."""
+MAX_POINTS = 1_000
+"""Points with a run of their own. All are in the experiment's tables."""
+MAX_SENTENCES = 20
+MAX_NOTE = 4_000
+"""Characters of a description, which leaves users some room in it."""
+
+
+@dataclass(frozen=True)
+class Content:
+    """Content of an MLflow run. Curves and texts are computed only if it has to be created."""
+
+    name: str
+    kind: Literal["experiment", "point", "replicate"]
+    records: Sequence[RunRecord]
+    params: Mapping[str, str]
+    metrics: Mapping[str, float]
+    tags: Mapping[str, str]
+    curves: Callable[[], list[Value]]
+    texts: Callable[[], dict[str, str]] = dict
+    """Small files, by name."""
+    folder: Path | None = None
+    """Its files are uploaded."""
+    note: str = ""
+    parent: str = ""
+    """The subject of the run that it is nested in."""
+
+    @property
+    def subject(self) -> str:
+        """What the run is about. It stays when replicates are added or labels change."""
+        key = "" if self.kind == "experiment" else self.records[0].run_id[:24]
+        return f"{self.kind} {key}".strip()
+
+    @cached_property
+    def digest(self) -> str:
+        """Hash by which a published run is found again."""
+        heads = [[r.run_id, r.state, r.horizon, r.ledger_head] for r in self.records]
+        shown = [self.name, self.kind, self.params, self.metrics, self.tags, self.note]
+        return content_hash([heads, for_json(shown)])
+
+    @property
+    def is_finished(self) -> bool:
+        """Whether all its replicates have a valid result."""
+        return all(record.state == State.FINISHED for record in self.records)
+
+    @cached_property
+    def start_ms(self) -> int:
+        """When its first replicate began."""
+        return _start_ms(self.records)
+
+    @property
+    def end_ms(self) -> int:
+        """So that MLflow's duration is the time that its replicates took together."""
+        return self.start_ms + math.ceil(1e3 * sum(r.wall_seconds for r in self.records))
+
+
+def _start_ms(records: Sequence[RunRecord]) -> int:
+    return round(1e3 * min((r.claimed_at for r in records if r.claimed_at), default=0))
+
+
+def contents_of(
+    outcome: Outcome,
+    experiment: Experiment,
+    workspace: Workspace,
+    steps_of: StepsOf,
+    *,
+    replicates: bool,
+) -> list[Content]:
+    """Return the points that have ended, their replicates if asked for, and the experiment."""
+    findings, folder = outcome.findings, workspace.experiment(experiment.name)
+    ended: dict[int, list[RunRecord]] = {}
+    for record in findings.records:
+        if record.state in ENDED:
+            ended.setdefault(record.point_index, []).append(record)
+    params = _params({index: records[0] for index, records in ended.items()})
+    shown = list(ended.items())[:MAX_POINTS]
+    source_of = _sources(experiment, workspace.folder)
+    keys, tables = metric_keys(findings), _Tables(findings)
+    rows = MAX_ROWS if len(findings.labels) <= FEW_POINTS else FEWER_ROWS
+    of_points = _Curves(steps_of, [records for _, records in shown], rows)
+    points = [
+        Content(
+            name=records[0].label,
+            kind="point",
+            records=records,
+            params=params[index],
+            metrics=flat_intervals(findings.points[index], keys),
+            tags=_origin(experiment, source_of(experiment.points[index]["settings"])),
+            curves=partial(of_points.values, number),
+            texts=partial(tables.texts, records[0].label),
+        )
+        for number, (index, records) in enumerate(shown)
+    ]
+    runs = [(point, record) for point in points if replicates for record in point.records]
+    of_runs = _Curves(steps_of, [[record] for _, record in runs], rows)
+    nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
+    whole = Content(
+        name=experiment.name,
+        kind="experiment",
+        records=findings.records,
+        params=_common(params.values()),
+        metrics={},
+        tags=_common(point.tags for point in points),
+        curves=partial(system_metrics, folder),
+        folder=folder,
+        note=_within_limit(describe_experiment(outcome)),
+    )
+    return [*points, *nested, whole]
+
+
+def _replicate(
+    point: Content, record: RunRecord, keys: Mapping[str, str], curves: Callable[[], list[Value]]
+) -> Content:
+    results = record.metrics if record.state == State.FINISHED else {}
+    return Content(
+        name=f"{point.name} / {record.replicate}",
+        kind="replicate",
+        records=[record],
+        params={**point.params, "replicate": str(record.replicate)},
+        metrics={key: value for m, key in keys.items() if (value := results.get(m)) is not None},
+        tags={**point.tags, "quorumlab.run_key": record.run_id},
+        curves=curves,
+        parent=point.subject,
+    )
+
+
+def _common(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
+    return dict(set.intersection(*(set(each.items()) for each in mappings)))
+
+
+def _params(runs: Mapping[int, RunRecord]) -> dict[int, dict[str, str]]:
+    """Return all settings of each point, so that points of different experiments can be compared."""
+    settings = {
+        index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
+        for index, run in runs.items()
+    }
+    keys = mlflow_keys(key for each in settings.values() for key in each)
+    return {
+        index: {keys[k]: v if isinstance(v, str) else json.dumps(v) for k, v in each.items()}
+        for index, each in settings.items()
+    }
+
+
+def _sources(experiment: Experiment, workspace: Path) -> Callable[[Mapping[str, Any]], Source]:
+    """Return a function from the settings of a point to its code. Most points share theirs."""
+    provenance = Provenance.of(stored_model(experiment.config["model"]))
+    known: dict[str, Source] = {}
+
+    def source_of(point: Mapping[str, Any]) -> Source:
+        key = repr([point.get(name) for name in provenance.version_keys])
+        if key not in known:
+            known[key] = provenance.source_of(workspace, {**experiment.config, **point})
+        return known[key]
+
+    return source_of
+
+
+def _origin(experiment: Experiment, source: Source) -> dict[str, str]:
+    """Return the tags that say which code a point ran with."""
+    tags = {
+        "mlflow.source.type": "LOCAL",
+        "mlflow.source.name": source.name,
+        "quorumlab.model_version": source.version or experiment.environment.get("model_version"),
+    }
+    if source.commit:
+        tags["mlflow.source.git.commit"] = source.commit
+        tags["quorumlab.commit"] = source.commit  # the comparison page hides MLflow's own tags
+        tags["quorumlab.uncommitted_changes"] = json.dumps(source.has_uncommitted_changes)
+    return {key: str(value) for key, value in tags.items() if value}
+
+
+def metric_keys(findings: ExperimentResults) -> dict[str, str]:
+    """Return MLflow's key of each metric, the main ones first."""
+    return mlflow_keys([*findings.main_metrics, *metric_names(findings.records)], list(BOUNDS))
+
+
+def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
+    """Return means and interval bounds that are defined, in the order in which MLflow compares them.
+
+    >>> flat_intervals({"f1": Interval(2, 0.5, 0.4, 0.6, 0.01)}, {"f1": "f1"})
+    {'f1': 0.5, 'f1_ci_low': 0.4, 'f1_ci_high': 0.6}
+    """
+    return {
+        f"{key}{ending}": value
+        for ending, part in {"": "mean", **BOUNDS}.items()
+        for name, key in keys.items()
+        if (value := getattr(intervals[name], part)) is not None
+    }
+
+
+@dataclass(frozen=True)
+class _Tables:
+    """The rows of runs.parquet by point, made when they are first needed."""
+
+    findings: ExperimentResults
+
+    @cached_property
+    def _lines(self) -> dict[str, list[str]]:
+        table = self.findings.runs
+        columns = {str(name): table[name].tolist() for name in table}
+        head, *lines = csv_lines(columns)
+        by_label: dict[str, list[str]] = defaultdict(lambda: [head])
+        for label, line in zip(columns["label"], lines, strict=True):
+            by_label[label].append(line)
+        return by_label
+
+    def texts(self, label: str) -> dict[str, str]:
+        return {"replicates.csv": "".join(self._lines[label])}
+
+
+@dataclass(frozen=True)
+class _Curves:
+    """The curves of groups of runs, all read when the first is needed."""
+
+    steps_of: StepsOf
+    groups: Sequence[Sequence[RunRecord]]
+    rows: int
+
+    @cached_property
+    def _thinned(self) -> dict[int, Thinned]:
+        finished = [[r for r in group if r.state == State.FINISHED] for group in self.groups]
+        return mean_curves(self.steps_of, finished, self.rows)
+
+    def values(self, index: int) -> list[Value]:
+        if (curves := self._thinned.get(index)) is None:
+            return []
+        return curves.values((_start_ms(self.groups[index]) + curves.steps).tolist())
+
+
+def _within_limit(note: str) -> str:
+    if len(note) <= MAX_NOTE:
+        return note
+    return note[:MAX_NOTE].rpartition("\n")[0] + "\n\nThe rest is in `report.html`."
+
+
+def describe_experiment(outcome: Outcome) -> str:
+    """Return a text for the experiment's run, in Markdown: how it ended, and what distinguishes its points."""
+    counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
+    verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
+    text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
+    if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.findings.records):
+        text += " In curves, runs that stopped early keep their final value."
+    for warning in outcome.findings.warnings[:MAX_SENTENCES]:
+        text += f"\n\n**Warning:** {for_markdown(warning)}"
+    if comparison is None:
+        return text
+    lines = [f"- {for_markdown(each)}" for each in summary(comparison, MAX_SENTENCES)]
+    head = f"**{for_markdown(heading(comparison))}** (p-values adjusted after Holm)"
+    return "\n".join([text, "", head, "", *lines, "- All comparisons: `comparison.json`"])

@@ -1,0 +1,136 @@
+"""Which runs in MLflow are ours. Other workspaces may publish to the same server under the same names.
+
+A run is ours if it carries our mark. Releases up to 0.2.0 wrote none. Their runs get it if the ledger
+shows that they are ours, and are left alone otherwise.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.folders.workspace_identity import MARK, Identity, provide_identity
+from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.tasks.mlflow.additions import PARENT
+from quorumlab.tasks.mlflow.client import search_runs, tracking_address
+
+if TYPE_CHECKING:  # importing them takes seconds
+    from mlflow import MlflowClient
+    from mlflow.entities import Run
+
+EXPERIMENT, KIND = "quorumlab.experiment", "quorumlab.kind"
+BEGAN = "mlflow.quorumlab.began"
+"""Tells apart the experiments that have had one name."""
+FIRST_RELEASE = "quorumlab.state"
+"""Only the runs of the first release have this tag. They are laid out differently, and stay."""
+
+
+@dataclass(frozen=True)
+class Owner:
+    """An experiment of a workspace, as the owner of runs in MLflow."""
+
+    ledger: Ledger
+    experiment: Experiment
+    workspace: Path
+    is_local: bool = False
+    """Whether MLflow's database is the one in this workspace."""
+
+    @property
+    def mark(self) -> str:
+        """The value of the tag `MARK` in its runs."""
+        return self._identity.id
+
+    def runs(self, client: MlflowClient, group: str) -> list[Run]:
+        """Return its runs in an MLflow experiment."""
+        return self.select(search_runs(client, group, EXPERIMENT, self.experiment.name))
+
+    def select(self, runs: Sequence[Run]) -> list[Run]:
+        """Return its own among the runs that have its name, or had it."""
+        marks = {self.mark}
+        if self.is_local:  # the database is copied with the workspace
+            marks |= set(self._identity.copied_from)
+            known = [run.data.tags for run in runs if self._is_recorded(run)]
+            marks |= {tags[MARK] for tags in known if MARK in tags and self._began_with(tags)}
+        ours = {run.info.run_id for run in runs if run.data.tags.get(MARK) in marks}
+        has_unmarked = any(MARK not in run.data.tags for run in runs)
+        # A copy has the ledger of its original, so that ledger proves nothing about a server.
+        if has_unmarked and (self.is_local or not self._identity.copied_from):
+            ours |= set(self._unmarked(runs, ours))
+        return [run for run in runs if run.info.run_id in ours]
+
+    def claim(self, client: MlflowClient, runs: Sequence[Run]) -> None:
+        """Mark its runs, before a publication replaces the entries of the ledger that identify them."""
+        unmarked = [run for run in runs if run.data.tags.get(MARK) != self.mark]
+        for run in sorted(unmarked, key=self._is_recorded):  # those identify the rest after a kill
+            client.set_tag(run.info.run_id, MARK, self.mark)
+
+    @cached_property
+    def _identity(self) -> Identity:
+        if self.ledger.engine.dialect.name == "sqlite":
+            return provide_identity(self.workspace)
+        # All folders that share a ledger in PostgreSQL work on the same experiments.
+        return Identity(id=content_hash(self.experiment.created_at)[:12])
+
+    @cached_property
+    def _rows(self) -> list[RunRow]:
+        return self.ledger.runs_of(self.experiment.name)
+
+    @cached_property
+    def _recorded(self) -> set[str]:
+        return {row.mlflow_run_id for row in self._rows if row.mlflow_run_id}
+
+    def _is_recorded(self, run: Run) -> bool:
+        return run.info.run_id in self._recorded
+
+    def _began_with(self, tags: Mapping[str, str]) -> bool:
+        return tags.get(BEGAN) == repr(self.experiment.created_at)
+
+    def _unmarked(self, runs: Sequence[Run], marked: set[str]) -> Iterator[str]:
+        """Yield the ids of the runs without a mark that an earlier release has published for it."""
+        starts = {round(1e3 * row.claimed_at) for row in self._rows if row.claimed_at}
+        parents = {run.data.tags.get(PARENT) for run in runs if self._is_recorded(run)}
+        follows_ours = False
+        for run in sorted(runs, key=lambda run: (run.info.start_time, _is_whole(run))):
+            tags = run.data.tags
+            if MARK in tags:
+                is_ours = run.info.run_id in marked
+            elif BEGAN in tags:
+                is_ours = self._began_with(tags)
+            elif _is_whole(run) and FIRST_RELEASE not in tags:
+                is_ours = self.is_local or follows_ours  # 0.1 created it right after its points
+            else:
+                is_known = self._is_recorded(run) or run.info.run_id in parents
+                is_ours = self.is_local or is_known or _start_ms(run) in starts
+            if is_ours and MARK not in tags:
+                yield run.info.run_id
+            if BEGAN not in tags and FIRST_RELEASE not in tags:  # a run of 0.1
+                follows_ours = is_ours
+
+
+def owner_of(
+    ledger: Ledger, experiment: Experiment, tracking: TrackingConfig, workspace: Path
+) -> Owner:
+    """Return an experiment as the owner of runs in the MLflow that `tracking` names.
+
+    Raises:
+        ConfigurationError: the address of the MLflow server is missing.
+    """
+    own = tracking_address(TrackingConfig(), workspace)
+    return Owner(ledger, experiment, workspace, tracking_address(tracking, workspace) == own)
+
+
+def _is_whole(run: Run) -> bool:
+    return bool(run.data.tags.get(KIND) == "experiment")
+
+
+def _start_ms(run: Run) -> int:
+    """Return when the simulation behind a run began. In 0.1, only its metrics have that time."""
+    times = [metric.timestamp for metric in run.data.to_proto().metrics]
+    return int(run.info.start_time if FIRST_RELEASE in run.data.tags else min(times, default=0))

@@ -1,0 +1,274 @@
+"""Publication of an experiment to MLflow: a run per point, and one for the experiment as a whole.
+
+MLflow shows what the ledger says, but it cannot change a parameter or a curve. So a run is tagged with
+the hash of its content. One that is complete and has the same hash stays. All others are created anew,
+get what users added to the runs they replace, and those are deleted last. Publishing again therefore
+completes whatever a kill has interrupted.
+"""
+
+from __future__ import annotations
+
+import shutil
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING
+from urllib.parse import unquote, urlsplit
+
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.errors import MlflowUndeleted
+from quorumlab.sim_core.folders.workspace_identity import MARK
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.tasks.mlflow.additions import (
+    NAME,
+    NOTE,
+    PARENT,
+    additions_to,
+    copy_additions,
+    record_of,
+)
+from quorumlab.tasks.mlflow.client import find_experiment as find_group
+from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
+from quorumlab.tasks.mlflow.content import MAX_POINTS, Content, contents_of, metric_keys
+from quorumlab.tasks.mlflow.database import DATABASE, FILES
+from quorumlab.tasks.mlflow.groups import (
+    SUPERSEDED,
+    delete_view,
+    follow_renames,
+    group_of,
+    save_view,
+)
+from quorumlab.tasks.mlflow.owner import BEGAN, EXPERIMENT, FIRST_RELEASE, KIND, Owner, owner_of
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.session import Session
+from quorumlab.tasks.write_results import steps_source
+
+if TYPE_CHECKING:  # importing them takes seconds
+    from mlflow import MlflowClient
+    from mlflow.entities import Run
+
+CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
+REPLACED_BY, LACKS_FILES = "quorumlab.replaced_by", "quorumlab.lacks_files"
+PROGRESS_EVERY = 100
+
+
+@dataclass(frozen=True)
+class Target:
+    """Where an experiment is published."""
+
+    client: MlflowClient
+    group: str
+    """Id of the MLflow experiment."""
+    experiment: Experiment
+    workspace: Path
+    optional_files: Callable[[str], AbstractContextManager[None]]
+    owner: Owner
+
+
+def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> dict[str, str]:
+    """Publish an experiment, and return the MLflow run of each point by its label.
+
+    `renew` says that the files of its folder have changed, which are artifacts of the experiment's own run.
+
+    Raises:
+        ConfigurationError: the address of the MLflow server is missing.
+        ServiceUnavailable: MLflow does not answer, or refuses. Publish again to continue.
+    """
+    tracking, workspace, findings = (
+        session.config.tracking,
+        session.workspace.folder,
+        outcome.findings,
+    )
+    experiment = find_experiment(session.ledger, outcome.name)
+    contents = contents_of(
+        outcome,
+        experiment,
+        session.workspace,
+        steps_source(session),
+        replicates=tracking.replicates,
+    )
+    points = [content for content in contents if content.kind == "point"]
+    if len(points) == MAX_POINTS < len(findings.labels):
+        session.listener.note(
+            f"MLflow gets the first {MAX_POINTS:,} of {len(findings.labels):,} points. "
+            "All are in summary.json"
+        )
+    problems: list[str] = []
+    with mlflow_client(tracking, workspace) as client:
+        owner = owner_of(session.ledger, experiment, tracking, workspace)
+        follow_renames(client, session.ledger, experiment.name, owner)
+        group = find_group(client, group_of(client, experiment, owner), workspace)
+        ours = owner.runs(client, group)
+        owner.claim(client, ours)
+        keys = metric_keys(findings)
+        shown = [keys[m] for m in findings.main_metrics]
+        save_view(client, group, experiment.name, points, shown, owner)
+        optional = partial(optional_files, client, tracking, problems=problems)
+        target = Target(client, group, experiment, workspace, optional, owner)
+        found = _replaceable(ours)
+        complete = {r.data.tags[CONTENT]: r for r in found if r.info.status != "RUNNING"}
+        ids: dict[str, str] = {}
+        for content in contents:
+            same = None if renew and content.folder else complete.get(content.digest)
+            ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
+            if len(ids) % PROGRESS_EVERY == 0:
+                session.listener.stage(f"publishing to MLflow: {len(ids):,} of {len(contents):,}")
+        settings = {key for content in contents for key in content.params}
+        earlier = {r.mlflow_run_id: r.label for r in findings.records if r.mlflow_run_id}
+        for old, successor in _successors(found, contents, ids, earlier):
+            _retire(target, old, successor, settings)
+    if problems:
+        session.warn(problems[0])
+    return {point.name: ids[point.subject] for point in points}
+
+
+def _replaceable(runs: Sequence[Run]) -> list[Run]:
+    return [
+        run
+        for run in runs
+        if CONTENT in run.data.tags
+        and FIRST_RELEASE not in run.data.tags
+        and run.data.tags.get(KIND) != SUPERSEDED
+    ]
+
+
+def _provide(target: Target, content: Content, same: Run | None, parent: str | None) -> str:
+    """Return the id of a run with this content: a new one, unless there is the same already."""
+    if same is None:
+        return _create(target, content, parent)
+    run, tags = str(same.info.run_id), same.data.tags
+    if parent and tags.get(PARENT) != parent:
+        target.client.set_tag(run, PARENT, parent)
+    if LACKS_FILES in tags and _upload(target, run, content.texts(), content.folder):
+        target.client.delete_tag(run, LACKS_FILES)
+    return run
+
+
+def _create(target: Target, content: Content, parent: str | None) -> str:
+    from mlflow.entities import Metric, Param
+
+    client, texts = target.client, content.texts()
+    summary = [(key, value, content.start_ms, 0) for key, value in content.metrics.items()]
+    metrics = [*summary, *content.curves()]
+    tags = {
+        **content.tags,
+        **({PARENT: parent} if parent else {}),
+        EXPERIMENT: target.experiment.name,
+        MARK: target.owner.mark,
+        BEGAN: repr(target.experiment.created_at),
+        CONTENT: content.digest,
+        SUBJECT: content.subject,
+        KIND: content.kind,
+        NAME: content.name,
+        NOTE: content.note,
+    }
+    tags |= record_of(tags, content.params, {m[0] for m in metrics}, _sizes(texts, content.folder))
+    run = str(
+        client.create_run(
+            target.group, content.start_ms, tags=tags, run_name=content.name
+        ).info.run_id
+    )
+    fault_point("publish.created")
+    params = [Param(*param) for param in content.params.items()]
+    client.log_batch(run, [Metric(*value) for value in metrics], params)
+    fault_point("publish.logged")
+    if not _upload(target, run, texts, content.folder):
+        client.set_tag(run, LACKS_FILES, "true")
+    client.set_terminated(run, "FINISHED" if content.is_finished else "FAILED", content.end_ms)
+    return run
+
+
+def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
+    sizes = {name: len(text.encode()) for name, text in texts.items()}
+    if folder is not None:
+        files = filter(Path.is_file, folder.rglob("*"))
+        sizes |= {file.relative_to(folder).as_posix(): file.stat().st_size for file in files}
+    return sizes
+
+
+def _upload(target: Target, run_id: str, texts: Mapping[str, str], folder: Path | None) -> bool:
+    with target.optional_files(run_id):
+        for name, text in texts.items():
+            target.client.log_text(run_id, text, name)
+        if folder is not None:
+            target.client.log_artifacts(run_id, str(folder))
+        return True
+    return False
+
+
+def _successors(
+    found: Sequence[Run],
+    contents: Sequence[Content],
+    ids: Mapping[str, str],
+    labels: Mapping[str, str],
+) -> Iterator[tuple[Run, str | None]]:
+    """Yield the runs that are out of date, each with the one that replaces it.
+
+    `labels` has the points of the runs that the ledger knows. Those of quorumlab 0.1 have no subject.
+    """
+    named = {f"{content.kind} {content.name}": ids[content.subject] for content in contents}
+    current = set(ids.values())
+    for run in found:
+        if run.info.run_id not in current:
+            tags, name = run.data.tags, labels.get(run.info.run_id, run.info.run_name)
+            yield run, ids.get(tags.get(SUBJECT, "")) or named.get(f"{tags.get(KIND)} {name}")
+
+
+def _retire(target: Target, old: Run, successor: str | None, settings: Collection[str]) -> None:
+    """Delete a run once its successor has all that users added. Otherwise mark it as superseded."""
+    client, run = target.client, old.info.run_id
+    is_redundant = has_files = False
+    with target.optional_files(run):
+        added = additions_to(client, run, successor, settings)
+        has_files = bool(added and added.files)
+        is_redundant = not added or bool(successor and copy_additions(client, added, successor))
+    if successor:
+        client.set_tag(run, REPLACED_BY, successor)
+    if not is_redundant:
+        client.set_tag(run, KIND, SUPERSEDED)
+        client.set_tag(run, NAME, f"{old.info.run_name} ({SUPERSEDED})")
+    elif has_files or SUBJECT not in old.data.tags:  # links to a user's files keep working
+        client.delete_run(run)
+    else:
+        _delete(client, [old], target.workspace)
+
+
+def delete_published(
+    tracking: TrackingConfig, ledger: Ledger, experiment: Experiment, workspace: Path
+) -> int:
+    """Delete the MLflow runs of an experiment. Return how many of its name stay, as not its own.
+
+    Raises:
+        ConfigurationError: the address of the MLflow server is missing.
+        ServiceUnavailable: MLflow does not answer, or refuses.
+    """
+    if tracking.kind == "mlflow_local" and not (workspace / DATABASE).exists():
+        return 0
+    with mlflow_client(tracking, workspace, MlflowUndeleted) as client:
+        owner = owner_of(ledger, experiment, tracking, workspace)
+        follow_renames(client, ledger, experiment.name, owner)
+        found = client.get_experiment_by_name(group_of(client, experiment, owner))
+        if found is not None and found.lifecycle_stage == "active":
+            group = found.experiment_id
+            named = search_runs(client, group, EXPERIMENT, experiment.name)
+            ours = owner.select(named)
+            owner.claim(client, ours)
+            _delete(client, ours, workspace)
+            delete_view(client, group, experiment.name, owner)
+            return len(named) - len(ours)
+    return 0
+
+
+def _delete(client: MlflowClient, runs: Sequence[Run], workspace: Path) -> None:
+    """Delete runs, and their files in the workspace, which MLflow would keep until `mlflow gc`."""
+    for run in runs:
+        client.delete_run(run.info.run_id)
+        address = urlsplit(run.info.artifact_uri)
+        files = Path(unquote(address.path))
+        if address.scheme in ("file", "") and files.is_relative_to(workspace.absolute() / FILES):
+            shutil.rmtree(files.parent, ignore_errors=True)

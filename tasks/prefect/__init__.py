@@ -1,0 +1,1 @@
+"""The stages as Prefect tasks, and what Prefect's pages show of them."""

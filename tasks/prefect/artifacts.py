@@ -1,0 +1,144 @@
+"""Progress and results as artifacts in Prefect's UI."""
+
+from __future__ import annotations
+
+import contextvars
+import logging
+import threading
+from typing import Any
+
+import httpx
+from prefect.artifacts import (
+    create_markdown_artifact,
+    create_progress_artifact,
+    create_table_artifact,
+    update_progress_artifact,
+)
+
+from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
+from quorumlab.sim_core.analysis.comparison.formatting import probability
+from quorumlab.sim_core.analysis.comparison.report import Report
+from quorumlab.sim_core.analysis.intervals import mean_cell
+from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.errors import PrefectUnseen
+from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.tasks.monitoring.logs import Log
+
+LOG = logging.getLogger("quorumlab")
+UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
+MAX_VERDICTS = 500
+MAX_SENTENCES = 20
+MAX_COLUMNS = 4
+"""Points with a column each in the table of results; more points have a row each."""
+
+
+class ProgressArtifact:
+    """A progress bar in Prefect's UI, updated every few seconds by a thread."""
+
+    def __init__(self, total_steps: int, log: Log = LOG) -> None:
+        self._total, self._log = max(total_steps, 1), log
+        self._percent = 0.0
+        self._closed = threading.Event()
+        run = contextvars.copy_context().run
+        self._thread = threading.Thread(target=run, args=(self._send,), daemon=True)
+        self._thread.start()
+
+    def show(self, done_steps: int) -> None:
+        """Show how many steps are committed."""
+        self._percent = float(100 * min(done_steps, self._total) // self._total)
+
+    def close(self) -> None:
+        """Send the final value, unless the server takes too long."""
+        self._closed.set()
+        self._thread.join(CLOSE_SECONDS)
+
+    def _send(self) -> None:
+        artifact: Any = None
+        shown, is_last = -1.0, False
+        while not is_last:
+            is_last, percent = self._closed.is_set(), self._percent
+            try:
+                if artifact is None:
+                    artifact = create_progress_artifact(percent, key="progress")
+                elif percent != shown:
+                    update_progress_artifact(artifact, percent)
+            except httpx.HTTPError as error:
+                self._log.warning("%s", PrefectUnseen(what="progress", reason=repr(error)))
+            except RuntimeError:  # the server took too long: the flow's client has been closed
+                if not self._closed.is_set():
+                    raise
+            shown = percent
+            self._closed.wait(UPDATE_SECONDS)
+
+
+def show_results(name: str, findings: ExperimentResults, comparison: Report | None = None) -> None:
+    """Create tables of means and verdicts, and lists of the best points, warnings and lost runs."""
+    create_table_artifact(
+        _as_markdown(result_rows(findings)),
+        key="results",
+        description=f"{name}: means with 95 % intervals",
+    )
+    if comparison is not None:
+        create_table_artifact(
+            _as_markdown(verdict_rows(comparison)),
+            key="verdicts",
+            description=f"{name}: points compared with {comparison.baseline}",
+        )
+    if comparison is not None and comparison.rankings:
+        answer = _as_list(heading(comparison), summary(comparison, MAX_SENTENCES))
+        create_markdown_artifact(answer, key="best", description=f"{name}: the best points")
+    if warnings := findings.warnings:
+        text = _as_list("Warnings", warnings[:MAX_SENTENCES])
+        create_markdown_artifact(
+            text, key="warnings", description=f"{name}: doubts about the results"
+        )
+    lines = [
+        f"- `{r.run_id[:12]}` ({r.label}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
+        for r in findings.records
+        if r.state != "finished"
+    ]
+    if lines:
+        text = "\n".join(["# Runs without a result", *lines[:200]])
+        create_markdown_artifact(text, key="problems", description="Runs that did not finish")
+
+
+def _as_list(title: str, texts: list[str]) -> str:
+    return "\n".join([f"# {title}", *(f"- {for_markdown(text)}" for text in texts)])
+
+
+def _as_markdown(rows: list[dict[str, str]]) -> list[dict[str, str]]:
+    """Escape the cells of a table, which Prefect renders as Markdown."""
+    return [{heading: for_markdown(cell) for heading, cell in row.items()} for row in rows]
+
+
+def result_rows(findings: ExperimentResults) -> list[dict[str, Any]]:
+    """Return a row per metric and a column per point, or the transpose for many points.
+
+    Prefect's page has room for about five columns of figures.
+    """
+    metrics = findings.main_metrics
+    points = {}
+    for label, intervals in zip(findings.labels, findings.points, strict=True):
+        n = max((found.n for found in intervals.values()), default=0)
+        points[f"{label} (n={n})"] = {m: mean_cell(intervals, m) for m in metrics}
+    if len(points) > MAX_COLUMNS:
+        first = "point (n)" if "point" in metrics else "point"
+        return [{first: point} | cells for point, cells in points.items()]
+    return [{"metric": m} | {point: cells[m] for point, cells in points.items()} for m in metrics]
+
+
+def verdict_rows(comparison: Report) -> list[dict[str, str]]:
+    """Return a row per comparison, most significant first."""
+    others = [c for c in comparison.comparisons if not c.is_finding]
+    return [
+        {
+            "verdict": f"{c.verdict} (caution)" if c.caution else str(c.verdict),
+            "point": c.point,
+            "metric": c.metric,
+            "difference": c.amount,
+            "p (Holm)": probability(c.p_adjusted),
+            "in words": c.sentence,
+            "variance saved": c.saved,
+        }
+        for c in [*comparison.findings, *others][:MAX_VERDICTS]
+    ]

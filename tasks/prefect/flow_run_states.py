@@ -1,0 +1,141 @@
+"""Correct the states of Prefect's flow runs to match the ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any
+from uuid import UUID
+
+from prefect.client.orchestration import SyncPrefectClient, get_client
+from prefect.client.schemas.filters import FlowFilter, FlowRunFilter
+from prefect.client.schemas.objects import FlowRun, StateType
+from prefect.client.schemas.sorting import FlowRunSort
+from prefect.context import FlowRunContext
+from prefect.states import AwaitingRetry, Completed, Crashed, Failed
+
+from quorumlab.sim_core.folders.workspace_identity import MARK, provide_identity, read_identity
+
+FLOW = "experiment"
+PAGE = 200
+OPEN = [StateType.RUNNING, StateType.PENDING, StateType.CRASHED, StateType.CANCELLING]
+REASON = "set by quorumlab reconcile to match the ledger"
+
+
+@dataclass(frozen=True)
+class Record:
+    """A flow run that Prefect lists as running, pending, crashed or cancelling."""
+
+    ids: tuple[UUID, ...]
+    """The flow run `experiment`, and the deployed one that has started it, such as `sweep`."""
+    name: str
+    state: str
+    parameters: dict[str, Any]
+    is_deployed: bool
+    """Whether a worker runs it again when it is scheduled."""
+    seconds_in_state: float
+
+
+def mark_flow_run(workspace: Path) -> None:
+    """Label the current flow run, if there is one, with the identity of an existing workspace.
+
+    Raises:
+        WorkspaceError: the file of its identity is damaged.
+        httpx.HTTPError: the server does not answer.
+    """
+    context = FlowRunContext.get()
+    if context is not None and context.flow_run is not None:
+        labels: dict[str, Any] = {MARK: provide_identity(workspace).id}
+        with get_client(sync_client=True) as client:
+            client.update_flow_run_labels(context.flow_run.id, labels)
+
+
+def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record]:
+    """Return the open flow runs of a workspace, latest first.
+
+    They are those with its label. Flow runs of releases up to 0.2.0 have none, and workspaces on
+    other machines may have the same path. So a path counts only on the workspace's own server.
+
+    Raises:
+        WorkspaceError: the file of its identity is damaged.
+        httpx.HTTPError: the server does not answer.
+    """
+    identity = read_identity(workspace)
+
+    def is_ours(run: FlowRun) -> bool:
+        if mark := (run.labels or {}).get(MARK):
+            return identity is not None and mark == identity.id
+        return is_own_server and _workspace_of(run.parameters) == workspace.absolute()
+
+    records, seen = [], set()
+    with get_client(sync_client=True) as client:
+        for run in _open_runs(client):
+            if not is_ours(run):
+                continue
+            parent = _parent(client, run)
+            is_first = parent is not None and parent.id not in seen  # retries share a parent
+            outer = parent if parent is not None and is_first else run
+            assert outer.state is not None
+            seen.add(outer.id)
+            records.append(
+                Record(
+                    ids=tuple(dict.fromkeys((run.id, outer.id))),
+                    name=outer.name,
+                    state=outer.state.type.value,
+                    parameters=run.parameters,
+                    is_deployed=outer.deployment_id is not None,
+                    seconds_in_state=(datetime.now(UTC) - outer.state.timestamp).total_seconds(),
+                )
+            )
+    return records
+
+
+def _open_runs(client: SyncPrefectClient) -> Iterator[FlowRun]:
+    flows = FlowFilter.model_validate({"name": {"any_": [FLOW]}})
+    open_states = FlowRunFilter.model_validate({"state": {"type": {"any_": OPEN}}})
+    offset = 0
+    while runs := client.read_flow_runs(
+        flow_filter=flows,
+        flow_run_filter=open_states,
+        sort=FlowRunSort.START_TIME_DESC,
+        limit=PAGE,
+        offset=offset,
+    ):
+        yield from runs
+        offset += len(runs)
+
+
+def _parent(client: SyncPrefectClient, run: FlowRun) -> FlowRun | None:
+    """Return the parent flow run, if it is also open."""
+    if run.parent_task_run_id is None:
+        return None
+    parent = client.read_task_run(run.parent_task_run_id).flow_run_id
+    outer = client.read_flow_run(parent) if parent is not None else None
+    return outer if outer is not None and outer.state and outer.state.type in OPEN else None
+
+
+def _workspace_of(parameters: dict[str, Any]) -> Path | None:
+    config = parameters.get("config")
+    folder = config.get("workspace", "workspace") if isinstance(config, dict) else None
+    return Path(folder).absolute() if isinstance(folder, str) else None
+
+
+def correct(record: Record, state: str) -> None:
+    """Set the state of a flow run: `finished`, `failed`, `crashed` or `scheduled`.
+
+    `crashed` frees its concurrency slots; `scheduled` also lets a worker run it again, under the same id.
+    """
+    outer = record.ids[-1]
+    with get_client(sync_client=True) as client:
+        if state in ("finished", "failed"):
+            kind = Completed if state == "finished" else Failed
+            for run in record.ids:
+                client.set_flow_run_state(run, kind(message=REASON), force=True)
+            return
+        for run in record.ids:
+            if run != outer or record.state != StateType.CRASHED.value:
+                client.set_flow_run_state(run, Crashed(message=REASON), force=True)
+        if state == "scheduled":
+            client.set_flow_run_state(outer, AwaitingRetry(message=REASON), force=True)

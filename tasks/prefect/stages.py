@@ -1,0 +1,86 @@
+"""The stages of an experiment as Prefect tasks, for its flow and for flows of your own.
+
+The functions are in modules of their own, so that `orchestrator=none` does not import Prefect.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Callable
+from typing import Any
+
+from prefect import Task, get_run_logger, task
+from prefect.cache_policies import NO_CACHE
+
+from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.tasks.compare import compare_points
+from quorumlab.tasks.execution.batches import Batch
+from quorumlab.tasks.execution.orchestrator import P, Result
+from quorumlab.tasks.execution.simulate_batch import BatchContext, simulate_batch
+from quorumlab.tasks.monitoring.logs import Log
+from quorumlab.tasks.plan import plan_experiment
+from quorumlab.tasks.publish import publish as _publish
+from quorumlab.tasks.read_results import read_results as _read_results
+from quorumlab.tasks.register import register as _register
+from quorumlab.tasks.session import LOG
+from quorumlab.tasks.simulate import simulate as _simulate
+from quorumlab.tasks.validate import validate as _validate
+from quorumlab.tasks.write_results import write_results as _write_results
+
+
+def _stage(name: str, function: Callable[P, Result]) -> Task[P, Result]:
+    """Return a task without a cache: the ledger decides what is done already."""
+    return Task(
+        function, name=name, task_run_name=name, cache_policy=NO_CACHE, persist_result=False
+    )
+
+
+plan = _stage("plan", plan_experiment)
+register = _stage("register", _register)
+simulate = _stage("simulate", _simulate)
+validate = _stage("validate", _validate)
+read_results = _stage("read-results", _read_results)
+compare = _stage("compare", compare_points)
+write_results = _stage("write-results", _write_results)
+publish = _stage("publish", _publish)
+STAGES: tuple[Task[..., Any], ...] = (
+    plan,
+    register,
+    simulate,
+    validate,
+    read_results,
+    compare,
+    write_results,
+    publish,
+)
+
+
+def task_of(function: Callable[..., Any]) -> Task[..., Any]:
+    """Return the task of a stage's function."""
+    return next(stage for stage in STAGES if stage.fn is function)
+
+
+@task(
+    name="simulate-batch",
+    task_run_name="simulate-{index}",
+    cache_policy=NO_CACHE,
+    persist_result=False,
+)
+def simulate_in_batch(index: int, batch: Batch, context: BatchContext) -> dict[str, Execution]:
+    """Execute a batch, see `simulate_batch`."""
+    del index
+    return simulate_batch(batch, context, BothLogs(get_run_logger()))
+
+
+class BothLogs(logging.LoggerAdapter[logging.Logger]):
+    """Logs to the logger of a flow run or task run, which Prefect shows, and to the log of the workspace."""
+
+    def __init__(self, of_run: Log) -> None:
+        """Log to `of_run` as well."""
+        super().__init__(LOG, {})
+        self._of_run = of_run
+
+    def log(self, level: int, msg: object, *args: object, **kwargs: Any) -> None:
+        """Log to both. Each has a level of its own."""
+        self._of_run.log(level, msg, *args, **kwargs)
+        LOG.log(level, msg, *args, **kwargs)

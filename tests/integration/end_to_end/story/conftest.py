@@ -1,0 +1,48 @@
+"""A project that `quorumlab init` has made, with quorumlab installed from its wheel."""
+
+import subprocess
+
+import pytest
+
+from tests.support.browser.fixtures import chromium, page, picture, serve
+from tests.support.commands.installed import install, wheel
+from tests.support.services.workspace_services import Services
+
+__all__ = ["chromium", "page", "picture", "wheel"]
+
+
+def installed_files(program):
+    (package,) = program.command.parents[1].glob("lib/*/site-packages/quorumlab")
+    files = (file for file in package.rglob("*") if "__pycache__" not in file.parts)
+    return {file: file.read_bytes() for file in files if file.is_file()}
+
+
+@pytest.fixture(scope="module")
+def project(wheel, tmp_path_factory):
+    """Yield the program in a new project, which is committed to git. The installation must not change."""
+    program = install(wheel, tmp_path_factory.mktemp("story"), "all")
+    before = installed_files(program)
+    done = program.run("init", "fishery")
+    assert done.returncode == 0, done.stderr
+    program.environment |= {"PREFECT_HOME": str(program.folder / "prefect_home"), "COLUMNS": "200"}
+    program.folder /= "fishery"
+    git = ["git", "-c", "user.name=test", "-c", "user.email=test@example.org"]
+    for arguments in (["init"], ["add", "."], ["commit", "-m", "Start the project"]):
+        subprocess.run([*git, *arguments], cwd=program.folder, check=True, capture_output=True)
+    yield program
+    program.stop_all()
+    assert installed_files(program) == before
+
+
+@pytest.fixture(scope="module")
+def services(project):
+    """Yield the project's services between `up` and `down`."""
+    project.environment["QUORUMLAB_OVERRIDES"] = (
+        "output.plots=false validation=off executor.num_cpus=1"
+    )
+    for program in serve(project):
+        services = Services(program, ())
+        for deployment in services.ask("POST", "deployments/filter", {}).json():
+            if "quorumlab" in deployment["tags"]:  # maintenance would start by the clock
+                services.ask("POST", f"deployments/{deployment['id']}/pause_deployment")
+        yield services

@@ -1,0 +1,195 @@
+"""docs/tutorial/your-project.md from the wheel. The steps share a project, and each also runs alone.
+
+With QUORUMLAB_SCREENSHOTS=1 it takes the tutorial's pictures.
+"""
+
+import json
+import subprocess
+import time
+from dataclasses import replace
+from datetime import UTC, datetime, timedelta
+from pathlib import Path
+
+import httpx
+import pytest
+from mlflow import MlflowClient
+from playwright.sync_api import expect
+
+from tests.support.browser.dashboard_pages import Dashboard
+from tests.support.browser.prefect_pages import Form, log_in, open_artifact
+from tests.support.commands.program import PATIENCE_SECONDS
+from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of
+from tests.support.services.ray_cluster import ray_cluster
+from tests.support.services.workspace_services import ENDS
+
+pytestmark = pytest.mark.timeout(900)
+TUTORIAL = ROOT / "docs" / "tutorial" / "your-project.md"
+QUICK = ("orchestrator=none", "output.plots=false", "executor=inline")
+
+
+def run(project, *argv):
+    done = project.run(*argv)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def save(project, name):
+    """Save a file that the tutorial shows."""
+    (text,) = (block.text for block in blocks_of(TUTORIAL) if block.file == name)
+    (project.folder / name).write_text(text + "\n")
+
+
+def test_study_and_sweep_give_verdicts(project):
+    assert_output_is_shown(TUTORIAL, run(project, "run", "+study=example"))
+    save(project, "conf/study/fleet.yaml")
+    output = run(project, "run", "+study=fleet", *QUICK, "tracking=off", "validation=off")
+    assert "boats-30 is worse" in output
+
+
+def test_form_of_the_model_gives_a_verdict(services, page, picture):
+    prefect = services.entries["Prefect"]["address"].removesuffix("/api")
+    log_in(page, prefect, ":".join(services.password))
+    form = Form(page, "fishery")
+    expect(form.field("boats").get_by_role("spinbutton")).to_have_value("20")
+    form.field("quota").get_by_role("button", name="list", exact=True).click()
+    form.add("quota", 10, 4)
+    form.field("boats").evaluate("element => element.scrollIntoView()")
+    picture("model_form")
+    form.field("name").get_by_role("textbox").fill("from-form")
+    flow_run = form.start()
+    page.goto("about:blank")  # Prefect's page would keep a processor busy
+    assert ended(services, {"id": {"any_": [flow_run]}})["state_name"] == "Completed"
+    page.goto(f"{prefect}/runs/flow-run/{flow_run}")
+    open_artifact(page, "summary")
+    expect(page.get_by_text("quota-4.0 is better").first).to_be_visible()
+    expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
+    dashboard = Dashboard(page, services.entries["dashboard"]["address"])
+    page.goto(f"{dashboard.address}/?experiment=from-form")
+    expect(dashboard.tile("Runs finished")).to_contain_text("10")
+    assert dashboard.foreign == []
+
+
+def test_schedule_names_the_changed_file_and_what_got_worse(project, services):
+    assert next_night(services)["state_name"] == "Completed"
+    data = project.folder / "data/growth.csv"
+    original = data.read_bytes()
+    save(project, "data/growth.csv")
+    try:
+        state = next_night(services)["state"]
+    finally:
+        data.write_bytes(original)
+    assert state["type"] == "FAILED"
+    assert "data/growth.csv changed" in state["message"]
+    page = services.ask("GET", "artifacts/regression/latest").json()["data"]
+    assert "strict is worse" in page
+    night = state["message"].split()[-1]
+    assert night in run(project, "accept", night)
+    with httpx.Client(
+        base_url=f"{services.entries['MLflow']['address']}/api/2.0/mlflow", timeout=60
+    ) as mlflow:
+        group = mlflow.get("experiments/get-by-name?experiment_name=example").json()["experiment"]
+        question = {
+            "experiment_ids": [group["experiment_id"]],
+            "filter": "tags.regression = 'accepted'",
+        }
+        (accepted,) = mlflow.post("runs/search", json=question).json()["runs"]
+    assert "data/growth.csv changed" in str(accepted["data"]["tags"])
+
+
+def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, services, page):
+    def strict_point(name, *overrides):
+        settings = (f"experiment.name={name}", "validation=off", *QUICK, *overrides)
+        run(project, "run", "+study=example", *settings)
+        group = client.get_experiment_by_name("example").experiment_id
+        wanted = f"tags.`quorumlab.experiment` = '{name}' AND run_name = 'strict'"
+        (found,) = client.search_runs([group], wanted)
+        return found.info
+
+    address = services.entries["MLflow"]["address"]
+    client = MlflowClient(address)
+    small, large = strict_point("small"), strict_point("large", "parameters.boats=30")
+    client.set_tag(small.run_id, "decision", "adopted")
+    client.log_text(small.run_id, "Agreed.", "minutes.txt")
+    small = strict_point("small", "experiment.replicates=12")
+    assert Path(client.download_artifacts(small.run_id, "minutes.txt")).read_text() == "Agreed."
+    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=project.folder, text=True)
+    assert client.get_run(small.run_id).data.tags["mlflow.source.git.commit"] == commit.strip()
+    runs, groups = json.dumps([small.run_id, large.run_id]), json.dumps([small.experiment_id])
+    page.goto(f"{address}/#/compare-runs?runs={runs}&experiments={groups}")
+    for row in ("boats 20 30", "quota 4.0 4.0", "decision adopted", commit.strip()):
+        expect(page.get_by_role("row", name=row)).to_be_attached()
+
+
+HELD_MODEL = """
+import os, time
+from model import Fishery
+
+class Held(Fishery):
+    def step(self):
+        while os.path.exists(os.environ.get("RAY_TMPDIR", "none") + "/hold"):
+            time.sleep(0.1)
+            if self.steps < 30:
+                break
+        super().step()
+"""
+"""On a node, it is slow and stops in mid-run for as long as the test wants."""
+
+
+def test_cluster_without_the_project_loses_a_node_and_gives_the_local_results(project, tmp_path):
+    study = ("run", "+study=example", "program=held.py:Held", "experiment.name=spread")
+    study += ("experiment.replicates=3", "checkpoint.every=5", "tracking=off", "validation=off")
+    under_way = "SELECT id FROM run WHERE steps BETWEEN 1 AND 39"
+    (project.folder / "held.py").write_text(HELD_MODEL)
+    with ray_cluster(project.command) as cluster:
+        doomed, _ = (cluster.add_node(hidden=project.folder) for _ in range(2))
+        (hold := Path(cluster.environment["RAY_TMPDIR"], "hold")).touch()
+        driver = replace(project, environment=project.environment | cluster.environment)
+        where = ("executor=ray_cluster", f"executor.address={cluster.address}")
+        process = driver.start(*study, "orchestrator=none", "output.plots=false", *where)
+        driver.wait_for(process, lambda: len(driver.query(under_way)) == 2)
+        cluster.kill(doomed)
+        hold.unlink()
+        output, errors = process.communicate(timeout=PATIENCE_SECONDS)
+    assert process.returncode == 0, output + errors
+    assert "on 2 nodes" in output
+    run(project, *study, *QUICK, f"workspace={tmp_path}")
+    (project.folder / "held.py").unlink()
+    spread, local = (
+        json.loads((workspace / "experiments/spread/summary.json").read_text())["runs"]
+        for workspace in (project.workspace, tmp_path)
+    )
+    assert any(each["resumed_from_step"] for each in spread)
+    for there, here in zip(spread, local, strict=True):
+        assert there["ledger_head"] == here["ledger_head"]
+        assert there["metrics"]["landed"] == here["metrics"]["landed"] > 0
+
+
+def next_night(services):
+    """Move the nightly schedule to a moment from now, and return the flow run that it starts."""
+    deployment = services.ask("GET", "deployments/name/study/nightly-example").json()
+    (schedule,) = deployment["schedules"]
+    path, now = f"deployments/{deployment['id']}", datetime.now(UTC)
+    daily = {"interval": 86_400, "anchor_date": (now + timedelta(seconds=3)).isoformat()}
+    services.ask(
+        "PATCH", f"{path}/schedules/{schedule['id']}", {"schedule": daily}
+    ).raise_for_status()
+    services.ask("POST", f"{path}/schedule", {"start_time": now.isoformat()}).raise_for_status()
+    found = ended(
+        services,
+        {
+            "deployment_id": {"any_": [deployment["id"]]},
+            "expected_start_time": {"after_": now.isoformat()},
+        },
+    )
+    assert found["created_by"]["type"] == "SCHEDULE"
+    return found
+
+
+def ended(services, wanted):
+    """Wait for a flow run to end, and return it."""
+    question = {"flow_runs": wanted | {"state": {"type": {"any_": sorted(ENDS)}}}}
+    end = time.monotonic() + PATIENCE_SECONDS
+    while not (found := services.ask("POST", "flow_runs/filter", question).json()):
+        assert time.monotonic() < end
+        time.sleep(2)
+    return found[0]

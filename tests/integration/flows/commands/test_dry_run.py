@@ -1,0 +1,92 @@
+"""A dry run estimates what the real command takes, ends soon, and leaves nothing."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+import pytest
+
+from quorumlab.flows.estimates import sampling, trial
+from tests.benchmarks.estimates import estimated, measured
+from tests.support.commands.projects import command, write
+
+MODELS = """
+import random, time
+
+class Noise:
+    def __init__(self, seed=0):
+        self.rng = random.Random(seed)
+    def step(self):
+        pass
+    def metrics(self):
+        return {f"x{n}": self.rng.random() for n in range(10)}
+
+def writes(size=0, seed=0):
+    with open(f"{size}-{seed}.bin", "wb") as file:
+        file.write(bytes(size))
+    return seed
+
+def endless(seed=0):
+    time.sleep(3600)
+"""
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.chdir(tmp_path)
+    write({"models.py": MODELS})
+
+
+def dry_run(model: str, *overrides: str) -> dict[str, str]:
+    """Return the texts that a dry run prints, by title."""
+    done = command(f"models.py:{model}", "--dry-run", *overrides)
+    assert done.code == 0, done.err
+    return {line[:12].strip(): line[13:] for line in done.out.splitlines()}
+
+
+def megabytes(text: str) -> float:
+    return float(re.findall(r"about ([\d,.]+) MB", text)[0].replace(",", ""))
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        ("--model", "models.py:Noise", "simulation.steps=1000", "experiment.replicates=20"),
+        ("simulation.nodes=50", "simulation.steps=50", "experiment.replicates=60"),
+    ],
+    ids=["own model", "built-in model"],
+)
+def test_memory_and_disk_are_within_a_factor_of_two(arguments: tuple[str, ...]) -> None:
+    arguments += ("orchestrator=none", "tracking=off", "output.plots=false", "executor.num_cpus=2")
+    guess, real = estimated(arguments, Path.cwd()), measured(arguments, Path.cwd())
+    assert 0.5 < guess.memory_mb / real.memory_mb < 2
+    assert 0.5 < guess.disk_mb / real.disk_mb < 2
+
+
+def test_costly_point_among_cheap_ones_counts_and_no_file_is_left() -> None:
+    sizes = "parameters.size=1,2,3,1000000,4,5,6,7"
+    printed = dry_run("writes", "-m", sizes, "experiment.replicates=50")
+    assert megabytes(printed["disk"]) == pytest.approx(50, rel=0.1)
+    assert [path.name for path in Path().iterdir()] == ["models.py"]
+
+
+def test_long_run_is_judged_by_its_first_steps(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(trial, "STEPPING_SECONDS", 0.3)
+    printed = dry_run("Noise", "simulation.steps=1000000")
+    assert "judging by the first steps" in printed["one run"]
+    assert megabytes(printed["disk"]) > 8 * 10  # ten million random doubles
+
+
+def test_run_that_does_not_end_gives_lower_bounds(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sampling, "MAX_SECONDS", 0.2)
+    printed = dry_run("endless")
+    assert printed["model"] == "models.py:endless, one call"
+    assert printed["time"].startswith("at least")
+
+
+def test_runs_with_a_result_cost_nothing() -> None:
+    assert command("models.py:writes", "parameters.size=3000000").code == 0
+    printed = dry_run("writes", "parameters.size=3000000", "experiment.replicates=3")
+    assert printed["reused"].startswith("1 of")
+    assert megabytes(printed["disk"]) == pytest.approx(6, rel=0.15)

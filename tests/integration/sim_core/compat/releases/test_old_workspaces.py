@@ -1,0 +1,193 @@
+"""What the releases stored opens with its original numbers, in another folder than it was written in."""
+
+from __future__ import annotations
+
+import json
+import re
+from pathlib import Path
+from statistics import mean
+
+import pandas as pd
+import pytest
+from mlflow import MlflowClient
+from rich.console import Console
+
+import quorumlab
+from quorumlab.flows.commands.reconcile import Repair, repair
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.tasks.mlflow.client import mlflow_client
+from tests.integration.sim_core.compat.releases.write_workspaces import (
+    CLINIC,
+    COMMON,
+    KEY_FILE,
+    ORIGIN,
+    WALK,
+)
+from tests.support.commands.inline import call
+from tests.support.commands.projects import write
+from tests.support.own_models.replayed import MEASURED, numbers_of_script, stored_numbers
+
+RELEASES = ("ab4ed16", "5c4aa13", "9c10224")
+ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
+
+
+def expect_numbers(table: pd.DataFrame, expected: list[dict]) -> None:
+    for found, run in zip(table.to_dict("records"), expected, strict=True):
+        numbers = {k: v for k, v in run["metrics"].items() if v is not None and k not in MEASURED}
+        assert numbers
+        assert {name: found[name] for name in numbers} == pytest.approx(numbers, rel=1e-12)
+
+
+def stored(old, name: str) -> list[tuple]:
+    with opened(old.folder) as (_, ledger):
+        return [(run.run_key, run.steps, run.head) for run in ledger.runs_of(name)]
+
+
+def summary(old, name: str) -> dict:
+    return json.loads((old.folder / "experiments" / name / "summary.json").read_text())
+
+
+@pytest.mark.parametrize("archive", ALL)
+def test_finished_experiments_pass_every_command(unpack, archive):
+    old = unpack(archive)
+    Path("shop.py").unlink()
+    for name, runs in old.expected.items():
+        if "halted" in name:
+            continue
+        metric, label = "f1" if "f1" in runs[0]["metrics"] else "wait", runs[0]["label"]
+        average = mean(run["metrics"][metric] for run in runs if run["label"] == label)
+        assert f"{name}: finished" in old.call("status", name)
+        old.call("compare", name, "--json", "comparison.json")
+        assert repr(float(average))[:7] in Path("comparison.json").read_text()
+        assert "ledger verified" in old.call("verify", name)
+        old.call("export", name, f"exported-{name}")
+        expect_numbers(pd.read_parquet(f"exported-{name}/runs.parquet"), runs)
+        old.call("resume", name)
+        old.call("publish", name)
+        client = MlflowClient(f"sqlite:///{old.folder / 'mlflow.db'}")
+        point = client.get_run(summary(old, name)["points"][0]["mlflow_run_id"])
+        assert point.data.metrics[metric] == pytest.approx(average)
+        assert point.info.artifact_uri.startswith(old.folder.as_uri())
+        expect_numbers(quorumlab.load(name, workspace=old.folder).runs, runs)
+        assert stored(old, name) == [(r["run_id"], r["steps"], r["ledger_head"]) for r in runs]
+    assert not ORIGIN.exists()
+
+
+@pytest.mark.parametrize("archive", ALL)
+def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, archive):
+    old = unpack(archive)
+    before, runs = stored(old, "halted"), old.expected["halted"]
+    assert any(0 < steps < 24 for _, steps, _ in before)
+    said = old.call("resume", "halted")
+    expect_numbers(quorumlab.load("halted", workspace=old.folder).runs, runs)
+    if not archive.startswith("ab4ed16"):  # needs the NumPy and Numba that wrote the archive
+        assert [head for *_, head in stored(old, "halted")] == [r["ledger_head"] for r in runs]
+        assert any(run["resumed_from_step"] for run in summary(old, "halted")["runs"])
+    else:
+        assert "the code that simulates halted has changed" in said
+        assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
+
+
+@pytest.mark.parametrize(
+    ("commit", "name", "is_continued"),
+    [("ab4ed16", "sweep", False), ("5c4aa13", "sweep", True), ("9c10224", "walk", True)],
+)
+def test_resume_adds_replicates(unpack, commit, name, is_continued):
+    old = unpack(f"{commit}-sqlite")
+    Path("walk.py").write_text("half an edit")
+    before, runs = stored(old, name), old.expected[name]
+    n_replicates = 2 + max(run["replicate"] for run in runs)
+    old.call("resume", name, f"experiment.replicates={n_replicates}")
+    found = quorumlab.load(name, workspace=old.folder).runs
+    assert len(found) == n_replicates * len({run["label"] for run in runs})
+    expect_numbers(found[found["replicate"] < n_replicates - 1], runs)
+    assert ({*before} < {*stored(old, name)}) == is_continued
+
+
+def test_interrupted_model_of_a_user_is_not_mixed_with_new_runs(unpack):
+    old = unpack("5c4aa13-sqlite")
+    before = stored(old, "shop-halted")
+    said = old.call("resume", "shop-halted")
+    assert stored(old, re.search(r"kept as (\S+)", said)[1]) == before
+    assert {run[0] for run in before}.isdisjoint(run[0] for run in stored(old, "shop-halted"))
+    results = quorumlab.load("shop-halted", workspace=old.folder)
+    expect_numbers(results.runs, old.expected["shop-halted"])
+
+
+def test_abandoned_model_of_a_user_is_resumed_by_reconcile(unpack):
+    old = unpack("5c4aa13-sqlite")
+    with opened(old.folder) as (_, ledger):
+        config = ledger.experiment("shop-halted").config
+        program = str(Path.cwd() / Path(config["program"]).name)
+        ledger.set_experiment("shop-halted", state="running", config=config | {"program": program})
+    write(
+        {"conf/model/shop.yaml": f"# @package _global_\ndefaults: [external]\nprogram: {program}"}
+    )
+    assert repair(Repair("shop-halted", "", "resume"), old.folder, Console(quiet=True)) == "resumed"
+    results = quorumlab.load("shop-halted", workspace=old.folder)
+    expect_numbers(results.runs, old.expected["shop-halted"])
+
+
+@pytest.mark.parametrize("archive", [f"{commit}-sqlite" for commit in RELEASES])
+def test_notes_and_files_in_the_mlflow_runs_of_a_release_stay(unpack, archive):
+    old = unpack(archive)
+    with mlflow_client(TrackingConfig(), old.folder) as client:
+        group = [client.get_experiment_by_name("experiment").experiment_id]
+        before = client.search_runs(group, "tags.`quorumlab.experiment` = 'sweep'")
+        for run in before:
+            client.set_tag(run.info.run_id, "mine", "yes")
+            client.log_text(run.info.run_id, run.info.run_name, "mine.txt")
+    old.call("publish", "sweep")
+    after = client.search_runs(group, "tags.mine = 'yes'")
+    assert sorted(r.info.run_name for r in after) == sorted(r.info.run_name for r in before)
+    for run in after:
+        file = client.download_artifacts(run.info.run_id, "mine.txt")
+        assert Path(file).read_text() == run.info.run_name
+
+
+@pytest.mark.parametrize("archive", ALL)
+def test_replay_agrees_with_the_stored_runs(unpack, archive):
+    old = unpack(archive)
+    for name, runs in old.expected.items():
+        if "halted" not in name:
+            said = old.call("replay", runs[-1]["run_id"])
+            assert said.count(runs[-1]["ledger_head"][:12]) == 2
+            assert ("may be wrong" in said) == (name == "clinic")
+            assert ("not affected" in said) == (name in ("shop", "walk"))
+
+
+@pytest.mark.parametrize(
+    ("release", "names"), [("5c4aa13", ["shop"]), ("9c10224", ["shop", "clinic", "walk"])]
+)
+def test_script_of_a_stored_run_gives_its_numbers(unpack, release, names):
+    old = unpack(f"{release}-sqlite")
+    for name in names:
+        run = old.expected[name][-1]
+        assert numbers_of_script(run) == stored_numbers(run)
+
+
+def test_runs_with_twin_streams_say_so_and_are_not_reused(unpack):
+    old = unpack("9c10224-sqlite")
+    before = stored(old, "clinic")
+    assert "the same seed" in old.call("compare", "clinic")
+    assert "the same seed" not in old.call("compare", "sweep")
+    done = call("run", *CLINIC, *COMMON, "experiment.name=clinic", "tracking=off", columns=400)
+    assert "(0 reused)" in done.out, done
+    assert stored(old, re.search(r"kept as (\S+)", done.out + done.err)[1]) == before
+    assert "before quorumlab 0.3.0" not in old.call("compare", "clinic")
+    assert old.expected["clinic"][0]["metrics"]["wait"] == 0
+    assert quorumlab.load("clinic", workspace=old.folder).runs["wait"][0] > 0.15
+    assert "starts over" in old.call("resume", "clinic-halted")
+
+
+def test_runs_of_a_model_without_a_seed_are_reused_and_resumed(unpack, monkeypatch):
+    old = unpack("9c10224-sqlite")
+    monkeypatch.setenv("QUORUMLAB_CHECKPOINT_KEY_FILE", str(Path(KEY_FILE).absolute()))
+    done = call("run", *WALK, *COMMON, "experiment.name=walk", "tracking=off", columns=400)
+    assert "(4 reused)" in done.out, done
+    assert "before quorumlab 0.3.0" not in done.out + done.err
+    assert "kept as" not in old.call("resume", "walk-halted")
+    runs = old.expected["walk-halted"]
+    assert stored(old, "walk-halted") == [(r["run_id"], 24, r["ledger_head"]) for r in runs]
+    assert any(run["resumed_from_step"] for run in summary(old, "walk-halted")["runs"])

@@ -1,0 +1,179 @@
+"""Let a release write the workspaces that later versions must open.
+
+    python -m tests.integration.sim_core.compat.releases.write_workspaces COMMIT CHECKOUT
+
+CHECKOUT is a checkout of the release after `make setup`. An archive has `workspace/`, a user's model,
+`ledger.sql` for PostgreSQL, and `expected.json`: the runs of each experiment as the release reported them,
+those of interrupted ones after it had resumed them.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+import platform
+import shutil
+import signal
+import sqlite3
+import subprocess
+import sys
+import tarfile
+import tempfile
+from contextlib import closing
+from dataclasses import dataclass
+from pathlib import Path
+
+from tests.support.services.postgres import find_programs, postgres_server
+
+ARCHIVES = Path(__file__).with_name("workspaces")
+ORIGIN = Path("/tmp/quorumlab-release")
+"""Where they are written. The workspaces remember it, so tests open them as moved ones."""
+COMMON = ("executor=inline", "orchestrator=none", "output.plots=false", "experiment.replicates=2")
+NETWORK = ("-m", "adversary=none,poisoner", "simulation.nodes=6", "simulation.steps=24")
+HALTED = ("experiment.seed=2", "checkpoint.every=8", "ledger.segments_at_once=1", "tracking=off")
+OWN = ("-m", "--model", "shop.py:simulate", "parameters.speed=1,2")
+CLINIC = ("-m", "--model", "clinic.py:Clinic", "parameters.minutes=0.5,0.8", "simulation.steps=24")
+WALK = ("-m", "--model", "walk.py:Walk", "parameters.drift=0,1", "simulation.steps=24")
+OLD_KEYS = ("detector.robust=true", "cost.missed=2", "cost.blocked=1", "checkpoint.keep=3")
+EXPERIMENTS = {
+    "sweep": NETWORK,
+    "halted": (*NETWORK, *HALTED),
+    "tuned": (*NETWORK, *OLD_KEYS, "ledger.detail=all", "tracking=off"),
+    "shop": OWN,
+    "shop-halted": (*OWN, *HALTED),
+    "clinic": CLINIC,
+    "clinic-halted": (*CLINIC, *HALTED),
+    "walk": WALK,
+    "walk-halted": (*WALK, *HALTED),
+}
+SPECIAL = {
+    "ab4ed16": ["tuned"],
+    "5c4aa13": ["shop", "shop-halted"],
+    "9c10224": ["shop", "shop-halted", "clinic", "clinic-halted", "walk", "walk-halted"],
+}
+"""Experiments on SQLite beyond the two of the built-in model."""
+SHOP = """import random
+
+
+def simulate(seed, speed=1):
+    return {"wait": random.Random(seed).expovariate(speed)}
+"""
+MODELS = {
+    "clinic.py": """import random
+
+
+class Clinic:
+    def __init__(self, minutes=0.8, seed=None):
+        self.random, self.minutes, self.last, self.waits = random.Random(seed), minutes, 0.0, []
+
+    def step(self):
+        for _ in range(20):
+            gap, treatment = self.random.expovariate(1), random.uniform(0, 2 * self.minutes)
+            self.last = max(0.0, self.last + treatment - gap)
+            self.waits.append(self.last)
+
+    def metrics(self):
+        return {"wait": sum(self.waits) / len(self.waits)}
+""",
+    "walk.py": """import random
+
+
+class Walk:
+    def __init__(self, drift=0):
+        self.drift, self.x = drift, 0.0
+
+    def step(self):
+        self.x += random.gauss(self.drift, 1)
+        with open("walk.log", "a") as log:
+            print(self.x, file=log)
+
+    def metrics(self):
+        return {"wait": self.x}
+""",
+}
+"""One model draws from its own generator and the global one. The other gets no seed, and appends."""
+KEY_FILE = "workspace/checkpoint.key"
+"""Signs the checkpoints in an archive, and nothing else."""
+STARTUP = """import os, runpy
+if os.environ.get("QUORUMLAB_FAULT"):
+    runpy.run_path({faults!r})
+del os.environ["QUORUMLAB_FAULT"], os.environ["PYTHONPATH"]
+"""
+"""Injects the fault into the command alone. In a model's process, its files would count as inputs."""
+
+
+@dataclass(frozen=True)
+class Release:
+    commit: str
+    checkout: Path
+
+    def call(self, *arguments: str, is_killed: bool = False) -> None:
+        faults = self.checkout / "tests" / "startup" / "sitecustomize.py"
+        command = [self.checkout / ".venv" / "bin" / "quorumlab", *arguments]
+        with tempfile.TemporaryDirectory() as startup:
+            Path(startup, "sitecustomize.py").write_text(STARTUP.format(faults=str(faults)))
+            environment = os.environ | {
+                "PYTHONPATH": startup,
+                "QUORUMLAB_FAULT": "commit.after:1:kill" if is_killed else "",
+                "QUORUMLAB_CHECKPOINT_KEY_FILE": str(ORIGIN / KEY_FILE),
+            }
+            done = subprocess.run(command, cwd=ORIGIN, env=environment, check=False)
+        assert done.returncode == (-signal.SIGKILL if is_killed else 0), command
+
+
+def write(release: Release, names: list[str], url: str | None = None) -> None:
+    ledger = ("ledger=postgresql", f"ledger.url={url}", "tracking=off") if url else ()
+    ORIGIN.mkdir()
+    (ORIGIN / "shop.py").write_text(SHOP)
+    if "clinic" in names:
+        for file, code in MODELS.items():
+            (ORIGIN / file).write_text(code)
+        (ORIGIN / KEY_FILE).parent.mkdir()
+        (ORIGIN / KEY_FILE).write_text("0123456789abcdef" * 4)
+        (ORIGIN / KEY_FILE).chmod(0o600)
+    for name in names:
+        overrides = dict.fromkeys((*EXPERIMENTS[name], *COMMON, *ledger, f"experiment.name={name}"))
+        release.call("run", *overrides, is_killed="halted" in name)
+    with tempfile.TemporaryDirectory() as temporary:
+        kept = Path(temporary) / "kept"
+        shutil.copytree(ORIGIN, kept, ignore=shutil.ignore_patterns("logs", "__pycache__"))
+        if url:
+            dump = ["pg_dump", "--inserts", "--no-owner", "--file", kept / "ledger.sql", url]
+            subprocess.run(dump, check=True)
+        (kept / "expected.json").write_text(json.dumps({n: runs_of(release, n) for n in names}))
+        pack(kept, ARCHIVES / f"{release.commit}-{'postgresql' if url else 'sqlite'}.tar.xz")
+    shutil.rmtree(ORIGIN)
+
+
+def runs_of(release: Release, name: str) -> list[dict]:
+    if "halted" in name:
+        release.call("resume", name)
+    summary = ORIGIN / "workspace" / "experiments" / name / "summary.json"
+    return json.loads(summary.read_text())["runs"]
+
+
+def pack(folder: Path, target: Path) -> None:
+    """Write an archive that does not name this machine's kernel or folders."""
+    for database in folder.rglob("*.db"):
+        with closing(sqlite3.connect(database)) as connection:
+            if database.name == "mlflow.db":
+                connection.executescript(
+                    "UPDATE experiments SET artifact_location = 'mlruns/0' WHERE experiment_id = 0"
+                )
+            connection.execute("VACUUM")
+    kernel = platform.release().encode()
+    with tarfile.open(target, "w:xz") as archive:
+        for path in sorted(filter(Path.is_file, folder.rglob("*"))):
+            path.write_bytes(path.read_bytes().replace(kernel, b"0" * len(kernel)))
+            archive.add(path, path.relative_to(folder))
+
+
+def main(commit: str, checkout: str) -> None:
+    release = Release(commit, Path(checkout).absolute())
+    write(release, ["sweep", "halted", *SPECIAL[commit]])
+    with postgres_server(find_programs()) as server:
+        write(release, ["sweep", "halted"], server.create().replace("+psycopg", ""))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,114 @@
+"""Nothing that a release offered may leave: see `tests/support/surface`."""
+
+import re
+
+import pytest
+import yaml
+
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.sim_core.compat import finder
+from quorumlab.sim_core.compat.commands import IGNORED
+from tests.support.commands.inline import call, own_environment
+from tests.support.docs.pages import ROOT
+from tests.support.surface import record
+
+RELEASES = {
+    f.stem: yaml.safe_load(f.read_text()) for f in ROOT.glob("tests/support/surface/*.yaml")
+}
+REQUIRED = {
+    "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
+    "program=null": "program='echo {seed}'",
+}
+"""Values for keys that have no default."""
+REMOVED = (
+    "quorumlab laws",
+    "profile --summary",
+    "sim_core.contracts",
+    "queues.publication",
+    "queues.telemetry",
+    "quorumlab_alerts_total",
+    "quorumlab_cache_megabytes",
+    "quorumlab_cache_requests_total",
+    "QUORUMLAB_FAULT",
+    "QUORUMLAB_RUNNER",
+)
+"""What had left with its subsystem before 5c4aa13. Nothing is ever added here."""
+each_release = pytest.mark.parametrize("release", sorted(RELEASES))
+
+
+def lost(release, part, today):
+    found = []
+    for name, items in RELEASES[release][part].items():
+        if name not in today:
+            found.append(name)
+        else:
+            found += [f"{name} {item}" for item in items if item not in today[name]]
+    return [each for each in found if not any(name in each for name in REMOVED)]
+
+
+def test_upgrade_page_lists_what_was_removed():
+    listed = (ROOT / "docs/guides/upgrade.md").read_text().partition("## Removed")[2]
+    assert set(REMOVED) <= set(re.findall("`(.+?)`", listed))
+
+
+@each_release
+def test_commands_and_flags_stay(release):
+    today = {name: [*flags, "--debug"] for name, flags in record.commands().items()}
+    today["quorumlab benchmark"] += ["--suite", *IGNORED["benchmark"]]  # `main` takes these out
+    today["quorumlab data fetch"] += IGNORED["data"]
+    assert lost(release, "commands", today) == []
+
+
+@each_release
+def test_python_names_keep_their_members_and_parameters(release):
+    finder.install()
+    names = [name for name in RELEASES[release]["names"] if not name.startswith(REMOVED)]
+    today = {name: record.members(name) for name in names}
+    assert lost(release, "names", today) == []
+
+
+@each_release
+def test_deployments_keep_their_parameters(release):
+    assert lost(release, "deployments", record.deployments(ROOT)) == []
+
+
+@each_release
+def test_routes_metrics_and_variables_stay(release):
+    assert lost(release, "strings", record.strings(ROOT)) == []
+
+
+@pytest.fixture(scope="module")
+def result_files(tmp_path_factory):
+    def succeed(*arguments):
+        done = call(*arguments)
+        assert done.code == 0, done.err
+
+    with own_environment():
+        return record.result_files(succeed, tmp_path_factory.mktemp("surface"))
+
+
+@each_release
+def test_result_files_keep_their_fields(release, result_files):
+    assert lost(release, "files", result_files) == []
+
+
+@each_release
+def test_studies_and_profiles_stay(release):
+    presets = [c for c in RELEASES[release]["overrides"] if c.startswith(("+study", "profile"))]
+    assert set(presets) <= record.overrides(ROOT).keys()
+
+
+@each_release
+def test_every_key_of_every_choice_is_accepted(release):
+    keys = RELEASES[release]["overrides"]
+    groups = {}
+    for choice in keys:
+        if choice and not choice.startswith(("+study", "profile", "model")):
+            groups.setdefault(choice.partition("=")[0], []).append(choice)
+    rounds = range(max(map(len, groups.values())))  # composing is slow: take all groups at once
+    commands = [[choices[n % len(choices)] for choices in groups.values()] for n in rounds]
+    commands += [[choice] for choice in keys if choice.startswith("model")]
+    for choices in commands:
+        given = [*keys[""], *(word for choice in choices for word in (choice, *keys[choice]))]
+        config, _ = compose_experiment([REQUIRED.get(word, word) for word in given])
+        assert config.experiment.replicates == 5

@@ -1,0 +1,29 @@
+"""Some of the models that `make oracle` tries by the thousand."""
+
+import pytest
+
+from tests.support.model_oracle import cases, holders
+from tests.support.model_oracle.stories import try_model
+
+SEEDS = (*range(1, 27), 47, 49, 76, 129, 784, 1075, 5200149)
+"""The later ones have kinds of models that the first ones lack, or a start-up module with `running`."""
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_generated_model_gives_what_it_gives_by_hand_and_no_file_is_harmed(seed, tmp_path):
+    verdict = try_model(seed, tmp_path, keep=True)
+    if verdict.differences:
+        pytest.fail(f"{verdict}\nmake oracle MODELS=1 SEED={seed}", pytrace=False)
+
+
+def test_seeds_include_each_kind_of_model_and_each_story():
+    chosen = [cases.compose(seed) for seed in SEEDS]
+    edited = [case for case in chosen if case.holder]
+    assert {case.story for case in chosen} == set(cases.STORIES)
+    assert {case.ending for case in chosen} == set(cases.ENDINGS)
+    assert {case.collects for case in chosen} >= {"first", "before a reset"}
+    assert {case.holder.kind for case in edited} == set(holders.FORMATS)
+    assert {case.shape for case in edited} >= set(cases.SHAPES) - {"mesa"}
+    assert {case.has_seed_in_file for case in edited if case.is_command} == {True, False}
+    assert any(case.holder.is_read_at_import for case in edited)
+    assert any(case.story == "script" for case in edited)

@@ -1,0 +1,189 @@
+"""Workspaces that publish to one MLflow server under the same names leave each other's runs alone."""
+
+from __future__ import annotations
+
+import json
+import shutil
+import tarfile
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from unittest.mock import MagicMock
+
+import pytest
+from mlflow import MlflowClient
+
+from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.models.network import identity
+from quorumlab.tasks.history.nights import Night, publish_night
+from quorumlab.tasks.mlflow.groups import VIEW
+from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
+from tests.integration.tasks.mlflow.test_tracking import KilledError
+from tests.support.commands.inline import call, own_environment, run_inline
+from tests.support.commands.program import kill_everything, start_service
+from tests.support.services.ports import free_port
+
+MARK = "quorumlab.workspace"
+SMALL = ("adaptation.enabled=false", "simulation={nodes: 6, flows_per_node: 8, steps: 4}")
+
+
+@pytest.fixture(scope="module")
+def address(tmp_path_factory: pytest.TempPathFactory, database: Path) -> Iterator[str]:
+    folder, port = tmp_path_factory.mktemp("served"), free_port()
+    argv = ["server", "--host", "127.0.0.1", "--port", str(port), "--workers", "1"]
+    argv += ["--backend-store-uri", f"sqlite:///{shutil.copy(database, folder)}"]
+    argv += ["--artifacts-destination", str(folder / "files")]
+    quiet = {"MLFLOW_SERVER_ENABLE_JOB_EXECUTION": "false", "MLFLOW_DISABLE_TELEMETRY": "true"}
+    url = f"http://127.0.0.1:{port}"
+    process = start_service("mlflow", argv, folder / "log", quiet, f"{url}/health")
+    yield url
+    kill_everything(process)
+
+
+@dataclass
+class Server:
+    """The experiments `baseline` in one MLflow experiment."""
+
+    client: MlflowClient
+    title: str
+
+    def run(self, workspace: Path, *overrides: str, replicates: int = 1) -> set[str]:
+        """Run and publish the experiment, and return the ids of the new runs."""
+        before = self.runs()
+        run_inline(
+            workspace,
+            *(SMALL if not any(each.startswith("model=") for each in overrides) else ()),
+            *("tracking=mlflow_server", f"tracking.uri={self.client.tracking_uri}"),
+            *("experiment.name=baseline", f"experiment.title={self.title}"),
+            *(f"experiment.replicates={replicates}", *overrides),
+        )
+        return self.runs().keys() - before.keys()
+
+    def runs(self) -> dict[str, dict[str, str]]:
+        """Return the tags of each run."""
+        group = self.client.get_experiment_by_name(self.title)
+        found = self.client.search_runs([group.experiment_id]) if group else []
+        return {run.info.run_id: run.data.tags for run in found}
+
+    def views(self) -> dict[str, set[str]]:
+        """Return the runs that each saved view lists."""
+        group, listed = self.client.get_experiment_by_name(self.title), {}
+        for key in (key for key in group.tags if key.startswith(VIEW)):
+            wanted = json.loads(json.loads(group.tags[key])["state"])["searchFilter"]
+            found = self.client.search_runs([group.experiment_id], wanted)
+            listed[key.removeprefix(VIEW)] = {run.info.run_id for run in found}
+        return listed
+
+    def unmark(self, runs: set[str]) -> None:
+        """Make runs look as quorumlab 0.2.0 wrote them."""
+        for run, tags in self.runs().items():
+            if run in runs and MARK in tags:
+                self.client.delete_tag(run, MARK)
+
+
+@pytest.fixture
+def server(address: str, folder: Path) -> Iterator[Server]:
+    with own_environment():
+        yield Server(MlflowClient(address), folder.name)
+
+
+@pytest.fixture
+def store(folder: Path, database: Path) -> Iterator[Server]:
+    """Return a shared database without a server in front of it, which is faster."""
+    with own_environment():
+        yield Server(MlflowClient(f"sqlite:///{shutil.copy(database, folder)}"), folder.name)
+
+
+def clean(workspace: Path, name: str = "baseline") -> str:
+    done = call("clean", name, "--yes", "--workspace", str(workspace))
+    assert done.code == 0, done.err
+    return done.out
+
+
+def test_workspaces_replace_tag_and_delete_only_their_own_runs(server, folder, monkeypatch):
+    Path("model.py").write_text("def run(seed): return {'y': seed % 7}")
+    model, ours = ("model=external", "program=model.py:run"), folder / "ours"
+    theirs = server.run(folder / "theirs", *model)
+    before = server.runs()
+    assert len(server.run(ours, *model)) == len(theirs) == 2
+    ours = ours.rename(folder / "moved")
+    mine = server.run(ours, *model, replicates=2)
+    with opened(ours) as (_, ledger):
+        publish_night(ledger, Night(name="baseline", study="baseline"))
+    assert server.runs().keys() == theirs | mine
+    assert sum("regression" in tags for tags in server.runs().values()) == 1
+    monkeypatch.setenv("MLFLOW_TRACKING_URI", server.client.tracking_uri)
+    view = mlflow_links("baseline", ours)[ALL_POINTS].rpartition("=")[2]
+    assert server.views() == {"baseline": theirs, view: mine}
+    assert "another workspace's: 2" in clean(ours)
+    assert (server.runs(), server.views()) == (before, {"baseline": theirs})
+
+
+def test_copy_of_a_workspace_leaves_the_runs_of_its_original(store, folder):
+    theirs = store.run(folder / "original")
+    store.unmark({min(theirs)})
+    before, copy = store.runs(), shutil.copytree(folder / "original", folder / "copy")
+    assert len(store.run(copy, replicates=2)) == 2
+    clean(copy)
+    assert store.runs() == before
+
+
+def test_runs_without_a_mark_are_told_apart_also_after_a_kill(server, folder, monkeypatch):
+    server.unmark(server.run(folder / "theirs"))
+    before = server.runs()
+    server.unmark(server.run(folder / "ours"))
+    with monkeypatch.context() as patch:
+        patch.setattr(MlflowClient, "delete_run", MagicMock(side_effect=KilledError))
+        with pytest.raises(KilledError):
+            server.run(folder / "ours", replicates=2)
+    server.run(folder / "ours", replicates=2)
+    assert len(server.runs()) == 4
+    server.unmark(set(server.runs()))
+    clean(folder / "ours")
+    assert server.runs() == before
+
+
+def test_experiment_that_starts_over_renames_only_its_own_runs(server, folder, monkeypatch):
+    theirs = server.run(folder / "theirs")
+    server.unmark(theirs)
+    for run in theirs:  # as in quorumlab 0.1
+        server.client.delete_tag(run, "mlflow.quorumlab.began")
+    before, kept = server.runs(), server.run(folder / "ours")
+    monkeypatch.setattr(identity, "model_version", lambda: "another")
+    server.run(folder / "ours")
+    after = server.runs()
+    assert {run: after[run] for run in theirs} == before
+    assert {run for run in after if after[run]["quorumlab.experiment"] != "baseline"} == kept
+
+
+def test_folders_of_one_ledger_replace_each_others_runs(store, folder, postgres):
+    shared = ("ledger=postgresql", f"ledger.url={postgres.create()}")
+    theirs = store.run(folder / "theirs")
+    store.run(folder / "one", *shared, "limits.max_seconds=1e-9")
+    mine = store.run(folder / "two", *shared, "experiment.seed=5")
+    assert store.runs().keys() == theirs | mine
+    clean(folder / "one")
+    assert store.runs().keys() == theirs
+
+
+@pytest.mark.parametrize("release", ["ab4ed16", "5c4aa13"])
+def test_runs_of_a_release_are_recognised_outside_of_the_workspace(folder, release):
+    with tarfile.open(ARCHIVES / f"{release}-sqlite.tar.xz") as archive:
+        archive.extractall(folder, filter="data")
+    workspace = folder / "workspace"
+    address = f"sqlite:///{(workspace / 'mlflow.db').rename(folder / 'shared.db')}"
+    server = Server(MlflowClient(address), "experiment")
+    with opened(workspace) as (_, ledger):
+        tracking = {"tracking": {"kind": "mlflow_server", "uri": address}}
+        ledger.set_experiment("sweep", config=ledger.experiment("sweep").config | tracking)
+    ours = [run for run, tags in server.runs().items() if tags["quorumlab.experiment"] == "sweep"]
+    others = server.runs().keys() - set(ours)
+    for run in map(server.client.get_run, reversed(ours)):  # a colleague's, a day later
+        start = run.info.start_time + 86_400_000
+        tags = {k: v for k, v in run.data.tags.items() if k != "mlflow.parentRunId"}
+        others.add(server.client.create_run(run.info.experiment_id, start, tags).info.run_id)
+    with own_environment():
+        clean(workspace, "sweep")
+    assert ours
+    assert server.runs().keys() == others

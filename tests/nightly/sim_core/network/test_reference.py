@@ -1,0 +1,24 @@
+"""The vectorised model equals the plain one on thousands of random networks, others every night."""
+
+from __future__ import annotations
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from tests.support.network.reference.comparison import compare
+from tests.support.network.reference.coverage import REQUIRED
+from tests.support.network.reference.settings import Groups, configurations, outbreaks
+
+
+@pytest.mark.timeout(7_200)
+def test_models_agree_and_everything_occurs(tmp_path_factory: pytest.TempPathFactory):
+    seen: set[str] = set()
+
+    @settings(max_examples=10_000, derandomize=False)
+    @given(groups=configurations() | outbreaks(), seed=st.integers(0, 2**32))
+    def agree(groups: Groups, seed: int) -> None:
+        seen.update(compare(groups, seed, tmp_path_factory.getbasetemp()))
+
+    agree()
+    assert REQUIRED - seen == set()

@@ -1,0 +1,71 @@
+"""The services of a workspace as `quorumlab up` starts them, and requests to its Prefect server."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import time
+from dataclasses import dataclass
+from typing import Any
+
+import httpx
+import psutil
+
+from tests.support.commands.program import PATIENCE_SECONDS, POLL_SECONDS, Program, call_prefect
+
+ENDS = {"COMPLETED", "FAILED", "CRASHED", "CANCELLED"}
+
+
+@dataclass(frozen=True)
+class Services:
+    """A program whose workspace has services."""
+
+    program: Program
+    ports: tuple[str, ...]
+    """Options of `up`."""
+
+    def up(self) -> subprocess.CompletedProcess[str]:
+        """Start the services that are not running."""
+        return self.program.run("up", *self.ports)
+
+    @property
+    def entries(self) -> dict[str, dict[str, Any]]:
+        """Each service by its name: pid, address, health."""
+        found = json.loads((self.program.workspace / "services.json").read_text())
+        return {entry["name"]: entry for entry in found}
+
+    @property
+    def password(self) -> tuple[str, str]:
+        """Name and password of the Prefect server."""
+        name, password = (self.program.workspace / "prefect.password").read_text().split(":")
+        return name, password.strip()
+
+    def processes(self, name: str) -> list[psutil.Process]:
+        """Return the processes of a service."""
+        process = psutil.Process(self.entries[name]["pid"])
+        return [process, *process.children(recursive=True)]
+
+    def ask(self, method: str, path: str, content: Any = None) -> httpx.Response:
+        """Send a request to Prefect's server, as one of its own pages does."""
+        api = self.entries["Prefect"]["address"]
+        given = call_prefect(f"{api}/csrf-token?client=test", "GET", auth=self.password)
+        headers = {"Prefect-Csrf-Token": given.json()["token"], "Prefect-Csrf-Client": "test"}
+        url = f"{api}/{path}"
+        return call_prefect(url, method, auth=self.password, headers=headers, json=content)
+
+    def trigger(self, deployment: str, parameters: Any, **more: Any) -> httpx.Response:
+        """Request a flow run of a deployment, given as FLOW/NAME."""
+        number = self.ask("GET", f"deployments/name/{deployment}").json()["id"]
+        content = {"parameters": parameters, "state": {"type": "SCHEDULED"}, **more}
+        return self.ask("POST", f"deployments/{number}/create_flow_run", content)
+
+    def end_of(self, triggered: httpx.Response) -> tuple[str, str]:
+        """Wait for the end of a flow run; return the type of its state and the message."""
+        assert triggered.status_code == httpx.codes.CREATED, triggered.text
+        end = time.monotonic() + PATIENCE_SECONDS
+        while True:
+            state = self.ask("GET", f"flow_runs/{triggered.json()['id']}").json()["state"]
+            if state["type"] in ENDS:
+                return state["type"], state["message"] or ""
+            assert time.monotonic() < end, state
+            time.sleep(POLL_SECONDS)  # between two looks
