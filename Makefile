@@ -10,6 +10,8 @@ SEED      ?= 1
 FAULTS    ?= 100
 MODELS    ?= 2000
 PYTEST    := $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
+# Integration tests wait for servers a third of their time, so they get one more worker.
+WORKERS   ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 
 .PHONY: help setup setup-dev run test test-all test-nightly soak faults planted-faults oracle check docs audit format lock clean-venv
 
@@ -35,7 +37,7 @@ test: setup-dev  ## run the unit tests and a smoke test (minutes)
 	@$(PYTEST) tests/unit deployments/package/quorumlab tests/integration/end_to_end/test_smoke.py
 
 test-all: test  ## also run the tests with services: Prefect, Ray, PostgreSQL, MLflow, browser
-	@$(PYTEST) tests/integration --ignore tests/integration/end_to_end/test_smoke.py
+	@$(PYTEST) -n $(WORKERS) --durations 15 tests/integration --ignore tests/integration/end_to_end/test_smoke.py
 
 test-nightly: setup-dev  ## run the long tests: documented commands, theory at full size, injected faults (hours)
 	@$(PYTEST) tests/nightly

@@ -13,7 +13,11 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
-from quorumlab.sim_core.model_interface.capabilities import OwnEntries, PointNames
+from quorumlab.sim_core.model_interface.capabilities import (
+    OwnEntries,
+    PointNames,
+    undeclared_capability,
+)
 from quorumlab.sim_core.model_interface.entries import EntryKind
 from quorumlab.sim_core.model_interface.model import ENTRY_POINTS, Model
 from quorumlab.sim_core.schema import StepsSection
@@ -48,18 +52,25 @@ def load_model(name: str) -> Model:
         if name not in available:
             names = ", ".join(model_names())
             raise ConfigurationError(f"model={name[:100]!r}: no such model. Choose one of: {names}")
-        model = available[name].load()
-        if not isinstance(model, Model):
-            raise ConfigurationError(
-                f"model={name!r}: {available[name].value} is not a Model. Point to an instance of a subclass of "
-                "quorumlab.Model"
-            )
-        if getattr(model, "name", None) is None:
-            raise ConfigurationError(
-                f'model={name!r}: {type(model).__name__} lacks the line name = "{name}"'
-            )
-        loaded[name] = model
+        loaded[name] = _checked(name, available[name])
     return loaded[name]
+
+
+def _checked(name: str, entry: EntryPoint) -> Model:
+    """Load an entry point, and check that it is a model that the engine can use as it is meant."""
+    model = entry.load()
+    if not isinstance(model, Model):
+        problem = "is not a Model. Point to an instance of a subclass of quorumlab.Model"
+    elif not hasattr(model, "name"):
+        problem = f'lacks the line name = "{name}"'
+    elif found := undeclared_capability(model):
+        problem = (
+            f"has `{found[1]}`, which has no effect unless its class also inherits from "
+            f"quorumlab.capabilities.{found[0]}. Add that base class, or rename `{found[1]}`"
+        )
+    else:
+        return model
+    raise ConfigurationError(f"model={name!r}: {entry.value} {problem}")
 
 
 def experiment_config(values: dict[str, Any]) -> ExperimentConfig:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import signal
 from collections.abc import Callable, Iterator
@@ -33,6 +34,9 @@ for number in (signal.SIGINT, signal.SIGHUP):
 
 # Prefect reads it when it is first imported, and a busy machine takes longer than its 20 s.
 os.environ.setdefault("PREFECT_SERVER_EPHEMERAL_STARTUP_TIMEOUT_SECONDS", "180")
+
+# As in the program: with all libraries loaded, collecting garbage would take a tenth of the time.
+gc.set_threshold(100_000, 20, 20)
 
 # Subprocesses inject the faults listed in QUORUMLAB_FAULT.
 SITE = str(Path(__file__).parent / "support/faults/startup")

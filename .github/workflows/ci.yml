@@ -53,7 +53,6 @@ jobs:
       run:
         shell: bash
     steps:
-      - run: git config --global core.symlinks true # the package consists of links
       - uses: actions/checkout@v5
         with:
           persist-credentials: false

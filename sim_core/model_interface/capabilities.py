@@ -245,6 +245,19 @@ def _names(kinds: tuple[EntryKind, ...]) -> frozenset[str]:
     return frozenset(kind.name for kind in kinds)
 
 
+def undeclared_capability(model: Model) -> tuple[str, str] | None:
+    """Return a capability and its member, if the model has that member but does not inherit from it.
+
+    The engine would never use such a member.
+    """
+    for capability in Capability.__subclasses__():
+        if capability.__module__ == __name__ and not isinstance(model, capability):
+            for member in vars(capability):
+                if not member.startswith("_") and hasattr(model, member):
+                    return capability.__name__, member
+    return None
+
+
 def metrics_of(model: Model, config: Any) -> Mapping[str, Metric]:
     """Return the descriptions of metrics that are stored with an experiment."""
     declared = Preparation.of(model).declared_metrics(config)

@@ -6,9 +6,14 @@ from quorumlab.sim_core.ledger.rules import Query, Rules
 from quorumlab.sim_core.model_interface.capabilities import (
     Branching,
     Checkpointing,
+    Hashing,
+    LookAhead,
     OwnEntries,
     Placement,
+    PointNames,
     Preparation,
+    Rehearsing,
+    SeedCheck,
     Sizing,
 )
 from quorumlab.sim_core.model_interface.needs import Needs
@@ -16,11 +21,16 @@ from quorumlab.sim_core.model_interface.needs import Needs
 __all__ = [
     "Branching",
     "Checkpointing",
+    "Hashing",
+    "LookAhead",
     "Needs",
     "OwnEntries",
     "Placement",
+    "PointNames",
     "Preparation",
     "Query",
+    "Rehearsing",
     "Rules",
+    "SeedCheck",
     "Sizing",
 ]

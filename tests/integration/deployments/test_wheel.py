@@ -3,7 +3,11 @@
 from __future__ import annotations
 
 import json
+import shutil
+import subprocess
+import sys
 from pathlib import Path
+from zipfile import ZipFile
 
 import pytest
 import yaml
@@ -46,3 +50,50 @@ def test_version_matches_citation_and_changelog(plain: Program) -> None:
     version = yaml.safe_load((ROOT / "CITATION.cff").read_text())["version"]
     assert plain.run("--version").stdout.split() == ["quorumlab", version]
     assert f"## {version}" in (ROOT / "CHANGELOG.md").read_text()
+
+
+@pytest.fixture
+def without_links(tmp_path: Path) -> Path:
+    """Return a checkout as Git writes it on Windows: each link is a file that holds its target."""
+    listing = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "-z"]
+    for name in filter(None, subprocess.check_output(listing, cwd=ROOT, text=True).split("\0")):
+        source, copy = ROOT / name, tmp_path / name
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        if source.is_symlink():
+            copy.write_text(str(source.readlink()))
+        elif source.exists():
+            shutil.copy(source, copy)
+    return tmp_path
+
+
+def contents_of(wheel: Path) -> dict[str, bytes]:
+    with ZipFile(wheel) as archive:
+        return {name: archive.read(name) for name in archive.namelist() if "RECORD" not in name}
+
+
+def test_clone_without_links_builds_the_same_wheel(wheel: Path, without_links: Path) -> None:
+    subprocess.run(
+        [sys.executable, "-m", "hatchling", "build", "-t", "wheel"], cwd=without_links, check=True
+    )
+    built = contents_of(next(without_links.glob("dist/*.whl")))
+    assert built == contents_of(wheel)
+    for name, source in {
+        "_quorumlab_old_imports.py": "sim_core/compat/finder.py",
+        "quorumlab/sim_core/compat/finder.py": "sim_core/compat/finder.py",
+        "quorumlab/prefect.yaml": "prefect.yaml",
+        "quorumlab/work_pool.json": "deployments/work_pool.json",
+    }.items():
+        assert built[name] == (ROOT / source).read_bytes()
+    public = {f"quorumlab/{each.name}" for each in ROOT.glob("deployments/package/quorumlab/*.py")}
+    assert public <= built.keys()
+
+
+def test_clone_without_links_cannot_be_installed_in_place(without_links: Path) -> None:
+    build = [
+        sys.executable,
+        "-c",
+        "from hatchling.build import build_editable; build_editable('.')",
+    ]
+    done = subprocess.run(build, cwd=without_links, capture_output=True, text=True, check=False)
+    assert done.returncode == 1
+    assert "git config core.symlinks true" in done.stderr

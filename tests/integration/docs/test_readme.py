@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import pandas as pd
+import pytest
+
 from tests.support.commands.program import Program
 from tests.support.docs.pages import README, ROOT, assert_output_is_shown, follow_page
 
@@ -12,6 +15,17 @@ def test_first_run_ends_with_the_verdicts_of_the_readme(program: Program) -> Non
     done = program.run("run", "+study=quickstart", "tracking=off")
     assert done.returncode == 0, done.stderr
     assert_output_is_shown(README, done.stdout)
+
+
+def test_commands_of_the_readme_work(program: Program) -> None:
+    output = follow_page(program, README)
+    assert "speed-1.5 is better" in output
+    assert "fast is better" in output
+    assert "halved is higher" in output
+    waits = pd.read_csv(program.folder / "results.csv").groupby("label")["wait"].mean()
+    # In an M/M/1 queue with one arrival per unit of time, the mean wait is 1 / (speed * (speed - 1)).
+    assert waits["fast"] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)
+    assert waits["slow"] == pytest.approx(1 / (1.2 * 0.2), rel=0.35)
 
 
 def test_page_on_own_models_ends_with_the_verdict_that_it_shows(program: Program) -> None:

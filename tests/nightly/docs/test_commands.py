@@ -39,7 +39,7 @@ pytestmark = pytest.mark.timeout(3_600)
 GUIDES = ROOT / "docs" / "guides"
 SERVICES = GUIDES / "services.md"
 TESTED_ELSEWHERE = (README, GUIDES / "your-own-model.md", SERVICES)
-"""The guide by tests/integration/docs, the others by their own tests below."""
+"""The first two by tests/integration/docs, the last by its own test below."""
 RUN = [
     page
     for page in PAGES
@@ -61,7 +61,7 @@ nbformat.write(notebook, "executed.ipynb")
 
 def prepare_plugin_package(program: Program) -> None:
     """Copy the example package to the reader's folder, and make pip install there, offline."""
-    example = ROOT / "tests" / "integration" / "plugins" / "example_package"
+    example = ROOT / "tests/integration/end_to_end/plugins/example_package"
     shutil.copytree(example, program.folder / "quorumlab-example")
     site = str(program.folder / "site")
     program.environment |= {
@@ -87,13 +87,6 @@ def test_all_commands_of_a_page_work(
     if page.name in WITH_PLUGINS:
         prepare_plugin_package(program)
     assert_output_is_shown(page, follow_page(program, page))
-
-
-def test_commands_of_the_readme_work(program: Program) -> None:
-    output = follow_page(program, README)
-    assert "speed-1.5 is better" in output
-    assert "fast is better" in output
-    assert "halved is higher" in output
 
 
 def test_commands_of_the_services_page_work(tmp_path: Path) -> None:

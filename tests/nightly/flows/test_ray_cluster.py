@@ -31,13 +31,13 @@ def heads_of(program: Program) -> dict[str, str]:
     return {run["run_id"]: run["ledger_head"] for run in program.summary()["runs"]}
 
 
-def test_a_node_is_killed_and_another_joins(
+def test_nodes_are_killed_and_another_joins(
     cluster: RayCluster, postgres: Postgres, tmp_path: Path
 ) -> None:
     inline = Program(tmp_path / "inline")
     inline.folder.mkdir()
     assert inline.run(*SWEEP, "executor=inline").returncode == 0
-    first, _ = cluster.add_node(), cluster.add_node()
+    early_nodes = cluster.add_node(), cluster.add_node()
     ledger = {"QUORUMLAB_LEDGER_URL": postgres.create()}
     program = Program(tmp_path, cluster.environment | ledger)
     argv = ("ledger=postgresql", "executor=ray_cluster", f"executor.address={cluster.address}")
@@ -45,7 +45,8 @@ def test_a_node_is_killed_and_another_joins(
     try:
         program.wait_for(process, lambda: program.query(UNDER_WAY) >= [(2,)])
         process.send_signal(signal.SIGSTOP)  # workers wait for it when they are a little ahead
-        cluster.kill(first)
+        for node in early_nodes:  # or the other could finish before the late one gets any work
+            cluster.kill(node)
         cluster.add_node()
         process.send_signal(signal.SIGCONT)
         _, errors = process.communicate(timeout=300)

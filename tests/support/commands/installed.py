@@ -6,6 +6,7 @@ import subprocess
 import sys
 import sysconfig
 import venv
+from functools import cache
 from importlib.metadata import Distribution, distribution, distributions
 from pathlib import Path
 
@@ -18,8 +19,12 @@ from tests.support.docs.pages import ROOT
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return the wheel, built from the source distribution."""
-    folder = tmp_path_factory.mktemp("dist")
+    """Return the wheel, built from the source distribution once in each process."""
+    return _built_in(tmp_path_factory.getbasetemp() / "dist")
+
+
+@cache
+def _built_in(folder: Path) -> Path:
     build = [sys.executable, "-m", "build", "--no-isolation", "--outdir", folder, ROOT]
     subprocess.run(build, check=True)
     return next(folder.glob("*.whl"))

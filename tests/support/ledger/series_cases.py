@@ -12,7 +12,7 @@ from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec
-from tests.support.own_models.scripted_model import ScriptedExperiment, ScriptedSettings
+from tests.support.own_models.scripted_model import ScriptedSettings
 
 ODD = [0.5, -0.0, math.inf, math.nan, -math.inf, 2.0**53 + 2, 1e16, 10.0, -3.0]
 
@@ -26,7 +26,7 @@ class Counting(Model):
     """A model whose state is its step."""
 
     name = "scripted"
-    experiment = ScriptedExperiment
+    settings = ScriptedSettings
 
     def version(self):
         return "1"

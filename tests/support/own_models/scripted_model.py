@@ -1,9 +1,9 @@
 """A plug-in model that reports what a test tells it to, without a process of its own."""
 
-from typing import ClassVar, Literal
+from typing import Literal
 
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.schema import Frozen, ModelSettings
@@ -22,12 +22,6 @@ class ScriptedSettings(ModelSettings):
     script: Script = Script()
 
 
-class ScriptedExperiment(ScriptedSettings, ExperimentConfig):
-    """An experiment with a scripted model."""
-
-    settings: ClassVar = ScriptedSettings
-
-
 def install(monkeypatch, script, **attributes):
     """Make `model=scripted` report `script(x, replicate)`: results, or a whole `Progress`."""
 
@@ -36,9 +30,9 @@ def install(monkeypatch, script, **attributes):
             after_step(to_step)
             return [each if isinstance(each, Progress) else Progress(each) for each in self]
 
-    class Scripted(Model):
+    class Scripted(Model, OwnEntries):
         name = "scripted"
-        experiment = ScriptedExperiment
+        settings = ScriptedSettings
 
         def version(self):
             return "1"

@@ -6,7 +6,7 @@ import re
 
 from tests.support.docs.pages import ROOT
 
-FAULTS = ROOT / "tests" / "nightly" / "faults"
+FAULTS = ROOT / "tests/nightly/end_to_end/faults"
 
 
 def test_the_matrix_names_every_fault_test_and_no_other() -> None:

@@ -33,6 +33,9 @@ from tests.unit.flows.conftest import PAGES, REPLICATES, Show
 
 NAME = "sweep"
 RUNS = 4 * REPLICATES
+MEAN_MESSAGES = f"""
+    SELECT sum(m.messages_sent) * 1.0 / {REPLICATES} FROM metrics AS m
+    JOIN experimentrun AS e ON e.run = m.run WHERE e.experiment = '{NAME}' GROUP BY e.point"""
 
 
 @pytest.fixture
@@ -168,12 +171,16 @@ def test_network_that_is_too_large_is_refused(
         replay_of(ledger, large.run_key, NAME)
 
 
-def test_comparison_is_a_page_against_the_chosen_baseline(ledger: Ledger) -> None:
+def test_comparison_is_a_page_against_the_chosen_baseline(ledger: Ledger, finished: Path) -> None:
     labels = labels_of(ledger, (NAME, "other"))
     assert (len(labels), labels[1]) == (5, f"{NAME}/many")
     page = compare(ledger, (NAME, "other"), labels[1])
     assert f"compared with {labels[1]}" in page
     assert "<svg" in page
+    means = sql(finished, MEAN_MESSAGES)
+    assert len(means) == 4
+    for (mean,) in means:
+        assert f"{mean:,.0f}" in page
 
 
 def test_the_ledger_is_only_read(ledger: Ledger) -> None:

@@ -9,6 +9,7 @@ from quorumlab import load
 from quorumlab.flows.experiment import report_experiment, run_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import RunFailed
+from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import open_session
@@ -21,7 +22,7 @@ POINTS = [Point(label=f"drift-{n}", settings={"walk": {"drift": n}}) for n in ra
 DOUBT = "the walk [has] no seed"
 
 
-class Walk(RandomWalk):
+class Walk(RandomWalk, Sizing):
     def __init__(self):
         self.fails = lambda _drift, _replicate: False
 

@@ -133,10 +133,14 @@ def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
     page = tmp_path / "report.html"
     write_report(subject, pictures_of(subject), page)
     text = page.read_text("utf-8")
-    assert subject.report is not None
-    assert subject.report.findings
-    assert subject.report.findings[0].sentence in unescape(text)
-    assert text.count("<figure>") == 8
+    # By `make_records`, F1 is 0.9 at the baseline 0x, and 0.5 at 2x.
+    sentence = re.search(r"2x is worse[^<]*", unescape(text))
+    assert sentence is not None
+    numbers = [float(number) for number in re.findall(r"-?0\.\d+", sentence[0])]
+    assert numbers[:3] == pytest.approx([0.5, 0.9, -0.4], abs=0.015)
+    assert "2y is worse" not in text  # its F1 is the baseline's
+    described = re.findall(r'<figure>.*?aria-label="([^"]*)"', text, re.DOTALL)
+    assert any(each.startswith("F1: ") and each.endswith("n = 3") for each in described), described
 
 
 def test_report_runs_no_script_and_loads_nothing(tmp_path: Path) -> None:

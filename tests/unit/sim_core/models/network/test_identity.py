@@ -177,7 +177,8 @@ def test_model_version_changes_with_the_code_of_the_network_only(
         assert key_after('"""', '"""Another text. ') == key
         assert key_after("import numpy", "LIMIT = 1\nimport numpy") != key
         key = key_after("", "")
-        (tmp_path / "delimited.py").write_text("LIMIT = 1")  # it decides how traffic is read
+        (tmp_path / "text").mkdir()
+        (tmp_path / "text/delimited.py").write_text("LIMIT = 1")  # it decides how traffic is read
         assert key_after("", "") != key
     finally:
         identity.model_version.cache_clear()

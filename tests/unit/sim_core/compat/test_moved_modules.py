@@ -1,0 +1,38 @@
+"""Modules that have moved are found under the names that the last release gave them."""
+
+from importlib import import_module
+from importlib.util import find_spec
+
+import pytest
+
+from quorumlab.sim_core.compat.modules import MOVED
+from tests.support.docs.pages import ROOT
+
+RELEASED = (ROOT / "tests/support/surface/9c10224/modules.txt").read_text().split()
+DELETED = {
+    "quorumlab.sim_core.models.external.repeat",
+    "quorumlab.sim_core.models.external.worker.shapes",
+    "quorumlab.tasks.early_validation",
+    "quorumlab.tasks.execution.serving",
+    "quorumlab.tasks.mlflow_creation",
+    "quorumlab.tasks.side_process",
+    "quorumlab.tasks.steps_table",
+    "quorumlab.tasks.validation_process",
+}
+"""Internal modules of mechanisms that no longer exist. No page has named them."""
+
+
+def test_every_module_of_the_release_is_found():
+    assert {name for name in RELEASED if find_spec(name) is None} == DELETED
+
+
+@pytest.mark.parametrize("name", [name for name in MOVED if name.startswith("quorumlab.")])
+def test_old_module_has_the_names_of_todays(name):
+    old, first = import_module(name), import_module(f"quorumlab.{MOVED[name][0]}")
+    public = {key: value for key, value in vars(first).items() if not key.startswith("_")}
+    assert {key: getattr(old, key) for key in public} == public
+
+
+def test_module_that_never_existed_is_not_found():
+    with pytest.raises(ModuleNotFoundError, match=r"quorumlab\.tasks\.nothing"):
+        import_module("quorumlab.tasks.nothing")

@@ -1,0 +1,107 @@
+"""A `StepModel` gives what a plain loop over its steps gives, however it is interrupted."""
+
+import pickle  # noqa: TID251 - as Prefect and Ray do
+
+import numpy as np
+import pytest
+
+from quorumlab import ModelSettings, StepModel, load
+from quorumlab.sim_core import model_registry
+from quorumlab.sim_core.errors import ConfigurationError
+from tests.support.commands.inline import heads, run_inline
+
+TANK = ("model=tank", "experiment.name=e", "experiment.replicates=2", "experiment.seed=7")
+
+
+class TankSettings(ModelSettings):
+    inflow: float = 1.0
+
+
+class Tank(StepModel):
+    """Its numbers depend on the types in its state."""
+
+    name = "tank"
+    settings = TankSettings
+
+    def first_state(self, _settings, rng):
+        levels = rng.random((3, 2), dtype=np.float32).T
+        return {"levels": levels, "small": np.float32(0.1), "count": 2**40, "is_open": True}
+
+    def step(self, settings, state, rng):
+        assert (type(state["count"]), type(state["is_open"])) == (int, bool)
+        state["levels"] += rng.exponential(settings.inflow)
+        state["small"] *= 1.1
+        state["count"] = state["count"] ** 2 % 1_000_003
+        state["is_open"] = not state["is_open"]
+        return {
+            "level": state["levels"].max(),
+            "small": state["small"],
+            "count": state["count"] if state["is_open"] else None,
+        }
+
+
+@pytest.fixture
+def tank(monkeypatch):
+    monkeypatch.setitem(model_registry.loaded, "tank", model := Tank())
+    return model
+
+
+def by_hand(model, seed, replicate, steps):
+    """Follow the guide on plug-ins."""
+
+    def rng(step):
+        return np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(replicate, step)))
+
+    settings = TankSettings(model="tank", inflow=2.0)
+    state = model.first_state(settings, rng(0))
+    return [model.step(settings, state, rng(step)) for step in range(1, steps + 1)]
+
+
+def test_resumed_runs_equal_a_plain_loop(tmp_path, tank):
+    settings = (*TANK, "inflow=2.0", "output.tables=true")
+    whole = run_inline(tmp_path / "whole", *settings, "simulation.steps=9")
+    run_inline(tmp_path, *settings, "simulation.steps=4", "checkpoint.every=3")
+    resumed = run_inline(tmp_path, *settings, "simulation.steps=9", "checkpoint.every=3")
+    assert [run.resumed_from_step for run in resumed.findings.records] == [4, 4]
+    assert heads(resumed) == heads(whole)
+    steps = load("e", workspace=tmp_path).steps
+    for run in resumed.findings.records:
+        rows = by_hand(tank, 7, run.replicate, 9)
+        for name in rows[0]:
+            expected = np.array([row[name] for row in rows], dtype=float)
+            np.testing.assert_array_equal(steps[steps["run_id"] == run.run_id][name], expected)
+        assert (run.metrics["level"], run.metrics["count"]) == (rows[-1]["level"], None)
+
+
+@pytest.mark.parametrize(
+    ("state", "metrics", "message"),
+    [
+        ({"queue": [1, 2]}, [{}], "state['queue'] cannot be saved"),
+        ({"names": np.array(["a"])}, [{}], "state['names'] cannot be saved"),
+        ({"huge": 10**30}, [{}], "state['huge'] cannot be saved"),
+        (None, [{}], "first_state() has returned None"),
+        ({}, [None], "step() has returned None"),
+        ({}, [{"x": "many"}], "one number for each metric"),
+        ({}, [{"x": 1}, {"y": 1}], "step 2 returns other metrics than the step before: x, y"),
+    ],
+)
+def test_what_cannot_be_stored_is_named(tmp_path, tank, state, metrics, message):
+    answers = iter(metrics)
+    tank.first_state, tank.step = lambda *_: state, lambda *_: next(answers)
+    outcome = run_inline(tmp_path, *TANK[:2], "experiment.replicates=1", "simulation.steps=2")
+    assert message in outcome.findings.records[0].error
+
+
+@pytest.mark.usefixtures("tank")
+def test_experiment_can_be_sent_to_another_process():
+    config = model_registry.experiment_config({"model": "tank", "inflow": 3})
+    assert pickle.loads(pickle.dumps(config)) == config
+
+
+def test_setting_with_a_key_of_quorumlab_is_refused(tmp_path, tank):
+    class Clashing(ModelSettings):
+        output: float = 1.0
+
+    tank.settings = Clashing
+    with pytest.raises(ConfigurationError, match=r"Clashing\.output: .* Rename"):
+        run_inline(tmp_path, *TANK)
