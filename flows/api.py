@@ -214,8 +214,10 @@ def run(
                 f"points[{label!r}]: expected a list of overrides, such as [{settings!r}]"
             )
         arguments.append(f"+points.{label}=[{','.join(map(quoted, settings))}]")
-    folder = _folder(workspace)
-    config, found = compose_experiment([*arguments, f"workspace={folder}"])
+    is_among_overrides = any(word.lstrip("+").startswith("workspace=") for word in overrides)
+    if workspace is not None or not is_among_overrides:
+        arguments.append(f"workspace={_folder(workspace)}")
+    config, found = compose_experiment(arguments)
     console = Console(quiet=quiet)
     try:
         launch_experiment(config, found, console=console)
@@ -223,7 +225,7 @@ def run(
         if raise_on_failure:
             raise
         console.print(str(error), style="bold red", markup=False)
-    return load(plan_runs(config, found).name, workspace=folder)
+    return load(plan_runs(config, found).name, workspace=config.workspace)
 
 
 def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:

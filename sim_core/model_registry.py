@@ -6,21 +6,22 @@ from collections.abc import Iterable, Mapping
 from importlib.metadata import EntryPoint, entry_points
 from typing import Any, NoReturn
 
+from quorumlab.sim_core.compat import wide_model
 from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
-from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.metrics.meanings import Metric, directed
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
 from quorumlab.sim_core.model_interface.capabilities import (
     OwnEntries,
     PointNames,
-    undeclared_capability,
+    misused_capability,
 )
 from quorumlab.sim_core.model_interface.entries import EntryKind
 from quorumlab.sim_core.model_interface.model import ENTRY_POINTS, Model
-from quorumlab.sim_core.schema import StepsSection
+from quorumlab.sim_core.schema import ModelSettings, StepsSection
 from quorumlab.sim_core.text.messages import expect_known, listed
 
 NETWORK = "quorumlab.sim_core.models.network.model:NETWORK"
@@ -58,19 +59,30 @@ def load_model(name: str) -> Model:
 
 def _checked(name: str, entry: EntryPoint) -> Model:
     """Load an entry point, and check that it is a model that the engine can use as it is meant."""
-    model = entry.load()
+    model: Model = entry.load()
+    if (problem := _problem_of(model, name)) is not None:
+        raise ConfigurationError(f"model={name!r}: {entry.value} {problem}")
+    return model
+
+
+def _problem_of(model: object, name: str) -> str | None:
+    if isinstance(model, wide_model.Model):  # the releases did not check any of this
+        return None
     if not isinstance(model, Model):
-        problem = "is not a Model. Point to an instance of a subclass of quorumlab.Model"
-    elif not hasattr(model, "name"):
-        problem = f'lacks the line name = "{name}"'
-    elif found := undeclared_capability(model):
-        problem = (
-            f"has `{found[1]}`, which has no effect unless its class also inherits from "
-            f"quorumlab.capabilities.{found[0]}. Add that base class, or rename `{found[1]}`"
-        )
-    else:
-        return model
-    raise ConfigurationError(f"model={name!r}: {entry.value} {problem}")
+        return "is not a Model. Point to an instance of a subclass of quorumlab.Model"
+    if not hasattr(model, "name"):
+        return f'lacks the line name = "{name}"'
+    if not _is_subclass(model.settings, ModelSettings):
+        return "needs a subclass of quorumlab.ModelSettings as its `settings`"
+    if not _is_subclass(model.settings.model_fields["simulation"].annotation, StepsSection):
+        return "needs a subclass of quorumlab.StepsSection for the section `simulation`"
+    if not all(isinstance(each, Metric) for each in dict(model.metrics).values()):
+        return 'needs a Metric for each of its `metrics`, such as {"cost": Metric(Direction.LOWER)}'
+    return misused_capability(model)
+
+
+def _is_subclass(value: object, base: type) -> bool:
+    return isinstance(value, type) and issubclass(value, base)
 
 
 def experiment_config(values: dict[str, Any]) -> ExperimentConfig:
@@ -97,7 +109,7 @@ def stored_model(name: str) -> Model:
         return ABSENT
 
 
-class Absent(Model):
+class Absent(wide_model.Model):
     """Stands in for a plug-in that is not installed. It has the defaults of every model."""
 
     name = "absent"

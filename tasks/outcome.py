@@ -32,6 +32,10 @@ class SimulationEffort:
         return summarised(self.batches) if self.batches else None
 
 
+Effort = SimulationEffort
+"""Its name before 0.3.0, which flows of users may have in their annotations."""
+
+
 @dataclass(frozen=True)
 class Publication:
     """What MLflow has of an experiment."""

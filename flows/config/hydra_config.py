@@ -239,7 +239,8 @@ def provide_plugins(overrides: Iterable[str]) -> None:
             if name in current_planning_cache().once(f"choices {group}", partial(files_of, group)):
                 continue
             if group == "model":
-                settings = defaults_of(load_model(name).experiment.settings) | {"model": name}
+                settings = defaults_of(load_model(name).experiment.settings)
+                settings["model"] = settings["model"] or name
                 _store(group, name, settings, package="_global_")
             elif name in offers(group):
                 _store(group, name, defaults_of(load(group, name).config))

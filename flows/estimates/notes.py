@@ -29,12 +29,13 @@ def notes_on(trial: Trial, settings: ModelSettings) -> list[Note]:
         QuorumlabError: a run fails.
     """
     model = load_model(settings.model)
-    return [*_rehearsed(Rehearsing.of(model), trial), *model.notes_on(settings)]
+    return [*_rehearsed(Rehearsing.of(model), trial, settings), *model.notes_on(settings)]
 
 
-def _rehearsed(model: Rehearsing, trial: Trial) -> Sequence[Note]:
-    """Return the notes on a run as it was tried, which may be with fewer steps."""
-    settings = trial.spec.config
+def _rehearsed(model: Rehearsing, trial: Trial, settings: ModelSettings) -> Sequence[Note]:
+    seconds = trial.seconds
+    if model.rehearses_every_step:
+        settings, seconds = trial.spec.config, seconds * trial.share
     deadline = time.monotonic() + MAX_SECONDS
 
     def check_time(_: int) -> None:
@@ -43,7 +44,7 @@ def _rehearsed(model: Rehearsing, trial: Trial) -> Sequence[Note]:
 
     if not trial.segments:
         return model.notes_without_rehearsal(settings, None, {})
-    if trial.seconds * trial.share < MAX_RUN_SECONDS:
+    if seconds < MAX_RUN_SECONDS:
         with suppress(_TimeIsOver):
             return model.rehearsal_notes(settings, trial.spec.seed, check_time)
     last = trial.segments[-1]

@@ -106,6 +106,15 @@ RENAMED = {
     "Unavailable": "ServiceUnavailable",
 }
 """Names of the first release."""
+RENAMED_IN = {
+    "quorumlab.sim_core.versions.moment": {
+        "Moment": "PlanningCache",
+        "current_moment": "current_planning_cache",
+        "one_moment": "planning_cache",
+    },
+    "quorumlab.tasks.start_over": {"Kept": "RenamedExperiment", "make_way": "rename_if_outdated"},
+}
+"""Names of later releases, by their old module."""
 PROGRAMS = {"flows.register": "quorumlab.flows.services.register"}
 """Modules that are run with `python -m`."""
 REMOVED = {
@@ -126,7 +135,7 @@ def spec_of(name: str) -> ModuleSpec | None:
         return spec_from_file_location(name, program.origin)
     if name not in MOVED:
         return None
-    is_whole = not _is_of_first_release(name) and len(MOVED[name]) == 1
+    is_whole = len(MOVED[name]) == 1 and not (_is_of_first_release(name) or name in RENAMED_IN)
     return ModuleSpec(name, _AliasLoader() if is_whole else _ViewLoader(), is_package=True)
 
 
@@ -158,7 +167,7 @@ class _View(ModuleType):
     def __getattr__(self, name: str) -> Any:
         modules = (import_module(f"quorumlab.{each}") for each in MOVED[self.__name__])
         is_first = _is_of_first_release(self.__name__)
-        renamed = RENAMED if is_first else {}
+        renamed = RENAMED if is_first else RENAMED_IN.get(self.__name__, {})
         if name == "__all__":
             names = {each for module in modules for each in vars(module) if each[0] != "_"}
             return sorted(names | {old for old, new in renamed.items() if new in names})

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import inspect
 import time
 from abc import abstractmethod
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.metrics.meanings import Metric
@@ -97,6 +98,28 @@ class Model(
     ) -> Sequence[Note]:
         """Return the notes of `rehearse`."""
         return [_as_note(*line) for line in self.rehearse(settings, seed, after_step).notes]
+
+
+class ReleasedMembers:
+    """Lets programs call every method of the wide `Model` on a built-in model."""
+
+    def __init_subclass__(cls) -> None:
+        super().__init_subclass__()
+        Model.register(cls)
+
+    if not TYPE_CHECKING:  # today's code must not rely on these
+
+        def describe(self, settings):
+            """Yield `notes_on` as pairs of title and text."""
+            return ((note.title, str(note)) for note in self.notes_on(settings))
+
+        def describe_metrics(self, config):
+            """Return the descriptions of metrics that are stored with an experiment."""
+            return capabilities.metrics_of(self, config)
+
+        def __getattr__(self, name):
+            member = inspect.getattr_static(Model, name)
+            return member.__get__(self) if hasattr(member, "__get__") else member
 
 
 def _as_note(title: str, text: str) -> Note:

@@ -179,6 +179,8 @@ class Rehearsing(Capability):
 
     is_first_step_slow: ClassVar[bool] = True
     """Whether a step must be simulated before runs are timed, as it may compile code."""
+    rehearses_every_step: ClassVar[bool] = False
+    """Whether a rehearsal executes whole runs. It then gets fewer steps if runs are long."""
 
     def rehearsal_notes(
         self, settings: Any, seed: int, after_step: Callable[[int], None]
@@ -245,16 +247,19 @@ def _names(kinds: tuple[EntryKind, ...]) -> frozenset[str]:
     return frozenset(kind.name for kind in kinds)
 
 
-def undeclared_capability(model: Model) -> tuple[str, str] | None:
-    """Return a capability and its member, if the model has that member but does not inherit from it.
-
-    The engine would never use such a member.
-    """
-    for capability in Capability.__subclasses__():
-        if capability.__module__ == __name__ and not isinstance(model, capability):
-            for member in vars(capability):
-                if not member.startswith("_") and hasattr(model, member):
-                    return capability.__name__, member
+def misused_capability(model: Model) -> str | None:
+    """Say why a member of a model would not work as the capability of the same name does, if so."""
+    own = {*dir(type(model)), *vars(model)}
+    for capability in (each for each in Capability.__subclasses__() if each.__module__ == __name__):
+        base = f"quorumlab.capabilities.{capability.__name__}"
+        for name in sorted(name for name in own & vars(capability).keys() if name[0] != "_"):
+            if not isinstance(model, capability):
+                return (
+                    f"has `{name}`, which has no effect unless its class also inherits from "
+                    f"{base}. Add that base class, or rename `{name}`"
+                )
+            if callable(vars(capability)[name]) and not callable(getattr(model, name)):
+                return f"has a value `{name}`, which hides a method of {base}. Rename it"
     return None
 
 

@@ -112,5 +112,8 @@ def _version_of_package(module: str, model: str) -> str:
             f"model={model}: its sources cannot be read to compute run keys: {error}. Install it "
             "as files, or give it a method version()"
         ) from error
-    package = next((entry.dist for entry in entry_points(group=ENTRY_POINTS, name=model)), None)
-    return content_hash([code, library_versions(package), version("numpy")])
+    top = module.partition(".")[0]
+    entries = entry_points(group=ENTRY_POINTS)
+    ours = (each for each in entries if each.name == model or each.module.partition(".")[0] == top)
+    libraries = dict(pair for each in ours for pair in library_versions(each.dist).items())
+    return content_hash([code, libraries, version("numpy")])

@@ -5,7 +5,8 @@ from __future__ import annotations
 import math
 from abc import abstractmethod
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from itertools import combinations
+from typing import Any, ClassVar
 
 import numpy as np
 
@@ -34,8 +35,11 @@ class StepModel(Model, Sizing):
     """A model that keeps everything in a dictionary of numbers and NumPy arrays.
 
     quorumlab saves and restores that state, and gives each step its own random generator. So a
-    resumed run equals an uninterrupted one, as long as the model stores nothing in `self`.
+    resumed run equals an uninterrupted one, as long as the model stores nothing elsewhere.
     """
+
+    reads_horizon: ClassVar[bool] = False
+    """Whether the model may read `settings.simulation.steps`. Its runs then cannot get more steps."""
 
     @abstractmethod
     def first_state(self, settings: Any, rng: np.random.Generator) -> State:
@@ -51,6 +55,11 @@ class StepModel(Model, Sizing):
         last step are the results of the run.
         """
 
+    def identity(self, settings: Any) -> dict[str, Any]:
+        """Return the settings that determine results, with the horizon if the model reads it."""
+        horizon = {"steps": settings.simulation.steps} if self.reads_horizon else {}
+        return super().identity(settings) | horizon
+
     def together(self, settings: Any) -> int:
         """Return 1: replicates share nothing."""
         del settings
@@ -62,6 +71,10 @@ class StepModel(Model, Sizing):
         """Start or resume one replicate."""
         del options
         (replicate,) = replicates
+        if not self.reads_horizon:
+            section = settings.simulation.model_copy()
+            del vars(section)["steps"]
+            settings = settings.model_copy(update={"simulation": section})
         return _SteppedRun(self, settings, replicate)
 
 
@@ -72,7 +85,7 @@ class _SteppedRun:
         self._model, self._settings, self._replicate = model, settings, replicate
         self._n_done, self._results = 0, dict[str, float]()
         if replicate.state is None:
-            self._saved = _saved(model.first_state(settings, self._generator(0)))
+            self._saved = _saved(self._call(model.first_state, self._generator(0)))
             return
         self._saved = dict(replicate.state)
         self._n_done = int(self._saved.pop(STEP))
@@ -94,7 +107,7 @@ class _SteppedRun:
 
     def _step(self) -> dict[str, float]:
         state, number = _restored(self._saved), self._n_done + 1
-        metrics = _numbers(self._model.step(self._settings, state, self._generator(number)))
+        metrics = _numbers(self._call(self._model.step, state, self._generator(number)))
         if self._n_done and metrics.keys() != self._results.keys():
             raise ModelFailed(
                 f"step {number} returns other metrics than the step before: "
@@ -104,10 +117,36 @@ class _SteppedRun:
         self._saved, self._results, self._n_done = _saved(state), metrics, number
         return metrics
 
+    def _call(self, method: Callable[..., Any], *arguments: Any) -> Any:
+        """Call the model, and refuse changes to its attributes, which all runs of a process share."""
+        before = _attributes(self._model)
+        try:
+            result = method(self._settings, *arguments)
+        except AttributeError as error:
+            if error.obj is not self._settings.simulation or error.name != "steps":
+                raise
+            raise ModelFailed(
+                "the model reads settings.simulation.steps, so a run that gets more steps later "
+                "would be wrong. Add the line reads_horizon = True to its class"
+            ) from error
+        for name, (value, length) in _attributes(self._model).items():
+            if name not in before or before[name][0] is not value or before[name][1] != length:
+                raise ModelFailed(
+                    f"the model has changed self.{name}, which other runs would see and no "
+                    f"checkpoint would save. Keep it in state[{name!r}]"
+                )
+        return result
+
     def _generator(self, step: int) -> np.random.Generator:
         """Return the generator of a step. Step 0 makes the first state."""
         place = (self._replicate.number, step)
         return np.random.default_rng(np.random.SeedSequence(self._replicate.seed, spawn_key=place))
+
+
+def _attributes(model: StepModel) -> dict[str, tuple[Any, int]]:
+    """Return each attribute of a model and of its class, with its length if it is a container."""
+    every = vars(type(model)) | vars(model)
+    return {k: (v, len(v) if isinstance(v, list | dict | set) else 0) for k, v in every.items()}
 
 
 def _numbers(metrics: Any) -> dict[str, float]:
@@ -132,6 +171,13 @@ def _saved(state: State) -> Arrays:
                 "that are text, and values that are numbers or NumPy arrays of real numbers"
             )
         saved[f"{kind}:{name}"] = array
+    arrays = [name for name, value in state.items() if _kind_of(value) == ARRAY]
+    for one, other in combinations(arrays, 2):
+        if np.shares_memory(state[one], state[other]):
+            raise ModelFailed(
+                f"state[{one!r}] and state[{other!r}] share their data, but are saved as two arrays. "
+                "Keep only one of them, or make the other a .copy()"
+            )
     return saved
 
 

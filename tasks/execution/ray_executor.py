@@ -114,7 +114,7 @@ class RayExecutor(Executor):
 
         self._ray: Any = ray
         self._config, self._log = config, log
-        self._is_local = is_local
+        self._is_local, self._is_closed = is_local, False
         needs = needs or Needs()
         self._needs = replace(needs, cpus=needs.cpus * config.partitions)
         self._capacity, self._warn = Capacity(self._needs, config.wait_seconds, warn), warn

@@ -13,7 +13,7 @@ from urllib.parse import unquote
 
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.sqlite_files import copy_database
+from quorumlab.sim_core.ledger.sqlite_files import connect_read_only, copy_database
 
 DATABASE, FILES = "mlflow.db", "mlartifacts"
 TEMPLATE = Path(sys.prefix) / DATABASE
@@ -41,8 +41,8 @@ def provide_database(workspace: Path) -> None:
         _create(path)
     with closing(sqlite3.connect(path)) as database:  # MLflow retries for minutes if it is damaged
         database.execute("PRAGMA journal_mode=WAL")  # pages can be read during publication
-        is_known = database.execute("PRAGMA user_version").fetchone()[0] == _stamp(database)
-    if not is_known:
+        wanted = _stamp(database)
+    if not any(_stored_stamp(each) == wanted for each in (path, TEMPLATE) if each.exists()):
         _upgrade(path)
     _follow_move(path)
 
@@ -67,6 +67,11 @@ def _revision(database: sqlite3.Connection) -> str:
 def _stamp(database: sqlite3.Connection) -> int:
     """Return the number that says: the installed MLflow has found this schema up to date."""
     return int(content_hash([version("mlflow"), _revision(database)])[:7], 16)
+
+
+def _stored_stamp(path: Path) -> int:
+    with closing(connect_read_only(path)) as database:
+        return int(database.execute("PRAGMA user_version").fetchone()[0])
 
 
 def _mark_as_known(path: Path) -> None:

@@ -29,7 +29,14 @@ if TYPE_CHECKING:
         Simulation,
     )
     from quorumlab.sim_core.model_interface.step_model import StepModel
-    from quorumlab.sim_core.schema import Frozen, ModelSettings, Positive, PositiveShare, Share
+    from quorumlab.sim_core.schema import (
+        Frozen,
+        ModelSettings,
+        Positive,
+        PositiveShare,
+        Share,
+        StepsSection,
+    )
 
 __all__ = [
     "Direction",
@@ -47,6 +54,7 @@ __all__ = [
     "Share",
     "Simulation",
     "StepModel",
+    "StepsSection",
     "UserError",
     "load",
     "run",
@@ -63,7 +71,14 @@ _HOMES = {
         "Simulation",
     ],
     "sim_core.model_interface.step_model": ["StepModel"],
-    "sim_core.schema": ["Frozen", "ModelSettings", "Positive", "PositiveShare", "Share"],
+    "sim_core.schema": [
+        "Frozen",
+        "ModelSettings",
+        "Positive",
+        "PositiveShare",
+        "Share",
+        "StepsSection",
+    ],
 }
 """Where each public name is defined. It is imported on first use, so that commands start quickly."""
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import numpy as np
 
+from quorumlab.sim_core.compat.wide_model import ReleasedMembers
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.meanings import Metric
@@ -85,6 +86,7 @@ class External(
     Hashing,
     ExternalProvenance,
     ExternalVersions,
+    ReleasedMembers,
 ):
     """A user's function, class, command or program."""
 
@@ -92,11 +94,13 @@ class External(
     settings = ExternalSettings
     experiment = ExternalExperiment
     derived_keys = ("binding",)
+    informative_keys = ("share",)
     checks_seed = True
     usual_seed_advice = "name its seed: seed_parameter=NAME"
     state_is_code = True
     first_checkpoint_seconds = FIRST_SECONDS
     is_first_step_slow = False
+    rehearses_every_step = True
 
     def version(self) -> str:
         """Return the protocol version. The hash of the model's code is part of its settings."""

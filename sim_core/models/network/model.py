@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import numpy as np
 from pydantic import model_validator
 
+from quorumlab.sim_core.compat.wide_model import ReleasedMembers
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
@@ -61,7 +62,16 @@ class NetworkExperiment(NetworkConfig, ExperimentConfig):
 
 
 class Network(
-    Model, Sizing, Checkpointing, Branching, PointNames, Placement, Hashing, OwnEntries, Provenance
+    Model,
+    Sizing,
+    Checkpointing,
+    Branching,
+    PointNames,
+    Placement,
+    Hashing,
+    OwnEntries,
+    Provenance,
+    ReleasedMembers,
 ):
     """Nodes monitor traffic, propose attack signatures, vote on them and block confirmed attacks."""
 

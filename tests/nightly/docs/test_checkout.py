@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import json
 import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tests.support.commands.shell import Shell, copy_checkout
 from tests.support.docs.pages import README, ROOT, assert_output_is_shown, blocks_of, text_of
@@ -87,8 +89,20 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
         quorumlab run model=epidemic
         quorumlab run traffic=table traffic.path=log.csv traffic.catalogue=firewall.yaml --dry-run
     """)
-    assert "stricter" in output
-    assert "Our firewall" in output
+    (study,) = tmp_path.glob("workspace/experiments/mine-*/summary.json")
+    points = json.loads(study.read_text())["points"]
+    assert [(p["label"], p["n"], p["point"].get("consensus.share")) for p in points] == [
+        ("loose", 8, None),
+        ("strict", 8, 0.65),
+        ("stricter", 8, 0.75),
+    ]
+    registered = yaml.safe_load((tmp_path / "conf/model/epidemic.yaml").read_text())
+    assert registered["parameters"] == {"n": 200, "infection": 0.3, "masks": False}
+    assert "recognised as Our firewall" in output
+    benign, dropped = re.search(r"([\d,]+) benign, ([\d,]+) drop", output).groups()
+    warm_up = re.search(r"([\d,]+) additional benign rows", output)[1]
+    benign, dropped, warm_up = (int(n.replace(",", "")) for n in (benign, dropped, warm_up))
+    assert (benign + warm_up, dropped) == (8_000, 1_000)  # every ninth row above
 
 
 @pytest.mark.parametrize(

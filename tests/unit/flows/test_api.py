@@ -60,3 +60,11 @@ def test_mistakes_are_user_errors(tmp_path: Path) -> None:
         run("adversery=poisoner", workspace=tmp_path)
     with pytest.raises(UserError):
         load("small", workspace=tmp_path / "nothing")
+
+
+def test_workspace_can_be_one_of_the_overrides(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    small = ("simulation={nodes: 4, flows_per_node: 4, steps: 2}", "experiment.replicates=1")
+    quick = ("executor=inline", "tracking=off", "output.plots=false")
+    assert len(run(*small, *quick, "workspace=elsewhere", quiet=True).runs) == 1
+    assert [path.parent.name for path in tmp_path.glob("*/ledger.db")] == ["elsewhere"]

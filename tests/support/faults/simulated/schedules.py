@@ -138,7 +138,7 @@ class Simulator:
                 "refuse_unregistered": lambda *_: None,
                 "_prefect_records": lambda _: [],
             },
-            register: {"time": clock, "describe_environment": dict, "version_notes": lambda *_: []},
+            register: {"time": clock, "describe_environment": dict},
             store: {"time": clock},
             transactions: {"threading": self.threads, "watch_queries": lambda *_: None},
             simulate_batch: {"time": clock},

@@ -1,8 +1,12 @@
 """Python imports this file when it starts: programs of tests have the faults that QUORUMLAB_FAULT asks for."""
 
+import gc
 import os
 import runpy
 from pathlib import Path
+
+# Servers spend an eighth of their start on collecting garbage. quorumlab itself has this setting.
+gc.set_threshold(100_000, 20, 20)
 
 if os.environ.get("QUORUMLAB_FAULT"):
     from quorumlab.sim_core.machine import fault_points

@@ -5,7 +5,7 @@ from importlib.util import find_spec
 
 import pytest
 
-from quorumlab.sim_core.compat.modules import MOVED
+from quorumlab.sim_core.compat.modules import MOVED, RENAMED_IN
 from tests.support.docs.pages import ROOT
 
 RELEASED = (ROOT / "tests/support/surface/9c10224/modules.txt").read_text().split()
@@ -31,6 +31,11 @@ def test_old_module_has_the_names_of_todays(name):
     old, first = import_module(name), import_module(f"quorumlab.{MOVED[name][0]}")
     public = {key: value for key, value in vars(first).items() if not key.startswith("_")}
     assert {key: getattr(old, key) for key in public} == public
+
+
+def test_renamed_members_keep_their_old_names():
+    for module, names in RENAMED_IN.items():
+        assert {old: getattr(import_module(module), old).__name__ for old in names} == names
 
 
 def test_module_that_never_existed_is_not_found():

@@ -5,7 +5,7 @@ import runpy
 import pytest
 
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.model_interface.capabilities import undeclared_capability
+from quorumlab.sim_core.model_interface.capabilities import misused_capability
 from tests.support.commands.inline import call, heads, own_environment, run_inline
 from tests.support.docs.pages import ROOT
 
@@ -55,7 +55,7 @@ def _environment():
 def install(monkeypatch, members):
     model = type("Walk", (RELEASED["RandomWalk"],), members | {"__module__": __name__})()
     monkeypatch.setitem(model_registry.loaded, "random_walk", model)
-    assert undeclared_capability(model) is None
+    assert misused_capability(model) is None
 
 
 def test_example_of_the_release_keeps_its_keys_and_heads(tmp_path, monkeypatch):
@@ -95,3 +95,14 @@ def test_text_that_begins_with_warning_is_one(tmp_path, monkeypatch):
     dry, real = call(*run, "--dry-run").out, call(*run).out
     assert (dry.count("flat"), dry.count("WARNING: it is slippery")) == (1, 1)
     assert ("flat" in real, "it is slippery" in real, "WARNING: " in real) == (False, True, False)
+
+
+def test_built_in_models_have_every_method():
+    wide = RELEASED["Model"]
+    network, external = map(model_registry.load_model, ("network", "external"))
+    for model in (network, external):
+        assert isinstance(model, wide)
+        assert all(callable(getattr(model, name)) for name in (*CALLED, "on_node"))
+    assert (network.complete({"a": 1}), network.checks_seed) == ({"a": 1}, False)
+    assert (external.change_step(None), external.kept("all")) == (None, {"step_metric"})
+    assert "f1" in network.describe_metrics(None)

@@ -26,7 +26,7 @@ MODEL = Mine()
 def install(tmp_path, monkeypatch):
     about = tmp_path / "mine-1.0.dist-info"
     about.mkdir()
-    (about / "METADATA").write_text("Name: mine\nVersion: 1.0\n")
+    (about / "METADATA").write_text("Name: mine\nVersion: 1.0\nRequires-Dist: helper\n")
     (about / "entry_points.txt").write_text("[quorumlab.models]\nmine = my_model:MODEL\n")
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
@@ -52,6 +52,15 @@ def test_version_changes_with_the_code_but_not_with_a_comment(install):
     assert install(value=2).version() != first
 
 
+def test_version_changes_with_a_library_whatever_the_model_is_called(install, tmp_path):
+    (about := tmp_path / "helper-1.dist-info").mkdir()
+    versions = set()
+    for number in (1, 2):
+        (about / "METADATA").write_text(f"Name: helper\nVersion: {number}\n")
+        versions.add(install(line="name = 'My model'").version())
+    assert len(versions) == 2
+
+
 def test_method_of_a_capability_needs_its_base_class(install):
     line = "name, size = 'mine', lambda self, settings: 7"
     with pytest.raises(ConfigurationError, match=r"`size`.*quorumlab\.capabilities\.Sizing"):
@@ -61,7 +70,13 @@ def test_method_of_a_capability_needs_its_base_class(install):
 
 @pytest.mark.parametrize(
     ("bases", "line", "message"),
-    [("object", "name = 'mine'", "is not a Model"), ("Model", "pass", 'name = "mine"')],
+    [
+        ("object", "name = 'mine'", "is not a Model"),
+        ("Model", "pass", 'name = "mine"'),
+        ("Model", "name, settings = 'mine', dict", "subclass of quorumlab.ModelSettings"),
+        ("Model", "name, metrics = 'mine', {'x': 'lower'}", "a Metric for each"),
+        ("Model, Sizing", "name, size = 'mine', 50", "hides a method"),
+    ],
 )
 def test_incomplete_model_is_refused(install, bases, line, message):
     with pytest.raises(ConfigurationError, match=message):

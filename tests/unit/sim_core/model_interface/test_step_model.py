@@ -7,7 +7,7 @@ import pytest
 
 from quorumlab import ModelSettings, StepModel, load
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict
 from tests.support.commands.inline import heads, run_inline
 
 TANK = ("model=tank", "experiment.name=e", "experiment.replicates=2", "experiment.seed=7")
@@ -79,6 +79,7 @@ def test_resumed_runs_equal_a_plain_loop(tmp_path, tank):
         ({"queue": [1, 2]}, [{}], "state['queue'] cannot be saved"),
         ({"names": np.array(["a"])}, [{}], "state['names'] cannot be saved"),
         ({"huge": 10**30}, [{}], "state['huge'] cannot be saved"),
+        ({"all": (GRID := np.zeros(4)), "left": GRID[:2]}, [{}], "share their data"),
         (None, [{}], "first_state() has returned None"),
         ({}, [None], "step() has returned None"),
         ({}, [{"x": "many"}], "one number for each metric"),
@@ -90,6 +91,30 @@ def test_what_cannot_be_stored_is_named(tmp_path, tank, state, metrics, message)
     tank.first_state, tank.step = lambda *_: state, lambda *_: next(answers)
     outcome = run_inline(tmp_path, *TANK[:2], "experiment.replicates=1", "simulation.steps=2")
     assert message in outcome.findings.records[0].error
+
+
+@pytest.mark.parametrize("change", ["self.calls += 1", "self.seen.append(1)", "self.new = 1"])
+def test_state_in_the_model_itself_is_refused(tmp_path, tank, change):
+    tank.calls, tank.seen = 0, []
+    tank.step = lambda *_: exec(change, {"self": tank}) or {"x": 1}
+    outcome = run_inline(tmp_path, *TANK)
+    assert "the model has changed self." in outcome.findings.records[0].error
+
+
+def test_model_that_reads_its_horizon_must_say_so_and_is_not_extended(tmp_path, tank):
+    def step(settings, state, _rng):
+        state["done"] += 1 / settings.simulation.steps
+        return state
+
+    tank.first_state, tank.step = lambda *_: {"done": 0.0}, step
+    refused = run_inline(tmp_path / "refused", *TANK, "simulation.steps=4")
+    assert "reads_horizon = True" in refused.findings.records[0].error
+    tank.reads_horizon = True
+    run_inline(tmp_path, *TANK, "simulation.steps=4")
+    with pytest.raises(ExperimentConflict, match="cannot get more steps"):
+        run_inline(tmp_path, *TANK, "simulation.steps=8")
+    longer = run_inline(tmp_path, *TANK[::2], "experiment.name=longer", "simulation.steps=8")
+    assert [run.metrics["done"] for run in longer.findings.records] == [1, 1]
 
 
 @pytest.mark.usefixtures("tank")
