@@ -78,6 +78,7 @@ MOVED = {
     "quorumlab.tasks.mlflow_client": ["tasks.mlflow.client"],
     "quorumlab.tasks.mlflow_connections": ["tasks.mlflow.connections"],
     "quorumlab.tasks.mlflow_content": ["tasks.mlflow.content"],
+    "quorumlab.tasks.mlflow_creation": ["tasks.mlflow.creation"],
     "quorumlab.tasks.mlflow_curves": ["tasks.mlflow.curves"],
     "quorumlab.tasks.mlflow_database": ["tasks.mlflow.database"],
     "quorumlab.tasks.mlflow_groups": ["tasks.mlflow.groups"],

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -23,7 +23,7 @@ from quorumlab.sim_core.folders.workspace_identity import MARK
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.tasks.mlflow.additions import (
     NAME,
     NOTE,
@@ -35,6 +35,13 @@ from quorumlab.tasks.mlflow.additions import (
 from quorumlab.tasks.mlflow.client import find_experiment as find_group
 from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
 from quorumlab.tasks.mlflow.content import MAX_POINTS, Content, contents_of, metric_keys
+from quorumlab.tasks.mlflow.creation import (
+    LACKS_FILES,
+    NewRun,
+    add_texts,
+    create_run,
+    in_second_process,
+)
 from quorumlab.tasks.mlflow.database import DATABASE, FILES
 from quorumlab.tasks.mlflow.groups import (
     SUPERSEDED,
@@ -53,8 +60,11 @@ if TYPE_CHECKING:  # importing them takes seconds
     from mlflow.entities import Run
 
 CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
-REPLACED_BY, LACKS_FILES = "quorumlab.replaced_by", "quorumlab.lacks_files"
+REPLACED_BY = "quorumlab.replaced_by"
 PROGRESS_EVERY = 100
+HEAD_START = 100
+"""Runs that the driver creates while a second process loads MLflow. The others are shared evenly."""
+MIN_SHARE = 50
 
 
 @dataclass(frozen=True)
@@ -112,10 +122,13 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         target = Target(client, group, experiment, workspace, optional, owner)
         found = _replaceable(ours)
         complete = {r.data.tags[CONTENT]: r for r in found if r.info.status != "RUNNING"}
+        is_local = tracking.kind == "mlflow_local"
+        has_second_core = session.config.executor.kind != "inline" and usable_processors() > 1
+        new = [point for point in points if point.digest not in complete]
+        shared = _second_share(new) if is_local and has_second_core else []
         ids: dict[str, str] = {}
-        for content in contents:
-            same = None if renew and content.folder else complete.get(content.digest)
-            ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
+        for subject, run in _provide_all(target, contents, complete, shared, renew=renew):
+            ids[subject] = run
             if len(ids) % PROGRESS_EVERY == 0:
                 session.listener.stage(f"publishing to MLflow: {len(ids):,} of {len(contents):,}")
         settings = {key for content in contents for key in content.params}
@@ -137,6 +150,36 @@ def _replaceable(runs: Sequence[Run]) -> list[Run]:
     ]
 
 
+def _second_share(points: Sequence[Content]) -> Sequence[Content]:
+    """Return the last of some new points, if they are enough to pay for a second process."""
+    n_points = (len(points) - HEAD_START) // 2
+    return points[-n_points:] if n_points >= MIN_SHARE else []
+
+
+def _provide_all(
+    target: Target,
+    contents: Sequence[Content],
+    complete: Mapping[str, Run],
+    shared: Sequence[Content],
+    *,
+    renew: bool,
+) -> Iterator[tuple[str, str]]:
+    """Yield the subject and the run of each content. A second process creates the `shared` points."""
+    ids: dict[str, str] = {}
+    elsewhere = {point.subject for point in shared}
+    with ExitStack() as stack:
+        if shared:
+            runs = (_new_run(target, point, None) for point in shared)
+            created = stack.enter_context(in_second_process(target.client.tracking_uri, runs))
+        for content in contents:
+            if content.subject in elsewhere:
+                ids[content.subject] = next(created)
+            else:
+                same = None if renew and content.folder else complete.get(content.digest)
+                ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
+            yield content.subject, ids[content.subject]
+
+
 def _provide(target: Target, content: Content, same: Run | None, parent: str | None) -> str:
     """Return the id of a run with this content: a new one, unless there is the same already."""
     if same is None:
@@ -150,9 +193,14 @@ def _provide(target: Target, content: Content, same: Run | None, parent: str | N
 
 
 def _create(target: Target, content: Content, parent: str | None) -> str:
-    from mlflow.entities import Metric, Param
+    new = _new_run(target, content, parent)
+    return create_run(
+        target.client, new, lambda run: _upload(target, run, new.texts, content.folder)
+    )
 
-    client, texts = target.client, content.texts()
+
+def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
+    texts = content.texts()
     summary = [(key, value, content.start_ms, 0) for key, value in content.metrics.items()]
     metrics = [*summary, *content.curves()]
     tags = {
@@ -168,19 +216,17 @@ def _create(target: Target, content: Content, parent: str | None) -> str:
         NOTE: content.note,
     }
     tags |= record_of(tags, content.params, {m[0] for m in metrics}, _sizes(texts, content.folder))
-    run = str(
-        client.create_run(
-            target.group, content.start_ms, tags=tags, run_name=content.name
-        ).info.run_id
+    return NewRun(
+        group=target.group,
+        name=content.name,
+        tags=tags,
+        params=content.params,
+        metrics=metrics,
+        texts=texts,
+        start_ms=content.start_ms,
+        end_ms=content.end_ms,
+        is_finished=content.is_finished,
     )
-    fault_point("publish.created")
-    params = [Param(*param) for param in content.params.items()]
-    client.log_batch(run, [Metric(*value) for value in metrics], params)
-    fault_point("publish.logged")
-    if not _upload(target, run, texts, content.folder):
-        client.set_tag(run, LACKS_FILES, "true")
-    client.set_terminated(run, "FINISHED" if content.is_finished else "FAILED", content.end_ms)
-    return run
 
 
 def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
@@ -193,8 +239,7 @@ def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
 
 def _upload(target: Target, run_id: str, texts: Mapping[str, str], folder: Path | None) -> bool:
     with target.optional_files(run_id):
-        for name, text in texts.items():
-            target.client.log_text(run_id, text, name)
+        add_texts(target.client, texts, run_id)
         if folder is not None:
             target.client.log_artifacts(run_id, str(folder))
         return True

@@ -56,7 +56,7 @@ TARGETS: dict[ModuleType, tuple[str, ...]] = {
     retention: ("find_garbage", "remove_garbage"),
     writer: ("LedgerWriter._write", "LedgerWriter._commit", "LedgerWriter.__exit__"),
     simulate_batch: ("simulate_batch", "_Work", "load_checkpoint"),
-    mlflow_runs: ("publish_experiment", "_create", "_delete"),
+    mlflow_runs: ("publish_experiment", "_provide", "_create", "_delete"),
     publish: ("publish",),
     reconcile: ("find_repairs", "_unpublished", "repair"),
 }

@@ -14,7 +14,6 @@ DELETED = {
     "quorumlab.sim_core.models.external.worker.shapes",
     "quorumlab.tasks.early_validation",
     "quorumlab.tasks.execution.serving",
-    "quorumlab.tasks.mlflow_creation",
     "quorumlab.tasks.side_process",
     "quorumlab.tasks.steps_table",
     "quorumlab.tasks.validation_process",
