@@ -49,6 +49,18 @@ class ModelSettings(Frozen):
     simulation: StepsSection = StepsSection()
 
 
+def copied(values: Any) -> Any:
+    """Return a copy of nested dictionaries and lists, several times faster than `deepcopy`.
+
+    >>> given = {"a": [{"b": 1}]}
+    >>> copied(given) == given, copied(given)["a"][0] is given["a"][0]
+    (True, False)
+    """
+    if isinstance(values, dict):
+        return {key: copied(part) for key, part in values.items()}
+    return [copied(part) for part in values] if isinstance(values, list) else values
+
+
 def is_added(settings: BaseModel, name: str) -> bool:
     """Return whether the settings have a field of this name that is marked as `Added`."""
     field = type(settings).model_fields.get(name)

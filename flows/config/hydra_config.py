@@ -7,7 +7,6 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
-from copy import deepcopy
 from dataclasses import dataclass
 from functools import lru_cache, partial
 from pathlib import Path
@@ -32,6 +31,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
 from quorumlab.sim_core.network.plugins import ENTRY_POINTS, load, offers
+from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.text.messages import describe_validation, shown
 
 Values = dict[str, Any]
@@ -149,13 +149,13 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
     is_set = len(set(keys)) == len(keys) and "{" not in "".join(others)
     if is_set:
         found = _compose(config_name, others)
-        values = deepcopy(found.values)
+        values = copied(found.values)
         is_set = "${hydra:" not in repr(values) and all(
             _set(values, word) for word in overrides if word not in others
         )
     if not is_set:
         found = _compose(config_name, tuple(overrides))  # or Hydra says what is wrong
-        values = deepcopy(found.values)
+        values = copied(found.values)
     for word in foreign:
         *sections, name = word.lstrip("+").partition("=")[0].split(".")
         place = values

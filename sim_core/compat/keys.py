@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from copy import deepcopy
 from typing import Any
 
 from quorumlab.sim_core.compat.notes import note
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.schema import copied
 
 Values = dict[str, Any]
 FIRST_MODEL = "network"
@@ -96,7 +96,7 @@ def allow_old_key(override: str) -> str:
 def _upgraded(settings: Mapping[str, Any]) -> tuple[Values, list[str]]:
     # The settings of a point do not name their model.
     is_network = "experiment" in settings and settings.get("model", "network") == "network"
-    values = deepcopy(dict(settings))
+    values = copied(dict(settings))
     own = {} if is_network else {n: values.pop(n) for n in REMOVED_SECTIONS if n in values}
     traffic = _section(values, "traffic")
     if traffic.get("kind") == "table" and traffic.get("columns", {}) is None:

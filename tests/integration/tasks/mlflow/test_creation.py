@@ -47,7 +47,7 @@ def test_next_command_publishes_what_a_killed_process_left(folder, monkeypatch, 
                 process.kill()
 
     monkeypatch.setattr(fault_points, "actions", [kill])
-    run(folder, *SWEEP)
+    run(folder, *SWEEP, "logging.level=WARNING")
     assert "exit code -9" in caplog.text
     assert len(content(folder)) == 2
     run(folder, *SWEEP)
