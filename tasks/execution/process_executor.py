@@ -73,8 +73,8 @@ class Worker:
         """
         try:
             self._socket.send(list(jobs))
-            while (items := self._socket.recv()) is not None:
-                yield from items
+            while (item := self._socket.recv()) is not None:
+                yield item
         except (EOFError, OSError) as error:
             raise WorkerDied(reason=self._cause_of_death()) from error
 

@@ -2,7 +2,7 @@
 
     python -P -m quorumlab.tasks.execution.worker_process DESCRIPTOR NICE [LOG]
 
-The driver sends lists of jobs. The worker sends lists of results, and `None` when the jobs are done.
+The driver sends lists of jobs. The worker sends each result, and `None` when the jobs are done.
 It waits while the socket is full, and exits as soon as the socket closes.
 Keep the imports few, so that workers stay small and start fast.
 """
@@ -14,20 +14,14 @@ import os
 import queue
 import sys
 import threading
-import time
 import traceback
 from collections.abc import Sequence
 from multiprocessing.connection import Connection
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import Placement
-from quorumlab.sim_core.runs.batch import Item
-from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
-
-GATHERING_SECONDS = 0.1
-"""Longest time for which a result waits for others. Each message interrupts the driver."""
 
 
 def main(argv: Sequence[str]) -> None:
@@ -40,57 +34,16 @@ def main(argv: Sequence[str]) -> None:
 
 def _serve(driver: Connection) -> None:
     gc.freeze()  # the imported modules stay
-    jobs, outbox = queue.SimpleQueue[list[Any]](), Outbox(driver)
+    jobs = queue.SimpleQueue[list[Any]]()
     threading.Thread(target=_listen, args=(driver, jobs), daemon=True).start()
     while True:
         batch = jobs.get()
         Placement.of(batch[0][0].model).load_in_worker()
         for result in simulate_with_profilers(batch):
-            outbox.add(result)
-            if not _can_wait(result):
-                outbox.flush()
+            driver.send(result)
             del result  # it may be large
-        outbox.flush()
         driver.send(None)
         del batch  # its checkpoints may be large
-
-
-def _can_wait(item: Item) -> bool:
-    """Return whether an item is small, and no later step depends on its being safe."""
-    return isinstance(item, Segment) and item.checkpoint is None and not item.has_files
-
-
-class Outbox:
-    """Sends results that follow each other quickly in one message."""
-
-    def __init__(self, driver: Connection) -> None:
-        self._driver = driver
-        self._results: list[Any] = []
-        self._lock = threading.Lock()
-        self._has_results = threading.Event()
-        threading.Thread(target=self._send_in_time, daemon=True).start()
-
-    def add(self, result: Any) -> None:
-        """Send a result, soon."""
-        with self._lock:
-            self._results.append(result)
-        self._has_results.set()
-
-    def flush(self) -> None:
-        """Send the waiting results."""
-        with self._lock:
-            results, self._results = self._results, []
-            if results:
-                self._driver.send(results)
-
-    def _send_in_time(self) -> None:
-        while self._has_results.wait():
-            time.sleep(GATHERING_SECONDS)
-            self._has_results.clear()
-            try:
-                self.flush()
-            except Exception as error:  # noqa: BLE001 - otherwise only this thread would end
-                _exit(error)
 
 
 def _listen(driver: Connection, jobs: queue.SimpleQueue[list[Any]]) -> None:
