@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -118,9 +117,7 @@ def run(
         return
     from quorumlab.flows.config.compose import compose_experiment
 
-    config, points = compose_experiment(
-        overrides, config_name=config_name, multirun=multirun, preview=None if dry_run else _preload
-    )
+    config, points = compose_experiment(overrides, config_name=config_name, multirun=multirun)
     if dry_run:
         from quorumlab.flows.commands.dry_run import show_dry_run
 
@@ -129,15 +126,6 @@ def run(
         from quorumlab.flows.commands.run import launch_experiment
 
         launch_experiment(config, points)
-
-
-def _preload(values: Mapping[str, Any]) -> None:
-    """Begin what takes longest, the start of Prefect's server, if the experiment will need one."""
-    section = values.get("orchestrator")
-    if isinstance(section, dict) and section.get("kind") == "prefect":
-        from quorumlab.flows.services.prefect_server import preload_server
-
-        preload_server()
 
 
 def _show_configuration(arguments: list[str], config_name: str, *, multirun: bool) -> None:

@@ -8,8 +8,6 @@ from __future__ import annotations
 
 import atexit
 import gc
-import importlib
-import json
 import os
 import re
 import shutil
@@ -58,33 +56,22 @@ WITHOUT_UPKEEP = {
 class TemporaryServer:
     """A Prefect server that ends with this process, however that ends."""
 
-    def __init__(self, database: Path | None = None, *, is_held: bool = False) -> None:
-        """Start it, by default on the database that the environment names.
-
-        With `is_held`, it only loads its libraries until `release` is called.
-        """
+    def __init__(self, database: Path | None = None) -> None:
+        """Start it, by default on the database that the environment names."""
+        chosen = {} if database is None else {DATABASE: f"{SQLITE}{database}"}
         with socket.create_server((HOST, 0)) as free:
             port = free.getsockname()[1]
         self.url = f"http://{HOST}:{port}/api"
         self._output: IO[bytes] = tempfile.TemporaryFile()  # noqa: SIM115 - lives as long as it
         self._process = subprocess.Popen(  # noqa: S603 - our own program
             [sys.executable, "-P", "-m", "quorumlab.flows.services.prefect_server", str(port)],
-            env=SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP | os.environ,
+            env=SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP | os.environ | chosen,
             stdin=subprocess.PIPE,  # closed by the system when this process ends
             stdout=self._output,
             stderr=self._output,
             start_new_session=True,  # Ctrl-C is for this process, which then tells the server
         )
         atexit.register(self.stop)
-        if not is_held:
-            self.release(database)
-
-    def release(self, database: Path | None = None) -> None:
-        """Let the server open its database and serve."""
-        address = f"{SQLITE}{database}" if database else os.environ.get(DATABASE)
-        assert self._process.stdin is not None
-        with suppress(BrokenPipeError):  # `wait` says why it has ended
-            os.write(self._process.stdin.fileno(), json.dumps(address).encode() + b"\n")
 
     def wait(self) -> str | None:
         """Wait until the server answers. Return the reason if it never does."""
@@ -114,13 +101,6 @@ class TemporaryServer:
 
 
 _own: list[TemporaryServer] = []
-_held: list[TemporaryServer] = []
-
-
-def preload_server() -> None:
-    """Let a temporary server load its libraries, on another processor. It writes nothing yet."""
-    if not _held and not os.environ.get("PREFECT_API_URL"):
-        _held.append(TemporaryServer(is_held=True))
 
 
 def begin_server(workspace: Path) -> None:
@@ -131,8 +111,7 @@ def begin_server(workspace: Path) -> None:
     use_services(workspace)
     if not os.environ.get("PREFECT_API_URL"):
         provide_database(prefect_database())
-        _own.append(_held.pop() if _held else TemporaryServer(is_held=True))
-        _own[-1].release()
+        _own.append(TemporaryServer())
     elif _held:
         _held.pop().stop()
 
@@ -229,16 +208,8 @@ def _serve(port: str) -> None:
         os.kill(os.getpid(), signal.SIGTERM)
 
     gc.set_threshold(100_000, 20, 20)  # importing the server takes a second less
-    for library in ("fastapi", "sqlalchemy.orm"):
-        importlib.import_module(library)
     from prefect.cli import app
-    from prefect.context import refresh_global_settings_context
 
-    if not (line := sys.stdin.buffer.readline()):
-        return
-    if address := json.loads(line):
-        os.environ[DATABASE] = address
-        refresh_global_settings_context()
     threading.Thread(target=watch, daemon=True).start()
     place = ("--host", HOST, "--port", port)
     sys.argv = ["prefect", "server", "start", *place, "--no-ui", "--no-scheduler", "--no-late-runs"]

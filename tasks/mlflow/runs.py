@@ -62,9 +62,9 @@ if TYPE_CHECKING:  # importing them takes seconds
 CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
 REPLACED_BY = "quorumlab.replaced_by"
 PROGRESS_EVERY = 100
-HEAD_START = 100
+HEAD_START = 60
 """Runs that the driver creates while a second process loads MLflow. The others are shared evenly."""
-MIN_SHARE = 50
+MIN_SHARE = 70
 
 
 @dataclass(frozen=True)

@@ -135,7 +135,6 @@ def call(*arguments: str, columns: int = 200) -> Done:
         patch.setattr(sys, "argv", ["quorumlab", *arguments])
         patch.setattr("signal.signal", lambda *_: None)
         patch.setattr(threading, "excepthook", threading.excepthook)
-        patch.setattr("quorumlab.flows.cli.experiments._preload", lambda _: None)
         patch.setenv("COLUMNS", str(columns))
         with pytest.raises(SystemExit) as ended:
             main.main()
