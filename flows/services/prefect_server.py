@@ -112,8 +112,6 @@ def begin_server(workspace: Path) -> None:
     if not os.environ.get("PREFECT_API_URL"):
         provide_database(prefect_database())
         _own.append(TemporaryServer())
-    elif _held:
-        _held.pop().stop()
 
 
 def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
