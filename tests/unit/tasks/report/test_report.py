@@ -140,7 +140,7 @@ def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
     assert numbers[:3] == pytest.approx([0.5, 0.9, -0.4], abs=0.015)
     assert "2y is worse" not in text  # its F1 is the baseline's
     described = re.findall(r'<figure>.*?aria-label="([^"]*)"', text, re.DOTALL)
-    assert any(each.startswith("F1: ") and each.endswith("n = 3") for each in described), described
+    assert "F1 score: mean with 95 % interval; n = 3" in described
 
 
 def test_report_runs_no_script_and_loads_nothing(tmp_path: Path) -> None:
