@@ -34,7 +34,7 @@ run: setup  ## run the quick-start experiment on Ray, or in worker processes if 
 	@$(BIN)/quorumlab run +study=quickstart executor.min_nodes=1
 
 test: setup-dev  ## run the unit tests and a smoke test (minutes)
-	@$(PYTEST) tests/unit deployments/package/quorumlab tests/integration/end_to_end/test_smoke.py
+	@$(PYTEST) tests/integration/end_to_end/test_smoke.py tests/unit deployments/package/quorumlab
 
 test-all: test  ## also run the tests with services: Prefect, Ray, PostgreSQL, MLflow, browser
 	@$(PYTEST) -n $(WORKERS) --durations 15 tests/integration --ignore tests/integration/end_to_end/test_smoke.py

@@ -43,12 +43,12 @@ def todays_version(source: ExternalSettings) -> Version:
     Raises:
         ConfigurationError: the model cannot be loaded, or `inputs` names no file.
     """
-    moment, key = (
+    cache, key = (
         current_planning_cache(),
         source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates"}),
     )
-    store = VersionStore(moment.workspace or source.workspace)
-    return moment.once(key, lambda: _freeze(source, store))
+    store = VersionStore(cache.workspace or source.workspace)
+    return cache.once(key, lambda: _freeze(source, store))
 
 
 def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
