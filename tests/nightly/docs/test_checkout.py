@@ -97,7 +97,7 @@ def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) ->
         ("stricter", 8, 0.75),
     ]
     registered = yaml.safe_load((tmp_path / "conf/model/epidemic.yaml").read_text())
-    assert registered["parameters"] == {"n": 200, "infection": 0.3, "masks": False}
+    assert registered["program"] == "epidemic.py:Epidemic"
     assert "recognised as Our firewall" in output
     benign, dropped = re.search(r"([\d,]+) benign, ([\d,]+) drop", output).groups()
     warm_up = re.search(r"([\d,]+) additional benign rows", output)[1]
