@@ -156,13 +156,10 @@ class ExperimentTables(Database):
             statement = statement.where(EXPERIMENTS.c.state == was)
         self.execute(statement.values(updated_at=time.time(), **values))
 
-    def runs_of(
-        self, name: str, keys: Sequence[str] | None = None, *, begun_only: bool = False
-    ) -> list[RunRow]:
+    def runs_of(self, name: str, *, begun_only: bool = False) -> list[RunRow]:
         """Return the runs of an experiment with their summaries, by point and replicate.
 
-        With `keys`, some thousands at most, it returns these runs only. `begun_only` leaves out
-        those that were never claimed.
+        `begun_only` leaves out those that were never claimed.
 
         Raises:
             LedgerFailed: a row is damaged.
@@ -188,8 +185,6 @@ class ExperimentTables(Database):
             .where(EXPERIMENT_RUNS.c.experiment == name)
             .order_by(EXPERIMENT_RUNS.c.point, EXPERIMENT_RUNS.c.replicate)
         )
-        if keys is not None:
-            statement = statement.where(RUNS.c.run_key.in_(keys))
         if begun_only:
             statement = statement.where(RUNS.c.epoch != 0)
         with self.reading() as connection:

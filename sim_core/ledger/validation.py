@@ -97,9 +97,9 @@ Ask = Callable[[Rules, Sequence[Run]], Iterable[Broken]]
 """Executes the rules' queries for a batch of runs."""
 
 
-def finished_runs(ledger: Ledger, experiment: str, keys: Sequence[str] | None = None) -> list[Run]:
-    """Return an experiment's runs that have reached their horizon, optionally filtered by key."""
-    return [run for run in ledger.runs_of(experiment, keys) if run.has_result]
+def finished_runs(ledger: Ledger, experiment: str) -> list[Run]:
+    """Return an experiment's runs that have reached their horizon."""
+    return [run for run in ledger.runs_of(experiment) if run.has_result]
 
 
 def validate_runs(

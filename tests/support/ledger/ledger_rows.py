@@ -20,7 +20,7 @@ COSTS = {"wall_seconds", "cpu_seconds", "peak_rss_mb"}
 
 def run_of(ledger: Ledger, spec: RunSpec, name: str = "experiment") -> dict[str, Any]:
     """Return the row of a run of an experiment."""
-    [row] = ledger.runs_of(name, [spec.run_key])
+    [row] = (each for each in ledger.runs_of(name) if each.run_key == spec.run_key)
     return row
 
 
