@@ -22,7 +22,6 @@ from quorumlab.flows.environment import prepare_environment, worker_overrides, w
 from quorumlab.flows.prefect_flow import call_flow
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
-from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
 from quorumlab.sim_core.runs.plan import Point
@@ -30,6 +29,7 @@ from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect.artifacts import show_results
+from quorumlab.tasks.report.markdown import answer_in_markdown
 from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 
 MAX_VERDICTS = 20
@@ -102,8 +102,7 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
         lines.append(f"Simulated by {outcome.effort.executor}")
     lines += [f"**Warning:** {for_markdown(text)}" for text in outcome.findings.warnings]
     if outcome.comparison is not None:
-        lines.append(f"## {for_markdown(heading(outcome.comparison))}")
-        lines += [f"- {for_markdown(text)}" for text in summary(outcome.comparison, MAX_VERDICTS)]
+        lines.append(answer_in_markdown(outcome.comparison, "## {}"))
     lines += ["## More", *(f"- [{text}]({address})" for text, address in links.items())]
     lines.append(f"- `experiments/{outcome.name}/report.html` in the workspace")
     try:

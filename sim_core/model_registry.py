@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from importlib.metadata import EntryPoint, entry_points
 from typing import Any, NoReturn
 
@@ -11,12 +11,13 @@ from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
+from quorumlab.sim_core.metrics.expressions import FORMS, LENGTH, is_malformed, parse_expression
 from quorumlab.sim_core.metrics.meanings import Metric, directed
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
 from quorumlab.sim_core.model_interface.capabilities import (
     OwnEntries,
     PointNames,
+    metrics_of,
     misused_capability,
 )
 from quorumlab.sim_core.model_interface.entries import EntryKind
@@ -161,14 +162,20 @@ def expect_storable(model: Model) -> None:
         )
 
 
-def expect_metrics(model: str, key: str, names: Iterable[str]) -> None:
+def expect_metrics(config: ModelSettings, key: str, names: Collection[str]) -> None:
     """Check the metric names in a setting. A model that declares no metrics accepts any name.
 
     Raises:
         ConfigurationError: the model has no such metric.
     """
-    found = load_model(model)
+    found = load_model(config.model)
     known = [*found.metrics, *RESOURCES, COST, LENGTH]
+    for name in filter(is_malformed, directed(names)):
+        if name not in (*known, *metrics_of(found, config)):
+            raise ConfigurationError(
+                f"{key}: cannot read {name!r}. {FORMS}. To add up metrics, use comparison.cost. "
+                "If the model reports a metric of this name, declare it under metrics"
+            )
     for name in directed(names) if found.metrics else ():
         if name in known or (expression := parse_expression(name, found.series)) is None:
             expect_known("metric", [name], sorted(known), key)

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import csv
 import os
+import re
 import zlib
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -13,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DataError, MlflowUnread, UserError
 from quorumlab.sim_core.folders.workspace import Workspace
-from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.sim_core.text.messages import listed, without_logins
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.analysis.tables.cells import Cells
@@ -33,7 +35,51 @@ def is_table(name: str, workspace: Path) -> bool:
     is_file = os.path.isfile(name)  # noqa: PTH113 - it never raises
     if name.startswith(MLFLOW) or (is_file and has_ending):
         return True
-    return (has_ending or is_file) and not Workspace(workspace).experiment(name).is_dir()
+    is_there = is_file or os.path.isdir(name)  # noqa: PTH112
+    is_experiment = os.sep not in name and Workspace(workspace).experiment(name).is_dir()
+    return (has_ending or is_there) and not is_experiment
+
+
+def read_tables(
+    sources: Sequence[str], keys: Sequence[str], workspace: Path, sheet: str | None = None
+) -> Cells:
+    """Return the cells of files and folders as one table. The arguments are those of `read_table`.
+
+    Raises:
+        UserError: a file cannot be read, or they do not belong together.
+    """
+    from quorumlab.sim_core.analysis.tables.files import joined
+
+    files = list(dict.fromkeys(file for source in sources for file in _files_in(source)))
+    if len(files) == 1:
+        return read_table(files[0], keys, workspace, sheet)
+    return joined({Path(file): read_table(file, keys, workspace, sheet) for file in files})
+
+
+def _files_in(source: str) -> list[str]:
+    """Return the tables in a folder and below it; only those with its most common ending."""
+    folder = Path(os.path.expanduser(source))  # noqa: PTH111 - it never raises
+    if source.startswith(MLFLOW) or not os.path.isdir(folder):  # noqa: PTH112
+        return [source]
+    if (own := folder / "runs.parquet").is_file():
+        return [str(own)]
+    visible = (
+        p for p in folder.rglob("*") if not any(n[0] in "._" for n in p.relative_to(folder).parts)
+    )
+    found = [
+        path
+        for path in visible
+        if path.is_file() and path.name.lower().endswith((*ENDINGS, ".dat"))
+    ]
+    if source.lower().endswith(".parquet") or (
+        found and all("=" in p.parent.name and p.suffix == ".parquet" for p in found)
+    ):
+        return [source]  # one Parquet table in parts
+    if not found:
+        raise DataError(f"{source}: the folder has no table. These end in {listed(ENDINGS)}")
+    ((ending, _),) = Counter(path.suffix.lower() for path in found).most_common(1)
+    chosen = (str(path) for path in found if path.suffix.lower() == ending)
+    return sorted(chosen, key=lambda name: re.sub(r"\d+", lambda number: number[0].zfill(20), name))
 
 
 def read_table(

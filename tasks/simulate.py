@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
+from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
@@ -26,7 +27,7 @@ from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor, worth_starting
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.execution.rounds import PointSearch, next_round
+from quorumlab.tasks.execution.rounds import PointSearch, expect_no_misspelt_metric, next_round
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.simulate_batch import BatchContext
 from quorumlab.tasks.monitoring.profilers import with_profiler
@@ -139,6 +140,9 @@ class _Dispatcher:
         self._executions: dict[str, Execution] = {}
         self._adjustments: list[dict[str, Any]] = []
         self._queue = QueueCounts()
+        self._has_unseen_metrics = any(
+            named_metrics(session.config.model_dump(mode="json")).values()
+        )
 
     def execute(
         self, specs: Sequence[RunSpec], early_failure: EarlyFailure | None, *, checks_seed: bool
@@ -183,6 +187,9 @@ class _Dispatcher:
                     running.remove(future)
                     done = future.result()
                     self._executions |= done
+                    if self._has_unseen_metrics and done.keys() - context.errors.keys():
+                        self._has_unseen_metrics = False
+                        expect_no_misspelt_metric(self._session)
                     if early_failure is not None:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(waiting, errors)

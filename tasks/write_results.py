@@ -41,6 +41,7 @@ HIDDEN = {
     "meanings",
     "scales",
     "caveats",
+    "courses",
     "further_steps",
 }
 OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"

@@ -23,7 +23,7 @@ def compare(
     experiments: Annotated[
         list[str],
         Argument(
-            help="Experiment names, or one table: a file (CSV, xlsx, JSON, Parquet) or mlflow:NAME."
+            help="Experiment names, or a table: files (CSV, xlsx, JSON, Parquet), a folder, or mlflow:NAME."
         ),
     ],
     baseline: Annotated[
@@ -44,6 +44,13 @@ def compare(
     ] = None,
     seed: Annotated[
         str | None, Option(metavar="COLUMN,...", help="Table columns that pair the runs.")
+    ] = None,
+    run: Annotated[
+        str | None,
+        Option(
+            metavar="COLUMN,...",
+            help="Table columns that identify a run, whose rows are then averaged; or: row.",
+        ),
     ] = None,
     step: Annotated[
         str | None, Option(metavar="COLUMN", help="Table column that counts the steps of a run.")
@@ -67,6 +74,9 @@ def compare(
             metavar="SIZE", help="Smallest relevant difference: 5%, f1=2% or f1=0.01. Repeatable."
         ),
     ] = None,
+    deterministic: Annotated[
+        bool, Option("--deterministic", help="The model uses no randomness: differences are facts.")
+    ] = False,
     across_versions: Annotated[
         bool, Option("--across-versions", help="Allow different model versions.")
     ] = False,
@@ -94,25 +104,27 @@ def compare(
         "alpha": alpha,
         "smallest_effect": smallest_effect or (),
         "html_file": html_file,
+        "deterministic": deterministic,
     }
     if any(is_table(name, workspace) for name in experiments):
         from quorumlab.flows.commands.compare_table import compare_table
-        from quorumlab.sim_core.analysis.tables.roles import Request
+        from quorumlab.sim_core.analysis.tables.request import Request
 
-        if len(experiments) > 1:
-            raise UserError("a table cannot be combined with other tables or experiments")
+        are_files = (is_table(n, workspace) and not n.startswith(MLFLOW) for n in experiments)
+        if len(experiments) > 1 and not all(are_files):
+            raise UserError("a table cannot be combined with experiments, only with other files")
         if experiments[0].startswith(MLFLOW):
             expect_unix("reading runs from MLflow")
-        points, seeds, methods = (
-            tuple(text.split(",")) if text else () for text in (point, seed, columns)
+        points, seeds, methods, runs = (
+            tuple(text.split(",")) if text else () for text in (point, seed, columns, run)
         )
-        request = Request(points, seeds, step=step, columns=methods)
+        request = Request(points, seeds, step=step, columns=methods, runs=runs)
         report, about = compare_table(
-            experiments[0], workspace, Console(highlight=False), request, sheet=sheet, **asked
+            experiments, workspace, Console(highlight=False), request, sheet=sheet, **asked
         )
-    elif point or seed or step or columns or sheet:
+    elif point or seed or run or step or columns or sheet:
         raise UserError(
-            f"there is no file {experiments[0]}. --point, --seed, --step, --columns and --sheet are for tables"
+            f"there is no file {experiments[0]}. --point, --seed, --run, --step, --columns and --sheet are for tables"
         )
     else:
         expect_unix(f"there is no file {experiments[0]}, and comparing experiments")

@@ -38,6 +38,7 @@ def compare_experiments(
     alpha: float | None = None,
     smallest_effect: Sequence[str] = (),
     across_versions: bool = False,
+    deterministic: bool = False,
     html_file: Path | None = None,
 ) -> tuple[Report, dict[str, Any]]:
     """Print a comparison with a baseline, and return the report and its metadata.
@@ -108,6 +109,7 @@ def compare_experiments(
         alpha=alpha or settings.alpha,
         smallest=parse_smallest(smallest_effect, settings.smallest_effect),
         race=Question.of(configs[names[0]]).race if len(names) == 1 else None,
+        is_deterministic=deterministic or settings.deterministic,
     )
     report = compare(records, labels, question)
     notes += _notes(records, report)
@@ -177,7 +179,7 @@ def _notes(records: Sequence[RunRecord], report: Report) -> list[str]:
         )
     if any(not c.found.is_paired and c.found.n for c in report.comparisons):
         notes.append(
-            "points with no seed and replicate in common are compared as independent samples (Welch)"
+            "points that share few seeds or none are compared as independent samples (Welch)"
         )
     return notes
 

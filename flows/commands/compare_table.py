@@ -12,15 +12,15 @@ from rich.console import Console
 from quorumlab.flows.commands.compare import parse_smallest
 from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
-from quorumlab.sim_core.analysis.tables.roles import Request
+from quorumlab.sim_core.analysis.tables.request import Request
 from quorumlab.sim_core.analysis.tables.runs import TableResults, results_of_table
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.tasks.read_table import read_table
+from quorumlab.tasks.read_table import read_tables
 
 
 def compare_table(
-    source: str,
+    sources: Sequence[str],
     workspace: Path,
     console: Console,
     request: Request,
@@ -30,6 +30,7 @@ def compare_table(
     metrics: Sequence[str] = (),
     alpha: float | None = None,
     smallest_effect: Sequence[str] = (),
+    deterministic: bool = False,
     html_file: Path | None = None,
 ) -> tuple[Report, dict[str, Any]]:
     """Print the comparison of a table's points, and return the report and its metadata.
@@ -39,9 +40,13 @@ def compare_table(
     Raises:
         UserError: the table cannot be read, or has no such column or point.
     """
-    request = replace(request, metrics=tuple(directed(metrics)))
+    options = {"--sheet": [sheet], "--metric": metrics}
+    given = (word for flag, values in options.items() for v in values if v for word in (flag, v))
+    command = ("quorumlab", "compare", *sources, *given)
+    request = replace(request, metrics=tuple(directed(metrics)), command=command)
     keys = [*request.points, *request.seeds, *request.columns]
-    table = results_of_table(read_table(source, keys, workspace, sheet), request)
+    table = results_of_table(read_tables(sources, keys, workspace, sheet), request)
+    source = sources[0] + f" and {len(sources) - 1} more" * (len(sources) > 1)
     with_commas = {label.replace(".", ","): label for label in table.labels}
     question = Question(
         baseline=baseline
@@ -52,15 +57,16 @@ def compare_table(
         smallest=parse_smallest(smallest_effect),
         n_folds=table.n_folds,
         expects_all_seeds=True,
+        is_deterministic=deterministic,
     )
     report = replace(compare(table.runs, table.labels, question), warnings=tuple(table.warnings))
     notes = list(table.notes)
     if any(not c.found.is_paired and c.found.n for c in report.comparisons):
-        reason = "without common seeds" if table.seeds else "without --seed"
+        reason = "with few common seeds or none" if table.seeds else "without --seed"
         notes.append(f"{reason}, points are compared as independent samples")
-    for note in () if report.rankings else notes:
+    for note in notes:
         console.print(for_terminal(note))
-    show_report(report, console, title=source, notes=notes if report.rankings else ())
+    show_report(report, console, title=source)
     if html_file is not None:
         _write_page(source, table, report, notes, html_file)
         console.print(for_terminal(f"report: {html_file}"), soft_wrap=True)
@@ -73,12 +79,12 @@ def _write_page(
     from quorumlab.tasks.report.page import ReportData, write_report
 
     title = Path(source).name
-    subject = ReportData(title, [], table.labels, table.runs, report, lambda _: (), notes)
+    subject = ReportData(title, [], table.labels, table.runs, report, lambda _: (), reading=notes)
     try:
         from quorumlab.tasks.charts.gallery import gallery
 
         pictures = gallery(subject.points, table.runs, report, subject.steps_of)
     except ModuleNotFoundError:
         missing = "Charts need more packages: pip install 'quorumlab[all]'"
-        subject, pictures = replace(subject, notes=[*notes, missing]), {}
+        subject, pictures = replace(subject, notes=[missing]), {}
     write_report(subject, pictures, file)

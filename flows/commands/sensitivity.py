@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import math
+import shlex
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, astuple
 from itertools import chain
 from pathlib import Path
 
@@ -38,6 +40,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
 
 Factors = Sequence[SobolIndices] | Sequence[ElementaryEffects]
 HEADINGS = {
@@ -101,6 +104,8 @@ def report_sensitivity(
         return
     for metric, (variance, factors) in found.items():
         console.print(sensitivity_table(metric, factors))
+        for text in withheld(factors, name, settings.samples):
+            console.print(for_terminal(text, "yellow"))
         console.print(in_words(variance), highlight=False)
     for metric, reason in left_out.items():
         console.print(for_terminal(f"{metric}: {reason}", "dim"))
@@ -169,7 +174,7 @@ def exclusion_reason(results: pd.DataFrame, metric: str) -> str | None:
 
 
 def sensitivity_table(metric: str, factors: Factors) -> Table:
-    """Return the factors of a metric, the most important first."""
+    """Return the factors of a metric, the most important first. Unknown ones may be that."""
     rows = [vars(factor) for factor in factors]
     headings = [field for field in HEADINGS if field in rows[0]]
     by = "total" if "total" in headings else "mu_star"
@@ -177,9 +182,36 @@ def sensitivity_table(metric: str, factors: Factors) -> Table:
     table.add_column("factor", no_wrap=True)
     for field in headings:
         table.add_column(HEADINGS[field], justify="right")
-    for row in sorted(rows, key=lambda row: -(row[by].value or 0)):
-        table.add_row(escape(row["factor"]), *(_shown(row[field]) for field in headings))
+    for row in sorted(rows, key=lambda row: -math.inf if row[by].value is None else -row[by].value):
+        found = [_as_share(row[field]) if by == "total" else row[field] for field in headings]
+        cells = ["unknown" if row[by].value is None else _shown(each) for each in found]
+        table.add_row(escape(row["factor"]), *cells)
     return table
+
+
+def withheld(factors: Factors, name: str, samples: int) -> Iterator[str]:
+    """Say which factors have no usable figures, and what they need."""
+    indices = [factor for factor in factors if isinstance(factor, SobolIndices)]
+    if noisy := [factor for factor in indices if factor.replicates_needed]:
+        n = max(factor.replicates_needed or 0 for factor in noisy)
+        yield (
+            f"Chance swamps the effect of {listed([f.factor for f in noisy])}, which may be large "
+            f"or small. About {n:,} replicates are needed: quorumlab resume {shlex.quote(name)} "
+            f"experiment.replicates={n}"
+        )
+    if vague := [factor.factor for factor in indices if factor.needs_samples]:
+        yield f"The samples are too few to say anything about {listed(vague)}. Try design.samples={4 * samples}"
+    effects = (factor for factor in factors if isinstance(factor, ElementaryEffects))
+    if faint := [f.factor for f in effects if f.noise and (f.mu_star.low or 0.0) <= f.noise]:
+        yield (
+            f"Chance alone could explain the mu* of {listed(faint)}. Four times the replicates "
+            "halve what it explains"
+        )
+
+
+def _as_share(found: Estimate) -> Estimate:
+    """Return an estimate within what a share can be."""
+    return Estimate(*(x if x is None else min(max(x, 0.0), 1.0) for x in astuple(found)))
 
 
 def _shown(found: Estimate | float | None) -> str:

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
-from dataclasses import replace
+from collections.abc import Sequence
 
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
@@ -11,16 +10,13 @@ from rich.markup import escape
 from rich.table import Table
 from rich.text import Text
 
-from quorumlab.sim_core.analysis.comparison.effects import effect_sentences
+from quorumlab.sim_core.analysis.comparison.answer import Answer, answer_of
 from quorumlab.sim_core.analysis.comparison.explanations import (
     FIGURES,
     RANKING_HEADS,
     ComparisonTable,
     comparison_tables,
     explanations,
-    leading_rankings,
-    limits,
-    others,
     ranking_rows,
     short_verdict,
     size_of,
@@ -28,7 +24,7 @@ from quorumlab.sim_core.analysis.comparison.explanations import (
 from quorumlab.sim_core.analysis.comparison.formatting import percent
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.text.escaping import for_terminal
 
 MAX_SENTENCES = 20
@@ -36,8 +32,7 @@ WIDE = 110
 """Terminal width needed to show all columns."""
 MAX_GAPS = 10
 MAX_RANKS = 12
-MAX_UNRANKED = 3
-CAUTION = "Caution:"
+CAUTION = ("Caution:", "(same caution)")
 STYLES = {
     Verdict.BETTER: "green",
     Verdict.WORSE: "red",
@@ -47,27 +42,21 @@ STYLES = {
 
 
 def show_report(report: Report, console: Console, *, title: str, notes: Sequence[str] = ()) -> None:
-    """Print the best points, verdicts, a table per point or metric, and notes."""
-    show_rankings(report, console)
-    rest, legend = report.beside_rankings, limits(report)
+    """Print the answer, a table per point or metric, and notes."""
+    show_answer(answer_of(report, MAX_SENTENCES), console, title)
+    rest, legend = report.beside_rankings, []
     if len(report.rankings) == 1 and not rest.comparisons:
+        console.print()
         console.print(_ranking_table(report.rankings[0]))
-        legend.insert(
-            0,
-            f"difference: from the first, with its unadjusted {percent(1 - report.alpha)} interval.",
-        )
+        level = percent(1 - report.alpha)
+        legend.append(f"difference: from the first, with its unadjusted {level} interval.")
     elif rest is not report and report.rankings:
         legend.append("To see a whole ranking, pass one --metric.")
     if rest.comparisons and (rest is report or not report.rankings):
-        _show_comparisons(report, console, title)
+        _show_tables(report, console)
         legend = explanations(report, is_wide=console.width >= WIDE)
     elif report.rankings:
-        if rest.comparisons:
-            console.print(for_terminal(f"Metrics without a ranking, against {report.baseline}:"))
-            show_verdicts(replace(rest, hint=""), console, MAX_UNRANKED)
         legend.append("To test each point against one of them, pass --baseline POINT.")
-    else:
-        console.print(for_terminal(f"{title}: there is only one point: nothing to compare"))
     for line in (*legend, *notes):
         console.print(for_terminal(line, "dim"))
     gaps = [str(gap) for gap in report.left_out[:MAX_GAPS]]
@@ -78,12 +67,7 @@ def show_report(report: Report, console: Console, *, title: str, notes: Sequence
             console.print(Text.assemble((kind, "yellow"), for_terminal(" ".join(text.split()))))
 
 
-def _show_comparisons(report: Report, console: Console, title: str) -> None:
-    name, baseline = for_terminal(title, "bold"), for_terminal(report.baseline, "bold")
-    console.print(
-        Text.assemble("\n" if report.rankings else "", name, ": compared with ", baseline)
-    )
-    show_verdicts(report, console, MAX_SENTENCES)
+def _show_tables(report: Report, console: Console) -> None:
     console.print()
     is_wide = console.width >= WIDE
     for part in comparison_tables(report):
@@ -91,53 +75,26 @@ def _show_comparisons(report: Report, console: Console, title: str) -> None:
         console.print(table if fits(table, console) else _table(part, ["difference", "p"]))
 
 
-def show_rankings(report: Report, console: Console) -> None:
-    """Print which points can be the best in the leading metrics, and what the factors do to the first."""
-    if not report.rankings:
-        return
-    first = report.rankings[0]
-    leading, more = leading_rankings(report)
-    lines = _sentences((ranking, ranking.lead, "bold") for ranking in leading)
-    lines += map(for_terminal, more)
-    prefix = f"{first.metric}: " if len(report.rankings) > 1 else ""
-    lines += [for_terminal(prefix + text) for text in effect_sentences(first.effects)]
-    console.print(_bullets(lines))
-
-
-def show_verdicts(report: Report, console: Console, limit: int) -> None:
-    """Print a sentence per significant difference, then a summary of the other comparisons."""
-    findings = report.findings
-    lines = _sentences(
-        (c, f"{c.point} is {c.verdict}", f"bold {STYLES[c.verdict]}") for c in findings[:limit]
-    )
-    for text in lines:
-        words, _, figures = text.plain.rpartition(" (")
-        if len(words) <= console.width - 2 < len(text):  # do not wrap inside the brackets
-            text.plain = f"{words}\n({figures}"
-    if len(findings) > limit:
-        lines.append(Text(f"and {len(findings) - limit} more"))
-    console.print(_bullets([*lines, *map(for_terminal, others(report.comparisons))]))
-    if report.hint:
-        console.print(Text.assemble("\n", for_terminal(report.hint)))
-
-
-def _sentences(parts: Iterable[tuple[Comparison | Ranking, str, str]]) -> list[Text]:
-    """Return sentences, each with a style for the given start."""
-    lines = []
-    for subject, lead, style in parts:
-        lines.append(text := for_terminal(subject.sentence))
-        text.stylize(style, 0, len(lead))
-    return lines
-
-
-def _bullets(lines: Iterable[Text]) -> Table:
+def show_answer(answer: Answer, console: Console, title: str = "") -> None:
+    """Print the heading, a bullet for each statement, and the notes."""
+    console.print(for_terminal(f"{title}: {answer.heading}" if title else answer.heading, "bold"))
     grid = Table.grid(padding=(0, 1, 0, 0))
     grid.add_column()
     grid.add_column(overflow="fold")
-    for text in lines:
-        text.highlight_words([CAUTION], "yellow")
+    for statement in answer.statements:
+        text = for_terminal(statement.text)
+        colour = STYLES.get(statement.verdict, "") if statement.verdict else ""
+        text.stylize(f"bold {colour}", 0, len(statement.lead))
+        text.highlight_words(CAUTION, "yellow")
+        words, _, figures = text.plain.rpartition(" (")
+        if figures.endswith(")") and len(words) <= console.width - 2 < len(
+            text
+        ):  # do not wrap inside the brackets
+            text.plain = f"{words}\n({figures}"
         grid.add_row("•", text)
-    return grid
+    console.print(grid)
+    for note in answer.notes:
+        console.print(for_terminal(note, "dim"))
 
 
 def _ranking_table(ranking: Ranking) -> Table:

@@ -30,13 +30,11 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
-from quorumlab.flows.terminal.comparison import fits, show_rankings, show_verdicts
+from quorumlab.flows.terminal.comparison import fits, show_answer
 from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
+from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS, answer_of
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
-from quorumlab.sim_core.analysis.comparison.formatting import some
-from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS
 from quorumlab.sim_core.analysis.comparison.report import ALPHA, Report
-from quorumlab.sim_core.analysis.events import are_many
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import mean_cell
@@ -53,7 +51,6 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
 from quorumlab.tasks.write_results import report_page
 
-MAX_VERDICTS = 8
 MAX_BARS = 24
 MAX_ROWS = 24
 
@@ -205,21 +202,8 @@ def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:
 
 
 def _show_answer(report: Report, console: Console) -> None:
-    if report.rankings:
-        console.print("\n[bold]Which point is best?[/]")
-        show_rankings(report, console)
-    if (rest := report.beside_rankings).comparisons:
-        pairs = f", in {report.pairs}" if rest.saved else ""
-        subject = (
-            "Compared" if rest.comparisons == report.comparisons else "Other metrics, compared"
-        )
-        console.print(f"\n[bold]{subject} with {escape(report.baseline)}[/]{pairs}:")
-        show_verdicts(rest, console, MAX_VERDICTS)
-        if not report.rankings and report.n_points >= MIN_POINTS:
-            console.print(
-                "To find the best point, run compare with --metric NAME:higher or :lower.",
-                emoji=False,
-            )
+    console.print()
+    show_answer(answer_of(report), console)
 
 
 def _stopping(outcome: Outcome, until: UntilConfig, batch: int) -> list[str]:
@@ -228,15 +212,13 @@ def _stopping(outcome: Outcome, until: UntilConfig, batch: int) -> list[str]:
     open_ = [label for label, stop in stops.items() if not stop.reached]
     counts = [stop.replicates for stop in stops.values()]
     if until.best is not None:
-        state = f"is undecided between {some(open_)}" if open_ else "has ended"
-        return [
-            f"the selection in experiment.until {state}; {min(counts)} to {max(counts)} replicates"
-        ]
+        return [f"the selection in experiment.until ran {min(counts)} to {max(counts)} replicates"]
     found = f"{len(stops) - len(open_)} of {len(stops)} points reached the precision in experiment.until"
     lines = [f"{found}; not {', '.join(open_[:5])}" if open_ else found]
     if any(0 in stops[label].half_widths.values() for label in open_):
         lines.append("a metric that is the same in all replicates counts as precise from 72 on")
-    if few := [s.replicates for s in stops.values() if s.reached and not are_many(s.replicates)]:
+    few = [s.replicates for s in stops.values() if s.reached and s.replicates <= FEW_RUNS]
+    if few and outcome.comparison is None:  # otherwise the answer says so
         lines.append(f"caution: {unseen_outcome(min(few), ALPHA)}")
     return lines
 

@@ -5,18 +5,15 @@ from __future__ import annotations
 import math
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.events import are_events, scale_of, share_interval
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.runs.run_row import State
-
-if TYPE_CHECKING:
-    pass
 
 CONFIDENCE = 0.95
 ROUNDING = 1e-9
@@ -122,10 +119,21 @@ def finished_metrics(
 
 
 def is_binary_metric(records: Sequence[RunRecord], name: str) -> bool:
-    """Return whether a metric is 0 or 1 in all runs, and not declared to be a count."""
+    """Return whether a metric says if an event happened: it is 0 or 1 in all runs, and no count.
+
+    One that is the same in all runs is a constant, if it is no share and the runs differ otherwise.
+    """
+    if not are_events(record.metrics.get(name) for record in records):
+        return False
+    meaning = meanings_of(records).of(name)
+    if meaning.is_count or uses_no_randomness(records):
+        return False
+    is_constant = len({record.metrics.get(name) for record in records} - {None}) == 1
+    peaks = (record.courses[name].peak for record in records if name in record.courses)
     return (
-        are_events(r.metrics.get(name) for r in records)
-        and not meanings_of(records).of(name).is_count
+        meaning.is_share
+        or not is_constant
+        or (are_events(peaks) and not replicates_differ(records))
     )
 
 

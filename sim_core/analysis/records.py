@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from fractions import Fraction
 from typing import Any
 
+from quorumlab.sim_core.analysis.courses import Course
 from quorumlab.sim_core.metrics.meanings import Meanings, merged
 from quorumlab.sim_core.model_interface.simulation import Metrics
 
@@ -48,6 +49,8 @@ class RunRecord:
     """What brings its stored series to the units of `metrics`, see `units.Scales`."""
     caveats: tuple[str, ...] = field(default=(), repr=False)
     """Those of its warnings that the analysis has added. They speak of all runs already."""
+    courses: Mapping[str, Course] = field(default_factory=dict, repr=False, compare=False)
+    """For metrics that are the last value of a series. In a large experiment, only some runs have them."""
 
     def with_warnings(self, warnings: Sequence[str]) -> RunRecord:
         """Return the run with more sentences to show beside its results."""

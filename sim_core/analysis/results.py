@@ -95,6 +95,7 @@ def collect_results(
     *,
     metrics: Sequence[str] = (),
     units: Units | None = None,
+    with_series: bool = True,
 ) -> ExperimentResults:
     """Return an experiment's results so far, with the expressions among `metrics`.
 
@@ -104,5 +105,7 @@ def collect_results(
     assert experiment is not None
     points = experiment.points
     labels, values = ([point[key] for point in points] for key in ("label", "values"))
-    records = run_records(ledger, name, labels, values, executions, metrics, units)
+    records = run_records(
+        ledger, name, labels, values, executions, metrics, units, with_series=with_series
+    )
     return ExperimentResults(records, points, ledger)

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.analysis.causes import as_sentence, one_for_each_cause
+from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
@@ -31,7 +32,7 @@ def run_warnings(records: Sequence[RunRecord]) -> list[str]:
         found.append(
             f"The model gets no seed, so its runs cannot be repeated. {_seed_advice(records)}"
         )
-    if are_copies(records):
+    if are_copies(records) and not uses_no_randomness(records):
         advice = _seed_advice(records)
         found.append(
             "all replicates of each point gave identical results, so they say nothing about chance. "
@@ -50,10 +51,7 @@ def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:
     """Return whether replicates differ although they get no seed, and the check has missed that."""
     if not any(r.details.get("gets_no_seed") and r.details.get("reproducible") for r in records):
         return False
-    first: dict[str, Metrics] = {}
-    finished = (record for record in records if record.state == State.FINISHED)
-    own = ((r.label, {k: v for k, v in r.metrics.items() if k not in RESOURCES}) for r in finished)
-    return any(first.setdefault(label, metrics) != metrics for label, metrics in own)
+    return replicates_differ(records)
 
 
 def _seed_advice(records: Sequence[RunRecord]) -> str:
@@ -102,10 +100,9 @@ def are_copies(records: Sequence[RunRecord]) -> bool:
     Metrics that are 0 or 1 may well agree by chance, so they do not suffice. Metrics that are
     left out for their units do not agree.
     """
-    first: dict[str, Metrics] = {}
     finished = [record for record in records if record.state == State.FINISHED]
-    for record in finished:
-        own = {name: value for name, value in record.metrics.items() if name not in RESOURCES}
-        if first.setdefault(record.label, own) != own or None in record.scales.values():
-            return False
-    return len(finished) > len(first) and not all(are_events(m.values()) for m in first.values())
+    if replicates_differ(finished) or any(None in r.scales.values() for r in finished):
+        return False
+    points = {record.label: record.metrics for record in finished}
+    values = (v for own in points.values() for name, v in own.items() if name not in RESOURCES)
+    return len(finished) > len(points) and not are_events(values)

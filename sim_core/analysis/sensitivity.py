@@ -22,6 +22,12 @@ RESAMPLES = 1_000
 SEED = 1
 MAX_UNDEFINED = 0.05
 """Share of resamples in which a statistic may be undefined and still have an interval."""
+MAX_NOISE = 0.3
+"""With few replicates, an index is withheld if more noise than this is taken out of it."""
+MAX_WIDTH = 1.0
+"""A wider interval says nothing about a share."""
+SLACK, MAX_TIMES = 0.02, 16
+MIN_FOR_JACKKNIFE, ENOUGH_FOR_JACKKNIFE, MAX_JACKKNIFE = 3, 6, 20
 
 
 @dataclass(frozen=True)
@@ -33,6 +39,9 @@ class Estimate:
     high: float | None
 
 
+UNKNOWN = Estimate(None, None, None)
+
+
 @dataclass(frozen=True)
 class SobolIndices:
     """Shares of the parameters' variance that a factor explains."""
@@ -42,6 +51,10 @@ class SobolIndices:
     """First-order index: the factor alone."""
     total: Estimate
     """Total-order index: the factor and all its interactions."""
+    replicates_needed: int | None = None
+    """Set if noise swamps the indices, which are then withheld."""
+    needs_samples: bool = False
+    """Whether their intervals say nothing, because the design has too few samples."""
 
 
 @dataclass(frozen=True)
@@ -74,13 +87,34 @@ class VarianceParts:
 
 
 def sobol_indices(factors: Sequence[str], values: Floats) -> list[SobolIndices]:
-    """Return the Sobol' indices of all factors. They are undefined if noise explains all variance.
+    """Return the Sobol' indices of all factors, except those that noise swamps.
 
     Args:
         factors: Names of the factors.
         values: Replicates at the rows of `saltelli`: samples, their points (first A, then A with one
             factor of B each, then B), replicates `[n_samples, n_factors + 2, n_replicates]`.
     """
+    statistics, noise = _sobol_statistics(values)
+    estimates = _with_seed_error(_estimate(statistics, _shares), values)
+    means, n, n_replicates = statistics.mean(axis=0), len(factors), values.shape[-1]
+    explained = means[1] - means[0] ** 2
+    found = []
+    for index, name in enumerate(factors):
+        first, total = estimates[index], estimates[n + index]
+        swamping = noise[index] / explained if explained > 0 else math.inf
+        is_vague = any(map(_says_nothing, (first, total)))
+        is_noisy = swamping > MAX_NOISE and n_replicates < ENOUGH_FOR_JACKKNIFE
+        if n_replicates > 1 and (is_noisy or (is_vague and swamping > MAX_NOISE / 4)):
+            # Noise falls as one over the replicates. Aim at half of what is tolerated.
+            times = min(max(2 * swamping / MAX_NOISE, 2), MAX_TIMES)
+            found.append(SobolIndices(name, UNKNOWN, UNKNOWN, math.ceil(times * n_replicates)))
+        else:
+            found.append(SobolIndices(name, first, total, needs_samples=is_vague))
+    return found
+
+
+def _sobol_statistics(values: Floats) -> tuple[Floats, Floats]:
+    """Return what `_shares` averages `[n_samples, k]`, and the noise in each total index."""
     centred = _centre_replicates(values)
     a, crossed, b = centred[:, :1], centred[:, 1:-1], centred[:, -1:]
     base, step = np.concatenate([a, b], axis=1), crossed - a
@@ -89,15 +123,47 @@ def sobol_indices(factors: Sequence[str], values: Floats) -> list[SobolIndices]:
         (base.mean(axis=2) ** 2 - _noise(base, base)).mean(axis=1),
     ]
     first = b.mean(axis=2) * step.mean(axis=2) - _noise(np.broadcast_to(b, step.shape), step)
-    total = (step.mean(axis=2) ** 2 - _noise(step, step)) / 2
+    noise = _noise(step, step) / 2
+    total = step.mean(axis=2) ** 2 / 2 - noise
+    return np.column_stack([*variance, first, total]), noise.mean(axis=0)
 
-    def shares(means: Floats) -> Floats:
-        explained = means[..., 1:2] - means[..., :1] ** 2
-        return np.asarray(means[..., 2:] / np.where(explained > 0, explained, np.nan))
 
-    estimates = _estimate(np.column_stack([*variance, first, total]), shares)
-    n = len(factors)
-    return [SobolIndices(name, estimates[i], estimates[n + i]) for i, name in enumerate(factors)]
+def _shares(means: Floats) -> Floats:
+    explained = means[..., 1:2] - means[..., :1] ** 2
+    return np.asarray(means[..., 2:] / np.where(explained > 0, explained, np.nan))
+
+
+def _with_seed_error(estimates: Sequence[Estimate], values: Floats) -> list[Estimate]:
+    """Widen intervals to what leaving out each replicate shows, if that is more.
+
+    All samples share the seeds, so resampling them misses the luck of those seeds.
+    """
+    from scipy.special import stdtrit
+
+    if (n := values.shape[-1]) < MIN_FOR_JACKKNIFE:
+        return list(estimates)
+    groups = np.array_split(np.arange(n), min(n, MAX_JACKKNIFE))
+    parts = (_sobol_statistics(np.delete(values, group, axis=-1))[0] for group in groups)
+    again, k = np.stack([_shares(part.mean(axis=0)) for part in parts]), len(groups)
+    margins = (
+        stdtrit(max(k, ENOUGH_FOR_JACKKNIFE) - 1, (1 + CONFIDENCE) / 2)
+        * again.std(axis=0)
+        * math.sqrt(k - 1)
+    )
+    return [
+        Estimate(e.value, None, None)
+        if e.value is None or e.low is None or e.high is None or math.isnan(margin)
+        else Estimate(e.value, min(e.low, e.value - margin), max(e.high, e.value + margin))
+        for e, margin in zip(estimates, margins.tolist(), strict=True)
+    ]
+
+
+def _says_nothing(share: Estimate) -> bool:
+    """Return whether the interval of a share covers all that is possible, or nothing of it."""
+    if share.low is None or share.high is None:
+        return True
+    is_possible = share.high > -SLACK and share.low < 1 + SLACK
+    return share.high - share.low > MAX_WIDTH or not is_possible
 
 
 def elementary_effects(
@@ -148,8 +214,7 @@ def split_variance(values: Floats) -> VarianceParts:
     centred = _centre_replicates(values)
     means = centred.mean(axis=2)
     if n == 1:
-        unknown = Estimate(None, None, None)
-        return VarianceParts(float(np.sqrt((means**2).mean())), unknown, unknown, None)
+        return VarianceParts(float(np.sqrt((means**2).mean())), UNKNOWN, UNKNOWN, None)
     within = values.var(axis=2, ddof=1).mean(axis=1)
     rest = centred.var(axis=2, ddof=1).mean(axis=1)
     correction = n_draws * n_points / (n_draws * n_points - 1)
@@ -202,7 +267,7 @@ def _estimate(statistics: Floats, function: Callable[[Floats], Floats]) -> list[
 
 def _with_interval(value: float, resampled: Floats) -> Estimate:
     if not np.isfinite(value):
-        return Estimate(None, None, None)
+        return UNKNOWN
     finite = resampled[np.isfinite(resampled)]
     if len(finite) < (1 - MAX_UNDEFINED) * len(resampled):
         return Estimate(value, None, None)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-import shlex
+import math
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.courses import Course, course_of
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.errors import ConfigurationError, UserError
@@ -24,6 +25,8 @@ from quorumlab.sim_core.runs.series import Series
 from quorumlab.sim_core.text.messages import expect_known
 
 RUNS_AT_ONCE = 50
+POINTS_WITH_COURSES, RUNS_WITH_COURSES, VALUES_OF_COURSES, FEWEST_COURSES = 40, 600, 500_000, 10
+"""Courses are read for the first points and replicates, as far as that takes a fraction of a second."""
 
 
 def series_of(
@@ -137,27 +140,39 @@ def _evaluate(
     return found, caveats
 
 
-def with_hidden_peaks(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord]:
-    """Return runs with a warning for each metric that ends alike everywhere but peaks differently.
-
-    The first replicates of the first points show that well enough.
-    """
-    ended, meanings = [record for record in records if record.metrics], meanings_of(records)
-    sample = [record for record in ended if record.replicate == 0][:RUNS_AT_ONCE]
-    shown = meanings.main(metric_names(sample))
-    alike = [name for name in shown if len({record.metrics.get(name) for record in ended}) == 1]
-    if len(sample) < 2 or not alike or any(map(parse_expression, meanings.named)):
+def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord]:
+    """Return runs with the course of each shown metric that is the last value of a series."""
+    ended = [record for record in records if record.metrics]
+    if not ended or not OwnEntries.of(stored_model(ended[0].config["model"])).has_series:
         return list(records)
-    found = [series for _, series in series_of(ledger, sample, alike)]
-    warnings = []
-    for name in alike:
-        values = (Expression("max", name).evaluate(series.get(name, [])) for series in found)
-        if len(peaks := {value for value in values if value is not None}) > 1:
-            warnings.append(
-                f"{name} ends at the same value in all runs, but peaks at {min(peaks):g} in one and "
-                f"at {max(peaks):g} in another. Compare with --metric {shlex.quote(f'max({name})')}"
-            )
-    return [record.with_warnings(warnings) for record in records]
+    n_points = min(len({record.point_index for record in ended}), POINTS_WITH_COURSES)
+    shown = meanings_of(records).main(metric_names(ended[:RUNS_AT_ONCE]))
+    n_values = len(shown) * max(record.horizon for record in ended)
+    n_runs = min(RUNS_WITH_COURSES, VALUES_OF_COURSES // max(n_values, 1))
+    n_replicates = max(FEWEST_COURSES, n_runs // n_points)
+    sample = [r for r in ended if r.point_index < n_points and r.replicate < n_replicates]
+    stored = stored_series(ledger, sample)
+    names = {name: stored[name] for name in shown if name in stored}
+    if not names:
+        return list(records)
+    courses: dict[int, dict[str, Course]] = {}
+    others, with_steps = set[str](), set[str]()
+    for record, series in series_of(ledger, sample, set(names.values())):
+        own = courses[record.number] = {}
+        for name, key in names.items():
+            values = series.get(key, np.empty(0))
+            values = values[~np.isnan(values)]
+            if (course := course_of(values)) and (last := record.metrics.get(name)) is not None:
+                own[name] = course
+                with_steps.update([name] if len(values) > 1 else [])
+                others.update([] if math.isclose(values[-1], last) else [name])
+    kept = with_steps - others
+    return [
+        replace(record, courses={name: own[name] for name in own.keys() & kept})
+        if (own := courses.get(record.number, {}))
+        else record
+        for record in records
+    ]
 
 
 def expect_named(

@@ -53,14 +53,17 @@ def run_records(
     executions: Mapping[str, Execution] | None = None,
     metrics: Sequence[str] = (),
     units: Units | None = None,
+    *,
+    with_series: bool = True,
 ) -> list[RunRecord]:
     """Return the runs of an experiment in order of point and replicate.
 
     They have the expressions that its settings name, those among `metrics`, and `length` if a
     run stopped early. Their metrics are in one unit each; `units` are those of `shared_units`.
+    Without `with_series`, they have no `courses`, which only verdicts need.
     """
     # Imported here, because it needs `quorumlab[all]`.
-    from quorumlab.sim_core.analysis.series import with_expressions, with_hidden_peaks
+    from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 
     experiment, rows = ledger.experiment(name), ledger.runs_of(name)
     if experiment is None or not rows:
@@ -115,8 +118,8 @@ def run_records(
     if caveats := model.caveats_of(experiment.config, (row.details for row in rows)):
         records = [record.with_warnings(caveats) for record in records]
     records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
-    if not any(metric.is_main for metric in meanings.declared.values()):
-        records = with_hidden_peaks(ledger, records)
+    if with_series:
+        records = with_courses(ledger, records)
     return _with_infinities([_with_cost(r, weights) for r in records] if weights else records)
 
 

@@ -155,6 +155,8 @@ class ComparisonConfig(Frozen):
     smallest_effect: Positive = 0.05
     """Smallest difference of interest, as a fraction of the baseline's mean. For a share, the
     nearer distance from 0 or 1 counts, at least 0.2."""
+    deterministic: Added[bool] = False
+    """Says that the model uses no randomness. Differences are then facts, even with one replicate."""
 
 
 class UntilConfig(Frozen):

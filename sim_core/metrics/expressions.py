@@ -6,6 +6,7 @@ import math
 import re
 from collections.abc import Callable, Container
 from dataclasses import dataclass
+from itertools import accumulate
 from typing import Any
 
 import numpy as np
@@ -158,6 +159,21 @@ def _ends(steps: range) -> tuple[list[int], list[int]]:
     if len(steps) < 2:
         return list(steps), [1] * len(steps)
     return [steps[0], steps[-1]], [len(steps) - 1, 1]
+
+
+def is_malformed(text: str) -> bool:
+    """Return whether a text starts as an expression does, but cannot be one.
+
+    >>> [is_malformed(t) for t in ("max(ill", "max(ill)/2", "max(a)+max(b)", "max(ill)", "P(x>5)")]
+    [True, True, True, False, False]
+    """
+    if not re.match(rf"\s*({'|'.join(FUNCTIONS)})\(", text):
+        return False
+    depths = list(accumulate((sign == "(") - (sign == ")") for sign in text))
+    if depths[-1] or text.count("[") != text.count("]"):
+        return True
+    end = depths.index(0, text.index("("))
+    return end == text.index("(") + 1 or bool(re.match(r"\s*[-+*/^<>=]", text[end + 1 :]))
 
 
 def parse_expression(text: str, known: Container[str] = ()) -> Expression | None:

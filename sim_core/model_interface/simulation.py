@@ -59,6 +59,7 @@ class Progress:
     - `units`: the unit of each metric in this run, by name.
     - `doubts`: a sentence for each setting that may have no effect, by its key.
     - `reproducible`, `gets_no_seed` and `seed_advice`: see `SeedCheck`.
+    - `uses_no_randomness`: if replicates then agree, their differences are facts.
     """
     files: Mapping[str, bytes] = field(default_factory=dict)
     """Files to keep with a run that has reached its horizon, by relative path."""

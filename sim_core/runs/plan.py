@@ -85,10 +85,10 @@ def plan_runs(
     points = points or [Point(label="base")]
     section = config.experiment
     expect_storable(load_model(config.model))
-    expect_metrics(config.model, "comparison.metrics", config.comparison.metrics)
-    expect_metrics(config.model, "comparison.cost", config.comparison.cost)
+    expect_metrics(config, "comparison.metrics", config.comparison.metrics)
+    expect_metrics(config, "comparison.cost", config.comparison.cost)
     if section.until is not None:
-        expect_metrics(config.model, "experiment.until.metrics", section.until.metrics)
+        expect_metrics(config, "experiment.until.metrics", section.until.metrics)
         if section.until.best is not None:
             _check_selection(config, section.until.best, len(points))
     check_run_limit(len(points), config)
@@ -158,7 +158,7 @@ def _planned_runs(
 def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None:
     """Check that there is a choice, and that it is clear which values are better."""
     key = "experiment.until.best"
-    expect_metrics(config.model, key, [best])
+    expect_metrics(config, key, [best])
     declared = metrics_of(load_model(config.model), config)
     ((name, better),) = directed([best]).items()
     meaning = Meanings(declared, has_cost=bool(config.comparison.cost)).of(name)

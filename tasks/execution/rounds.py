@@ -7,11 +7,13 @@ from collections.abc import Mapping, Sequence
 from typing import Protocol
 
 from quorumlab.sim_core.analysis.optimisation.trials import Trial, aim_of
+from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
 from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.analysis.stopping import counts_so_far
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.text.messages import similar_names
 from quorumlab.tasks.register import write_plan
 from quorumlab.tasks.session import Session
 
@@ -28,6 +30,23 @@ class PointSearch(Protocol):
         """Return the plan with the next runs added, if there are any."""
 
 
+def expect_no_misspelt_metric(session: Session) -> None:
+    """Check the metrics in the settings against the first results, before more runs are spent.
+
+    A plain name that is like no other may be one that only later runs report.
+
+    Raises:
+        ConfigurationError: one is an expression over no series, or nearly the name of a metric.
+    """
+    records = collect_results(session.ledger, session.name, with_series=False).records
+    known = metric_names(records)
+    for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
+        doubtful = [
+            name for name in metrics if "(" in name or similar_names(name, known, likeness=0.8)
+        ]
+        expect_named(session.ledger, records, doubtful, key)
+
+
 def next_round(
     session: Session, plan: Plan, search: PointSearch | None, n_executed: int
 ) -> Plan | None:
@@ -41,7 +60,10 @@ def next_round(
     named = named_metrics(config.model_dump(mode="json"))
     if not any(named.values()):
         return None
-    experiment, results = session.experiment(), collect_results(ledger, plan.name)
+    experiment, results = (
+        session.experiment(),
+        collect_results(ledger, plan.name, with_series=False),
+    )
     for key, metrics in named.items():  # only results show which metrics a user's model has
         expect_named(ledger, results.records, metrics, key)
     n_replicates = Counter(planned.point for planned in plan.runs)

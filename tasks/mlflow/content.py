@@ -11,7 +11,6 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Literal
 
-from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
@@ -34,6 +33,7 @@ from quorumlab.tasks.mlflow.curves import (
     system_metrics,
 )
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.markdown import answer_in_markdown
 
 FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
@@ -282,6 +282,5 @@ def describe_experiment(outcome: Outcome) -> str:
         text += f"\n\n**Warning:** {for_markdown(warning)}"
     if comparison is None:
         return text
-    lines = [f"- {for_markdown(each)}" for each in summary(comparison, MAX_SENTENCES)]
-    head = f"**{for_markdown(heading(comparison))}** (p-values adjusted after Holm)"
-    return "\n".join([text, "", head, "", *lines, "- All comparisons: `comparison.json`"])
+    answer = answer_in_markdown(comparison, "**{}**")
+    return f"{text}\n\n{answer}\n\nAll comparisons, adjusted after Holm: `comparison.json`"

@@ -15,7 +15,6 @@ from prefect.artifacts import (
     update_progress_artifact,
 )
 
-from quorumlab.sim_core.analysis.comparison.explanations import heading, summary
 from quorumlab.sim_core.analysis.comparison.formatting import probability
 from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.intervals import mean_cell
@@ -23,6 +22,7 @@ from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.errors import PrefectUnseen
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
+from quorumlab.tasks.report.markdown import answer_in_markdown
 
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
@@ -84,9 +84,8 @@ def show_results(name: str, findings: ExperimentResults, comparison: Report | No
             key="verdicts",
             description=f"{name}: points compared with {comparison.baseline}",
         )
-    if comparison is not None and comparison.rankings:
-        answer = _as_list(heading(comparison), summary(comparison, MAX_SENTENCES))
-        create_markdown_artifact(answer, key="best", description=f"{name}: the best points")
+        answer = answer_in_markdown(comparison)
+        create_markdown_artifact(answer, key="best", description=f"{name}: the answer")
     if warnings := findings.warnings:
         text = _as_list("Warnings", warnings[:MAX_SENTENCES])
         create_markdown_artifact(
@@ -136,7 +135,7 @@ def verdict_rows(comparison: Report) -> list[dict[str, str]]:
             "point": c.point,
             "metric": c.metric,
             "difference": c.amount,
-            "p (Holm)": probability(c.p_adjusted),
+            "p (Holm)": "always" if c.is_fact else probability(c.p_adjusted),
             "in words": c.sentence,
             "variance saved": c.saved,
         }

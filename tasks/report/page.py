@@ -12,14 +12,13 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.differences import POWER
-from quorumlab.sim_core.analysis.comparison.effects import effect_sentences
 from quorumlab.sim_core.analysis.comparison.explanations import (
     FIGURES,
     RANKING_HEADS,
     comparison_tables,
     explanations,
-    others,
     ranking_rows,
     short_verdict,
     size_of,
@@ -98,6 +97,8 @@ class ReportData:
     notes: Sequence[str] = ()
     intervals: Sequence[Mapping[str, Interval]] = ()
     """Of each point, if they are known already."""
+    reading: Sequence[str] = ()
+    """How another program's table was read."""
 
     @cached_property
     def points(self) -> list[PointResult]:
@@ -129,15 +130,14 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
         report=report,
         style_digest=digest,
         style=style,
-        others=others(report.comparisons) if report else [],
+        answer=answer_of(subject.report, MAX_SENTENCES) if subject.report else None,
         marks=MARKS,
-        effect_sentences=effect_sentences,
+        max_findings=MAX_SENTENCES,
         ranking_table=ranking_table,
         warnings=report.warnings if report else run_warnings(subject.records),
         tests=Counter(str(c.found.test) for c in report.comparisons if c.found.p is not None)
         if report
         else {},
-        max_findings=MAX_SENTENCES,
         pictures=pictures,
         tables=comparisons_of(report)
         if report

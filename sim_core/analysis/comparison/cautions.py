@@ -1,4 +1,4 @@
-"""Reasons to doubt a verdict that its p-value does not show: missing runs and odd distributions."""
+"""Reasons to doubt a verdict that its p-value does not show: missing runs, folds and shared work."""
 
 from __future__ import annotations
 
@@ -8,19 +8,15 @@ from dataclasses import dataclass
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.differences import (
-    EXACT,
     Difference,
     Method,
     difference_of,
 )
-from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, probability
+from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, probability
 from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, Sample, sample
 from quorumlab.sim_core.analysis.events import (
     RARE,
     Values,
-    are_many,
-    is_constant,
-    scale_of,
     unseen_share,
 )
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
@@ -29,15 +25,6 @@ from quorumlab.sim_core.model_registry import point_names
 
 MANY_MISSING = 0.2
 """With this share of runs missing, no finding stands, whatever the other runs show."""
-SHAPE_LEVEL = 0.01
-"""Level of Shapiro and Wilk's test for each sample."""
-SKEW_LEVEL, UNEQUAL_SPREAD = 0.15, 2.0
-"""One-sided level of the test for skewness, for a point that scatters this much more."""
-WIDE_SPREAD = 0.6
-"""Positive values whose standard deviation exceeds this share of their mean cannot be normal."""
-REACH = 2.0
-"""An outcome that no run has shown is taken to lie up to this many ranges away."""
-MIN_FOR_SHAPE, MIN_FOR_SKEW, MAX_FOR_SHAPE = 4, 8, 5_000
 
 
 @dataclass(frozen=True)
@@ -67,6 +54,13 @@ class Evidence:
             part.values, part.baseline, is_paired=part.is_paired, alpha=alpha, is_binary=is_binary
         )
         return cls(labels, part, found, alpha)
+
+    @property
+    def room(self) -> float:
+        """How far the interval could move before the claim falls."""
+        found = self.found
+        ends = [abs(e) for e in (found.ci_low, found.ci_high, found.difference) if e is not None]
+        return min(ends) if self.margin is None else self.margin - max(ends)
 
     @property
     def n(self) -> int:
@@ -124,76 +118,20 @@ def unseen_outcome(n: int, alpha: float) -> str:
     """Say how common an outcome can be that no run has shown.
 
     >>> unseen_outcome(5, 0.05)
-    '5 runs can miss an outcome with a chance of up to 52 %'
+    '5 runs can miss an outcome that has a chance of up to 52 %'
     """
-    return (
-        f"{n:,} runs can miss an outcome with a chance of up to {percent(unseen_share(n, alpha))}"
+    chance = percent(unseen_share(n, alpha))
+    return f"{n:,} runs can miss an outcome that has a chance of up to {chance}"
+
+
+def against_pairs(evidence: Evidence) -> str:
+    """Return a caution if the means of all runs are in the other order than those of the pairs."""
+    means, difference = evidence.sample.stored_means, evidence.found.difference
+    if means is None or not difference or (means[0] - means[1]) * difference >= 0:
+        return ""
+    return "with the runs that have no partner, the order is reversed ({} vs {})".format(
+        *apart(means)
     )
-
-
-def shape_caution(evidence: Evidence) -> str:
-    """Return a caution if the values suggest that an outcome yet unseen could overturn the claim."""
-    found, part = evidence.found, evidence.sample
-    sides = dict(zip(evidence.labels, (part.values, part.baseline), strict=True))
-    constant = [label for label, values in sides.items() if is_constant(values)]
-    unseen = unseen_outcome(evidence.n, evidence.alpha)
-    if found.test in EXACT:
-        copies = "all replicates of each point are identical, so check that the seed has an effect"
-        return copies if len(constant) == len(sides) else ""
-    if found.test == Method.EQUAL:
-        return unseen
-    if constant and not are_many(evidence.n):
-        return f"it is {plain(float(sides[constant[0]][0]))} in every run of {constant[0]}, but {unseen}"
-    scale = scale_of(part.values, part.baseline)
-    own, other = part.values / scale, part.baseline / scale
-    reach = REACH * max(np.ptp(own), np.ptp(other)) * unseen_share(evidence.n, evidence.alpha)
-    if _room(evidence) / scale > reach:
-        return ""
-    samples = (own, other, own - other) if part.is_paired else (own, other)
-    shape = next(filter(None, map(_odd_shape, samples)), "")
-    if shape or _has_tail_against(own, other):
-        return f"the values are {shape or 'skewed'}, and {unseen}"
-    return ""
-
-
-def _room(evidence: Evidence) -> float:
-    """Return how far the interval could move before the claim falls."""
-    found = evidence.found
-    ends = [abs(e) for e in (found.ci_low, found.ci_high, found.difference) if e is not None]
-    return min(ends) if evidence.margin is None else evidence.margin - max(ends)
-
-
-def _odd_shape(values: Values) -> str:
-    """Name the shape of values near 1 in size, if they are evidently not normal."""
-    from scipy import stats
-
-    if len(values) < MIN_FOR_SHAPE or is_constant(values + 4):
-        return ""
-    standard = (values - values.mean()) / values.std()
-    if stats.shapiro(standard[:MAX_FOR_SHAPE]).pvalue >= SHAPE_LEVEL:
-        return ""
-    if np.diff(np.sort(values)).max() > 0.6 * np.ptp(values):
-        return "in two separate groups"
-    return "skewed" if abs(np.mean(standard**3)) > 0.5 else ""
-
-
-def _has_tail_against(own: Values, other: Values) -> bool:
-    """Return whether the more scattered point may have a long tail towards the other.
-
-    A sample that misses the far end of that tail has both a wrong mean and a narrow interval.
-    """
-    from scipy import stats
-
-    for wide, narrow in ((own, other), (other, own)):
-        towards = wide * np.sign(narrow.mean() - wide.mean())
-        if is_constant(towards + 4):
-            continue
-        is_bounded = towards.min() >= 0 and np.median(towards) < towards.mean()
-        if is_bounded and towards.std(ddof=1) > WIDE_SPREAD * towards.mean():
-            return True
-        if len(wide) >= MIN_FOR_SKEW and wide.std() > UNEQUAL_SPREAD * narrow.std():
-            return bool(stats.skewtest(towards, alternative="greater").pvalue < SKEW_LEVEL)
-    return False
 
 
 def fold_caution(found: Difference, n_folds: int) -> str:

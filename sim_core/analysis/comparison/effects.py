@@ -14,11 +14,13 @@ from itertools import combinations
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import holm
 from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.formatting import apart, probability
-from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, as_values
-from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of
+from quorumlab.sim_core.analysis.comparison.pairing import as_values
+from quorumlab.sim_core.analysis.comparison.tails import CONVINCING_PAIRS, OVERTURN, Tails
+from quorumlab.sim_core.analysis.events import ROUNDING, Values, scale_of, unseen_share
 
 MAX_POINTS = 1_000
 MAX_LEVELS_SHOWN = 4
@@ -35,10 +37,16 @@ class Effect:
     """None if the effect is the same in every replicate."""
     p_holm: float | None
     is_shown: bool
+    caution: str = ""
 
     @property
     def sentence(self) -> str:
-        """The effect in words."""
+        """The effect in words, with its caution."""
+        return self.claim + (f". Caution: {self.caution}" if self.caution else "")
+
+    @property
+    def claim(self) -> str:
+        """The sentence without its caution."""
         p = "alike in all replicates" if self.p is None else probability(self.p_holm)
         names = " and ".join(self.factors)
         if not self.means:
@@ -51,13 +59,12 @@ class Effect:
             means, joint = [means[0], means[-1]], " to "
         texts = zip(means, apart([mean for _, mean in means]), strict=True)
         course = joint.join(f"{text} at {level}" for (level, _), text in texts)
-        return f"{names} {'matters' if self.is_shown else 'has no clear effect'} ({p}): {course}"
+        return f"{names} {'matters' if self.is_shown else 'has no clear effect on average'} ({p}): {course}"
 
 
-def factor_effects(
-    factors: Sequence[Factor], points: Sequence[Outcomes], alpha: float
-) -> tuple[Effect, ...]:
+def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, ...]:
     """Return the effects, or none unless the points are a full grid without missing values."""
+    points, alpha = list(column.points.values()), column.alpha
     shape = [len(factor.levels) for factor in factors]
     if len(factors) < 2 or math.prod(shape) != len(points) or len(points) > MAX_POINTS:
         return ()
@@ -73,6 +80,8 @@ def factor_effects(
     ]
     if len(cells) < len(points) or any(len(s) < 2 or not np.isfinite(s).all() for s in samples):
         return ()
+    if not is_independent and 2 * len(common) < max(map(len, points)):
+        return ()  # the shared seeds do not speak for the other runs
     scale = scale_of(*samples)
     samples = [values / scale for values in samples]
     means = np.array([values.mean() for values in samples])
@@ -87,17 +96,43 @@ def factor_effects(
         levels = tuple(zip(map(first.text, first.levels), (course * scale).tolist(), strict=True))
         is_shown = size > ROUNDING if adjusted is None else adjusted < alpha
         names = tuple(factors[index].name for index in term)
-        effects.append(Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown))
+        caution = ""
+        if is_shown and p is not None and not column.is_binary:
+            effect, name = _projection(shape, term) @ means, " and ".join(names)
+            caution = _tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
+        elif is_shown and p is None and not (column.has_chance or column.is_exact):
+            caution = (
+                "all replicates of each point are identical, so check that the seed has an effect"
+            )
+        effects.append(
+            Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown, caution)
+        )
     return tuple(effects)
 
 
-def effect_sentences(effects: Sequence[Effect]) -> list[str]:
-    """Return a sentence per effect, but only one for all interactions that are not shown."""
-    absent = [effect for effect in effects if not effect.means and not effect.is_shown]
-    if len(absent) < 2:
-        return [effect.sentence for effect in effects]
-    rest = [effect.sentence for effect in effects if effect not in absent]
-    return [*rest, f"{len(absent)} pairs of factors have no clear interaction"]
+def _tail_caution(
+    effect: Values, samples: Sequence[Values], p: float, alpha: float, name: str, *, is_paired: bool
+) -> str:
+    """Return a caution if the runs on one side of an effect have a long tail towards the other."""
+    from scipy.special import ndtri
+
+    runs, centre = list(zip(effect, samples, strict=True)), np.mean(np.concatenate(samples))
+    sides = {
+        side: [values - values.mean() + centre + own for own, values in runs if sign * own > 0]
+        for side, sign in (("high", 1), ("low", -1))
+    }
+    if is_paired and len(samples[0]) >= CONVINCING_PAIRS and (effect @ np.array(samples) > 0).all():
+        return ""
+    high, low = (np.concatenate(parts) for parts in sides.values())
+    room = (high.mean() - low.mean()) * (1 - ndtri(alpha / 2) / ndtri(max(p, 1e-300) / 2))
+    lowest = min(values.min() for values in samples)
+    if lowest >= 0:  # moving the runs must not hide that they have a floor
+        high, low = np.maximum(high, 0), np.maximum(low, 0)
+    tails = Tails({"high": high, "low": low})
+    least = tails.scaled(room) / unseen_share(min(map(len, samples)), alpha)
+    if tails.against("low", "high", 1, least) or tails.against("high", "low", -1, least):
+        return f"a few runs are far from the others, and how far depends on {name}. More of those {OVERTURN}"
+    return ""
 
 
 def _projection(shape: Sequence[int], term: Sequence[int]) -> Values:

@@ -18,7 +18,7 @@ def signed(value: float, half: float | None) -> str:
     """
     value = value or 0.0
     if half is None or half == 0:
-        return f"{value:+,.4g}"
+        return f"{value:+,.0f}" if 999.5 <= abs(value) < LARGEST_PLAIN else f"{value:+.4g}"
     if half < SMALLEST_PLAIN or max(half, abs(value)) >= LARGEST_PLAIN:
         return f"{value:+.4g} ± {half:.2g}"
     digits = digits_of(half)

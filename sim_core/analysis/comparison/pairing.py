@@ -3,15 +3,16 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Container, Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.model_interface.simulation import Metrics
 
+MIN_FOR_CORRELATION = 3
 LOST = ("failed", "quarantined")
 Key = tuple[int, int]
 """Root seed and replicate, which determine the random numbers of a run."""
@@ -31,6 +32,8 @@ class Sample:
     all_values: Values
     """The values before any were left out, with infinities and NaN."""
     all_baseline: Values
+    stored_means: tuple[float, float] | None = None
+    """The means of all runs of the point and of the baseline, if pairs leave some values out."""
 
 
 @dataclass(frozen=True)
@@ -73,9 +76,44 @@ def sample(runs: Outcomes, baseline: Outcomes) -> Sample:
     """Return the values to compare, paired if point and baseline share any replicate.
 
     Runs of one seed and replicate share their random numbers, and runs of another seed or
-    replicate are independent; so points without common replicates are two samples.
+    replicate are independent; so points without common replicates are two samples. So are points
+    whose other runs tell more than their pairs, if those are most of the runs or contradict the pairs.
     """
     common = [key for key in runs if key in baseline]
+    pairs = _sample(runs, baseline, common)
+    if not common or len(pairs.values) in (0, max(len(runs), len(baseline))):
+        return pairs
+    every = _sample(runs, baseline, [])
+    most = max(len(every.values), len(every.baseline))
+    if most == len(pairs.values):
+        return pairs
+    means = mean_of(every.values), mean_of(every.baseline)
+    agree = (means[0] > means[1]) == (mean_of(pairs.values) > mean_of(pairs.baseline))
+    has_unpaired = len(common) < max(len(runs), len(baseline))
+    if has_unpaired and (2 * len(common) < most or not agree) and _tells_more(every, pairs):
+        return every
+    return replace(pairs, stored_means=means)
+
+
+def _tells_more(every: Sample, pairs: Sample) -> bool:
+    """Return whether all runs as two samples give a more precise difference than the pairs."""
+    if len(pairs.values) < MIN_FOR_CORRELATION:
+        return min(len(every.values), len(every.baseline)) > 1
+    scale = scale_of(every.values, every.baseline)
+    own, other = (float((side / scale).std(ddof=1)) for side in (every.values, every.baseline))
+    sides = pairs.values / scale, pairs.baseline / scale
+    correlation = 0.0 if any(map(is_constant, sides)) else float(np.corrcoef(*sides)[0, 1])
+    paired = (own**2 + other**2 - 2 * correlation * own * other) / len(pairs.values)
+    return own**2 / len(every.values) + other**2 / len(every.baseline) < paired
+
+
+def mean_of(values: Values) -> float:
+    """Return the mean of finite values, however large they are."""
+    scale = scale_of(values)
+    return float((values / scale).mean()) * scale
+
+
+def _sample(runs: Outcomes, baseline: Outcomes, common: Sequence[Key]) -> Sample:
     own, other = (as_values(side[key] for key in common or side) for side in (runs, baseline))
     has_own, has_other = np.isfinite(own), np.isfinite(other)
     if common:
@@ -93,10 +131,8 @@ def as_values(outcomes: Iterable[float | None]) -> Values:
     return np.array([*outcomes], dtype=np.float64)
 
 
-def left_out(
-    records: Sequence[RunRecord], baseline: str, *, with_unpaired: bool = True
-) -> list[LeftOut]:
-    """Return the runs that are not compared, and why, in order of points."""
+def left_out(records: Sequence[RunRecord], baseline: str, paired: Container[str]) -> list[LeftOut]:
+    """Return the runs that are not compared, and why. `paired` are the points compared in pairs."""
     found: dict[tuple[str, str], list[RunRecord]] = {}
     for record in records:
         if record.state != "finished":
@@ -104,7 +140,8 @@ def left_out(
     gaps = [
         LeftOut(label, len(runs), _reason(state, runs)) for (label, state), runs in found.items()
     ]
-    return gaps + _without_partner(finished_runs(records), baseline) if with_unpaired else gaps
+    finished = finished_runs(r for r in records if r.label == baseline or r.label in paired)
+    return gaps + _without_partner(finished, baseline)
 
 
 def _reason(state: str, runs: Sequence[RunRecord]) -> str:

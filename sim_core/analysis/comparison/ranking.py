@@ -1,7 +1,8 @@
 """Which point is best: the best mean, and the points that cannot be ruled out.
 
 Subset selection after Nelson, Swann, Goldsman and Song (2001): a point is ruled out if another
-beats it in a one-sided test at the level alpha / (k - 1).
+beats it in a one-sided test at the level alpha / (k - 1). Where the report has a verdict on two
+points, that verdict decides instead.
 """
 
 from __future__ import annotations
@@ -15,15 +16,15 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.cautions import (
     MANY_MISSING,
-    Evidence,
     lacking,
-    shape_caution,
 )
+from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import p_of_lead
 from quorumlab.sim_core.analysis.comparison.effects import Effect
 from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, some
-from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, as_values, sample
-from quorumlab.sim_core.analysis.events import Values, are_events, is_constant, scale_of
+from quorumlab.sim_core.analysis.comparison.over_steps import Crossing
+from quorumlab.sim_core.analysis.comparison.pairing import mean_of, sample
+from quorumlab.sim_core.analysis.events import is_constant
 from quorumlab.sim_core.analysis.selection import Race, select_best
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
@@ -31,8 +32,10 @@ MIN_POINTS = 3
 MAX_TESTS = 10_000
 """With more pairs, points are only tested against the leaders, which rules out fewer."""
 MAX_DOUBTED = 3
-MAX_SHAPES = 2
-"""Points whose shape is checked, the closest that are ruled out. Each adds false alarms."""
+MAX_CHECKED = 20
+"""Points that are checked for a caution, the closest that are ruled out."""
+Decided = Mapping[tuple[str, str], bool]
+"""Whether the first of two points beats the second, where the report has a verdict on them."""
 
 
 class Standing(NamedTuple):
@@ -48,12 +51,6 @@ class Standing(NamedTuple):
     low: float | None
     high: float | None
 
-    @property
-    def status(self) -> str:
-        """What is known of the point."""
-        text = "could be best" if self.can_be_best else "ruled out"
-        return f"{text}; {self.n_missing} missing" if self.n_missing else text
-
 
 @dataclass(frozen=True)
 class Ranking:
@@ -65,6 +62,12 @@ class Ranking:
     claim: str
     caution: str
     effects: tuple[Effect, ...] = ()
+    when: str = ""
+    """Words for the step that the values are of."""
+    crossing: Crossing | None = None
+    """A point whose curve is better than the leader's, although its last step is not."""
+    is_selection: bool = False
+    """Whether a sequential selection has decided."""
 
     @property
     def best(self) -> list[str]:
@@ -77,125 +80,179 @@ class Ranking:
         return apart([standing.mean for standing in self.standings])
 
     @property
+    def statuses(self) -> list[str]:
+        """What is known of each point, in the words of the sentence."""
+        stays = "best" if len(self.best) == 1 else "could be best"
+        leaves = "dropped" if self.is_selection else "ruled out"
+        texts = [stays if standing.can_be_best else leaves for standing in self.standings]
+        texts[0] += " (caution)" if self.caution else ""
+        pairs = zip(texts, self.standings, strict=True)
+        return [f"{text}; {s.n_missing} missing" if s.n_missing else text for text, s in pairs]
+
+    @property
     def lead(self) -> str:
         """The start of the sentence."""
-        most = "highest" if self.meaning.better == Direction.HIGHER else "lowest"
+        first, *rest = self.standings
+        sign = 1 if self.meaning.better == Direction.HIGHER else -1
+        most = "highest" if sign > 0 else "lowest"
         value = f"{self.means[0]} {self.meaning.unit}".rstrip()
-        is_partial = any(s.n_missing for s in self.standings) and not self.standings[0].n_missing
-        among = " among the points with all values" if is_partial else ""
-        verb = "shares" if self.standings[0].mean == self.standings[1].mean else "has"
-        return f"{self.standings[0].label} {verb} the {most} mean {self.metric} ({value}){among}"
+        ahead = [other for other in rest if sign * other.mean > sign * first.mean]
+        if any(first.n_missing or not other.n_missing for other in ahead):
+            return f"{first.label} leads in {self.metric}{self.when} on the seeds that the points share"
+        among = " among the points with all values" if ahead else ""
+        verb = "shares" if any(other.mean == first.mean for other in rest) else "has"
+        return f"{first.label} {verb} the {most} mean {self.metric}{self.when} ({value}){among}"
+
+    @property
+    def answer(self) -> str:
+        """The sentence without its caution."""
+        found = self.crossing
+        but = f". But for {found.label}, {found.in_words('the')}" if found else ""
+        return f"{self.lead}{self.claim}{but}"
 
     @property
     def sentence(self) -> str:
         """The answer, with its caution."""
-        return f"{self.lead}{self.claim}" + (f". Caution: {self.caution}" if self.caution else "")
+        return self.answer + (f". Caution: {self.caution}" if self.caution else "")
 
 
 def rank_points(
-    points: Mapping[str, Outcomes],
-    metric: str,
-    meaning: Metric,
-    alpha: float,
-    race: Race | None = None,
+    column: Column, race: Race | None = None, decided: Decided | None = None
 ) -> Ranking | None:
     """Return the ranking of points, or None if fewer than two have a value.
 
-    With `race`, the runs are those of a sequential selection, which then decides.
+    With `race`, the runs are those of a sequential selection, which then decides unless all runs
+    together contradict it. No ranking contradicts what is `decided`.
     """
-    field = _Field(points, 1 if meaning.better == Direction.HIGHER else -1, alpha)
-    if len(field.finite) < 2:
+    if len(column.finite) < 2:
         return None
+    field = _Field(column, decided or {})
     order = field.ordered()
-    best, claim = (_of_race(field, order, race) if race else None) or _of_subset(field, order)
+    selected = _of_race(field, order, race) if race else None
+    best, claim = selected or _of_subset(field, order)
     order = [best[0], *(label for label in order if label != best[0])]
-    standings, possible = [], set(best)
-    shapes: list[str] = []
+    possible, standings, crossings = set(best), [], []
     for label in order:
-        evidence = Evidence.of(points, (label, order[0]), alpha, is_binary=field.is_binary)
-        values = field.finite[label]
-        found, n_missing = evidence.found, len(points[label]) - len(values)
+        evidence, values = column.evidence(label, order[0]), column.finite[label]
+        found, n_missing = evidence.found, len(column.points[label]) - len(values)
         ends = (found.ci_low, found.ci_high) if label != order[0] else (None, None)
-        is_possible = label in possible
         standings.append(
             Standing(
-                label, len(values), n_missing, _mean(values), is_possible, found.difference, *ends
+                label,
+                len(values),
+                n_missing,
+                mean_of(values),
+                label in possible,
+                found.difference,
+                *ends,
             )
         )
-        if not is_possible and len(shapes) < MAX_SHAPES and evidence.n > 1:
-            shapes.append(shape_caution(evidence))
-    cautions = [*_missing(field), next(filter(None, shapes), "")]
-    return Ranking(metric, meaning, tuple(standings), claim, "; ".join(filter(None, cautions)))
+        crossings.append(column.crossing(evidence, -field.sign) if label != order[0] else None)
+    cautions = [column.caution, *_missing(column)]
+    if race and selected is None and (early := _dropped_early(field, order[0], race)):
+        cautions.append(early)
+    cautions.append(_doubt(field, order, [label for label in order if label not in possible]))
+    return Ranking(
+        column.metric,
+        column.meaning,
+        tuple(standings),
+        claim,
+        "; ".join(filter(None, cautions)),
+        when=column.when,
+        crossing=max(filter(None, crossings), key=lambda c: field.sign * c.mean, default=None),
+        is_selection=selected is not None,
+    )
 
 
 class _Field:
     """The competing points. `sign` is 1 if higher is better, and -1 if lower is."""
 
-    def __init__(self, points: Mapping[str, Outcomes], sign: int, alpha: float) -> None:
-        self.points, self.sign, self.alpha = points, sign, alpha
-        self.values = {label: as_values(own.values()) for label, own in points.items()}
-        finite = {label: values[np.isfinite(values)] for label, values in self.values.items()}
-        self.finite = {label: values for label, values in finite.items() if len(values)}
-        self.is_binary = all(map(are_events, self.finite.values()))
-        self.hopeless = {x for x in self.finite if (sign * self.values[x] == -math.inf).any()}
+    def __init__(self, column: Column, decided: Decided) -> None:
+        self.column, self.decided = column, decided
+        self.sign = 1 if column.meaning.better == Direction.HIGHER else -1
+        values = column.values
+        self.hopeless = {x for x in column.finite if (self.sign * values[x] == -math.inf).any()}
         self.unknown = {
             label
-            for label in self.finite
-            if np.isinf(self.values[label]).any()
-            or np.isnan(self.values[label]).mean() >= MANY_MISSING
+            for label in column.finite
+            if np.isinf(values[label]).any() or np.isnan(values[label]).mean() >= MANY_MISSING
         }
+        self.winners: dict[str, list[str]] = {}
+        """By point, those that beat it according to the verdicts."""
+        for (winner, loser), beats in decided.items():
+            if beats:
+                self.winners.setdefault(loser, []).append(winner)
 
     def ordered(self) -> list[str]:
         """Return the points by their means, those with too few values for a mean last.
 
         A point with fewer replicates gains nothing from lucky seeds: it is measured against the
-        point with the most, on the seeds that they share.
+        point with the most, as a verdict would compare them.
         """
-        finite = self.finite
-        reference = max(finite, key=lambda x: (len(finite[x]), self.sign * _mean(finite[x])))
+        points, finite = self.column.points, self.column.finite
+        reference = max(finite, key=lambda x: (len(finite[x]), self.sign * mean_of(finite[x])))
 
         def place(label: str) -> tuple[bool, bool, float]:
-            part = sample(self.points[label], self.points[reference])
+            part = sample(points[label], points[reference])
             own, other = part.values, part.baseline
             if not len(own):
                 own, other = finite[label], finite[reference]
-            gap = self.sign * (_mean(other) - _mean(own))
+            gap = self.sign * (mean_of(other) - mean_of(own))
             return label in self.hopeless, label in self.unknown, gap
 
         return sorted(finite, key=place)
 
     def beats(self, winner: str, loser: str) -> bool:
         """Return whether one point rules out another."""
+        column = self.column
+        if (winner, loser) in self.decided:
+            return self.decided[winner, loser]
         if winner in self.unknown or loser in self.unknown:
             return loser in self.hopeless and winner not in self.unknown
         higher, lower = (winner, loser) if self.sign > 0 else (loser, winner)
-        part = sample(self.points[higher], self.points[lower])
+        if column.are_facts(higher, lower):
+            both = np.array([column.finite[higher][0], column.finite[lower][0]])
+            return bool(both[0] > both[1]) and not is_constant(both)
+        part = sample(column.points[higher], column.points[lower])
         p = p_of_lead(
-            part.values, part.baseline, is_paired=part.is_paired, is_binary=self.is_binary
+            part.values, part.baseline, is_paired=part.is_paired, is_binary=column.is_binary
         )
-        return p < self.alpha / (len(self.finite) - 1)
+        if p >= column.alpha / (len(column.finite) - 1):
+            return False
+        return not (column.has_unequal_ends and column.why_withheld(column.evidence(winner, loser)))
 
+    def rivals(self, label: str, ahead: Sequence[str]) -> Iterator[str]:
+        """Yield the points that rule one out. `ahead` are those to test it against.
 
-def _mean(values: Values) -> float:
-    scale = scale_of(values)
-    return float((values / scale).mean()) * scale
+        A point that has a verdict against the leader stays or leaves by verdicts alone.
+        """
+        yield from self.winners.get(label, ())
+        if not ahead or (ahead[0], label) not in self.decided:
+            untested = (x for x in ahead if (x, label) not in self.decided)
+            yield from (other for other in untested if self.beats(other, label))
 
 
 def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], str]:
     """Return the points that cannot be ruled out, and the end of the sentence about them."""
-    leaders = order[: max(MIN_POINTS, MAX_TESTS // len(order))]
-    best = [
-        label
-        for place, label in enumerate(order)
-        if not any(field.beats(leader, label) for leader in leaders[:place])
-    ]
+    column, leaders = field.column, order[: max(MIN_POINTS, MAX_TESTS // len(order))]
+    best = [x for place, x in enumerate(order) if not next(field.rivals(x, leaders[:place]), None)]
+    best = best or list(order)  # runs on other seeds can beat each other in a circle
+    # A point that is only beaten by way of another stays, if its verdict against the winner is open.
+    for label in order if len(best) == 1 else ():
+        if field.decided.get((best[0], label)) is False:
+            best += [x for x in field.winners.get(label, [label]) if x not in best]
     if len(best) == 1:
-        return best, f" and is the best, with {percent(1 - field.alpha)} confidence"
+        sure = "" if column.are_facts(*order) else f", with {percent(1 - column.alpha)} confidence"
+        return best, f" and is the best in this metric{sure}"
     if len(best) < len(order):
         return best, f"; {some(best[1:])} could also be the best"
-    if all(len(values) < 2 for values in field.finite.values()):
+    if column.are_facts(*order):
+        return best, ""
+    if all(len(values) < 2 for values in column.finite.values()):
         return best, ", but nothing could be tested: each point needs at least two replicates"
-    if not field.is_binary and all(map(is_constant, field.finite.values())):
+    if not (column.is_binary or column.has_chance) and all(
+        map(is_constant, column.finite.values())
+    ):
         return best, (
             ", but nothing could be tested: all replicates of each point are identical. "
             "Check that the seed has an effect"
@@ -203,24 +260,35 @@ def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], str]:
     return best, ", but no point can be ruled out as the best"
 
 
-def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str], str] | None:
-    """Return the points that remain in a selection, and the end of the sentence about them."""
-    labels = list(field.points)
+def _selection(field: _Field, race: Race) -> tuple[set[str], list[str]]:
+    """Return the points that remain in a selection, and those of them that lack a result."""
+    labels = list(field.column.points)
     scores = [
         {
             replicate: field.sign * value
             for (_, replicate), value in own.items()
             if value is not None
         }
-        for own in field.points.values()
+        for own in field.column.points.values()
     ]
     selection = select_best(scores, race)
-    remaining = {labels[point] for point in selection.remaining}
-    if not (best := [label for label in order if label in remaining]):
+    return {labels[k] for k in selection.remaining}, [labels[k] for k in selection.waiting]
+
+
+def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str], str] | None:
+    """Return the points that remain in a selection, and the end of the sentence about them.
+
+    Return None if later runs have put a point ahead that it had dropped.
+    """
+    remaining, waiting = _selection(field, race)
+    if order[0] not in remaining or order[0] in field.winners:
         return None
+    best = [label for label in order if label in remaining and label not in field.winners]
     rivals = f"; {some(best[1:])} could also be the best" if best[1:] else ""
-    if selection.waiting:
-        late = some([labels[point] for point in selection.waiting])
+    if len(remaining) > len(best) == 1:
+        return None
+    if waiting:
+        late = some(waiting)
         return best, f"{rivals}. The selection is undecided, because runs of {late} have no result"
     if rivals:
         return best, (
@@ -231,12 +299,40 @@ def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str]
     return best, f" and is the best or within {race.within:g} of it, with {level} confidence"
 
 
-def _missing(field: _Field) -> Iterator[str]:
-    gaps = [label for label, values in field.values.items() if not np.isfinite(values).all()]
+def _dropped_early(field: _Field, leader: str, race: Race) -> str:
+    if leader in _selection(field, race)[0]:
+        return ""
+    return (
+        f"the selection dropped {leader} after {len(field.column.points[leader]):,} replicates, and "
+        "the others did worse later. Repeat it with a larger experiment.replicates"
+    )
+
+
+def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> str:
+    """Return a caution for the first point that is only ruled out by doubtful comparisons."""
+    column = field.column
+    if column.n_folds:
+        return "folds overlap, so this is too certain"
+    for label in losers[:MAX_CHECKED]:
+        ahead = order[: min(order.index(label), MAX_CHECKED)]
+        first = ""
+        for rival in list(field.rivals(label, ahead)) or order[:1]:
+            evidence = column.evidence(label, rival)
+            doubts = "; ".join(filter(None, column.doubts(evidence))) if evidence.n > 1 else ""
+            if not doubts:
+                break
+            first = first or doubts
+        else:
+            return f"{label} may be ruled out wrongly, because {first}"
+    return ""
+
+
+def _missing(column: Column) -> Iterator[str]:
+    gaps = [label for label, values in column.values.items() if not np.isfinite(values).all()]
     for label in gaps[:MAX_DOUBTED]:
-        values = field.values[label]
+        values = column.values[label]
         yield lacking(label, values, "finite value" if np.isinf(values).any() else "value")
     if gaps[MAX_DOUBTED:]:
         yield f"values are also missing for {some(gaps[MAX_DOUBTED:])}"
-    if late := [label for label, values in field.values.items() if not len(values)]:
+    if late := [label for label, values in column.values.items() if not len(values)]:
         yield f"there are no results yet for {some(late)}"

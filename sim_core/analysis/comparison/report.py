@@ -5,17 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from functools import cached_property
-from typing import Any, NamedTuple
+from typing import Any
 
+import numpy as np
+
+from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.comparison.cautions import (
     Evidence,
     could_be_turned,
-    fold_caution,
     missing_runs,
     resource_caution,
-    shape_caution,
-    unseen_outcome,
 )
+from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import (
     POWER,
     holm,
@@ -23,13 +24,14 @@ from quorumlab.sim_core.analysis.comparison.differences import (
 from quorumlab.sim_core.analysis.comparison.effects import factor_effects
 from quorumlab.sim_core.analysis.comparison.factors import Factor, baseline_hint, factors_of_runs
 from quorumlab.sim_core.analysis.comparison.pairing import (
+    Key,
     LeftOut,
-    Outcomes,
     left_out,
     outcomes_of,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking, rank_points
 from quorumlab.sim_core.analysis.comparison.verdicts import (
+    EXPLAINED,
     FINDINGS,
     MIN_MEAN,
     Comparison,
@@ -38,7 +40,8 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
     needed,
     verdict_of,
 )
-from quorumlab.sim_core.analysis.intervals import is_binary_metric
+from quorumlab.sim_core.analysis.courses import Course
+from quorumlab.sim_core.analysis.intervals import Interval, interval, is_binary_metric
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.run_warnings import are_copies, run_warnings
 from quorumlab.sim_core.analysis.selection import Race
@@ -46,13 +49,19 @@ from quorumlab.sim_core.analysis.stopping import race_of
 from quorumlab.sim_core.compat import bootstrap
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.metrics.meanings import Direction, Metric, directed
+from quorumlab.sim_core.metrics.meanings import Direction, directed
+from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.text.messages import expect_known
 
 ALPHA = 0.05
 """Default family-wise error rate."""
 FEW_POINTS = 4
 """With more points, a ranking replaces the sentences against a baseline that nobody chose."""
+COPIES = (
+    "all replicates of each point are identical. If the model uses no randomness, set "
+    "comparison.deterministic=true, or pass --deterministic"
+)
+TOO_FEW_FOR_A_FACT = "two replicates can agree by chance, so run more"
 
 
 @dataclass(frozen=True)
@@ -72,6 +81,8 @@ class Question:
     """Number of folds, if the runs are those of a cross-validation."""
     expects_all_seeds: bool = False
     """Whether a seed that only one of two points has suggests a lost run."""
+    is_deterministic: bool = False
+    """Whether the user says that the model uses no randomness."""
 
     @classmethod
     def of(cls, config: ExperimentConfig) -> Question:
@@ -83,6 +94,7 @@ class Question:
             alpha=settings.alpha,
             smallest=SmallestEffect(settings.smallest_effect),
             race=race_of(config.experiment.until, config.experiment.replicates),
+            is_deterministic=settings.deterministic,
         )
 
 
@@ -105,6 +117,12 @@ class Report:
     is_baseline_chosen: bool = False
     is_reproducible: bool = True
     """False if the model gave different results for the same seed."""
+    is_exact: bool = False
+    """Whether the model uses no randomness."""
+    is_last_step: bool = False
+    """Whether any metric is the last value of a series."""
+    means: Mapping[str, Interval] = field(default_factory=dict)
+    """By metric, if there is only one point."""
 
     @property
     def n_points(self) -> int:
@@ -138,7 +156,7 @@ class Report:
 
     @property
     def findings(self) -> list[Comparison]:
-        """Significant comparisons, smallest p-value first."""
+        """Facts and significant comparisons, smallest p-value first."""
         shown = [c for c in self.comparisons if c.is_finding]
         return sorted(shown, key=lambda c: round(c.p_adjusted or 0.0, 4))
 
@@ -171,11 +189,15 @@ class Report:
                     "sentence": ranking.sentence,
                     "caution": ranking.caution or None,
                     "points": [standing._asdict() for standing in ranking.standings],
-                    "effects": [asdict(e) | {"means": dict(e.means)} for e in ranking.effects],
+                    "effects": [
+                        asdict(e) | {"means": dict(e.means), "caution": e.caution or None}
+                        for e in ranking.effects
+                    ],
                 }
                 for ranking in self.rankings
             ],
             "warnings": list(self.warnings),
+            "means": {metric: asdict(found) for metric, found in self.means.items()},
         }
 
     def rows(self) -> list[dict[str, Any]]:
@@ -209,16 +231,6 @@ class Report:
         ]
 
 
-class _Column(NamedTuple):
-    """One metric at all points."""
-
-    metric: str
-    meaning: Metric
-    points: dict[str, Outcomes]
-    is_binary: bool
-    caution: str
-
-
 def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Question) -> Report:
     """Return the comparisons of all points, given by their labels, with the baseline.
 
@@ -229,48 +241,74 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     expect_known("point", [baseline], labels)
     columns = list(_columns(records, labels, question))
     places = [(label, column) for label in labels if label != baseline for column in columns]
-    found = [
-        Evidence.of(column.points, (label, baseline), question.alpha, is_binary=column.is_binary)
-        for label, column in places
-    ]
+    found = [column.evidence(label, baseline) for label, column in places]
     adjusted = holm([evidence.found.p for evidence in found])
     n_tests = sum(p is not None for p in adjusted)
     factors = factors_of_runs(labels, records)
+    comparisons = tuple(
+        _judged(column, evidence, p, n_tests, question)
+        for (_, column), evidence, p in zip(places, found, adjusted, strict=True)
+    )
+    paired = {c.point for c in comparisons if c.found.is_paired and question.race is None}
+    rankings = (_ranking(column, comparisons, factors, question) for column in columns)
+    alone = columns if len(labels) == 1 else ()
     return Report(
         baseline=baseline,
         alpha=question.alpha,
         smallest=question.smallest,
-        comparisons=tuple(
-            _judged(column, evidence, p, n_tests, question)
-            for (_, column), evidence, p in zip(places, found, adjusted, strict=True)
-        ),
-        left_out=tuple(left_out(records, baseline, with_unpaired=question.race is None)),
+        comparisons=comparisons,
+        left_out=tuple(left_out(records, baseline, paired)),
         hint=baseline_hint(labels, factors, baseline),
-        rankings=tuple(filter(None, (_ranking(column, factors, question) for column in columns))),
+        rankings=tuple(filter(None, rankings)),
         warnings=tuple(run_warnings(records)),
         is_baseline_chosen=question.baseline is not None,
         is_reproducible=all(r.details.get("reproducible") is not False for r in records),
+        is_exact=any(column.is_exact for column in columns),
+        is_last_step=any(column.is_last_step for column in columns),
+        means={
+            column.metric: interval(column.values[baseline].tolist(), is_binary=column.is_binary)
+            for column in alone
+        },
     )
 
 
 def _columns(
     records: Sequence[RunRecord], labels: Sequence[str], question: Question
-) -> Iterator[_Column]:
+) -> Iterator[Column]:
     known, meanings = metric_names(records), meanings_of(records)
     asked = directed(question.metrics)
     raced = directed([question.race.metric] if question.race and known else [])
     expect_known("metric", [*asked, *question.smallest.absolute, *question.smallest.shares], known)
-    for metric in asked or raced or meanings.main(known):
+    has_chance, metrics = replicates_differ(records), list(asked or raced or meanings.main(known))
+    is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(records)
+    for metric in metrics:
         meaning = meanings.of(metric)
         meaning = meaning._replace(better=asked.get(metric) or raced.get(metric) or meaning.better)
         points = outcomes_of(records, labels, metric)
         differs = len({value for own in points.values() for value in own.values()}) > 1
         is_binary = is_binary_metric(records, metric) and not (differs and are_copies(records))
-        yield _Column(metric, meaning, points, is_binary, resource_caution(records, metric))
+        courses: dict[str, dict[Key, Course]] = {}
+        for r in records:
+            if metric in r.courses and r.state == "finished":
+                courses.setdefault(r.label, {})[r.seed, r.replicate] = r.courses[metric]
+        yield Column(
+            metric,
+            meaning,
+            points,
+            question.alpha,
+            is_binary=is_binary and not is_exact,
+            has_chance=has_chance,
+            is_exact=is_exact and metric not in RESOURCES,
+            caution=resource_caution(records, metric),
+            courses=courses,
+            beside=metrics,
+            n_folds=question.n_folds,
+            expects_all_seeds=question.expects_all_seeds,
+        )
 
 
 def _judged(
-    column: _Column, evidence: Evidence, p: float | None, n_tests: int, question: Question
+    column: Column, evidence: Evidence, p: float | None, n_tests: int, question: Question
 ) -> Comparison:
     found, part, meaning = evidence.found, evidence.sample, column.meaning
     least = question.smallest.of(
@@ -279,21 +317,22 @@ def _judged(
         is_share=meaning.is_share or column.is_binary,
         is_bounded=all(((v >= 0) & (v <= 1)).all() for v in (part.values, part.baseline)),
     )
-    verdict = verdict_of(found, p, least, meaning.better, question.alpha)
+    is_fact = column.are_facts(*evidence.labels)
+    verdict = verdict_of(found, p, least, meaning.better, question.alpha, is_fact=is_fact)
     cautions = [missing_runs(evidence), column.caution]
     if verdict in (*FINDINGS, Verdict.NO_DIFFERENCE, Verdict.EQUAL):
         claim = evidence if verdict in FINDINGS else replace(evidence, margin=least or 0.0)
-        if could_be_turned(claim):
+        withheld = column.why_withheld(evidence) if verdict in FINDINGS else ""
+        if withheld or could_be_turned(claim):
             verdict = Verdict.INCOMPLETE
+            cautions.append(withheld)
         else:
-            cautions += _doubts(column, claim, question)
+            cautions += column.doubts(claim)
     elif verdict == Verdict.UNTESTED:
-        cautions.append(
-            "all replicates of each point are identical. Most likely the seed has no effect on it, "
-            f"but {unseen_outcome(evidence.n, question.alpha)}"
-        )
+        cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
     plan = needed(found, least, question.alpha, n_tests) if verdict == Verdict.TOO_FEW else None
-    caution = "; ".join(filter(None, cautions))
+    shown = int(np.sign(found.difference or 0.0)) if verdict in FINDINGS else 0
+    is_explained = verdict in (Verdict.INCOMPLETE, Verdict.UNDEFINED)
     return Comparison(
         *evidence.labels,
         column.metric,
@@ -304,32 +343,29 @@ def _judged(
         plan,
         verdict,
         meaning,
-        caution,
+        "; ".join(filter(None, cautions)),
         part,
+        column.when,
+        None if is_explained else column.crossing(evidence, shown),
     )
 
 
-def _doubts(column: _Column, claim: Evidence, question: Question) -> Iterator[str]:
-    if question.expects_all_seeds and claim.sample.is_paired:
-        for label, other in (claim.labels, claim.labels[::-1]):
-            seeds = column.points[other].keys()
-            if n := len(seeds - column.points[label].keys()):
-                yield f"{label} has no run for {n} of the {len(seeds)} seeds of {other}"
-    yield fold_caution(claim.found, question.n_folds) if question.n_folds else shape_caution(claim)
-
-
-def _ranking(column: _Column, factors: Sequence[Factor], question: Question) -> Ranking | None:
+def _ranking(
+    column: Column, comparisons: Sequence[Comparison], factors: Sequence[Factor], question: Question
+) -> Ranking | None:
     better, race = column.meaning.better, question.race
     if race and race.metric not in (column.metric, f"{column.metric}:{better}"):
         race = None
     if better == Direction.NEITHER or (len(column.points) < MIN_POINTS and race is None):
         return None
-    ranking = rank_points(column.points, column.metric, column.meaning, question.alpha, race)
-    if ranking is None:
-        return None
-    overlap = "folds overlap, so this is too certain" if question.n_folds else ""
-    return replace(
-        ranking,
-        caution="; ".join(filter(None, [overlap, column.caution, ranking.caution])),
-        effects=factor_effects(factors, list(column.points.values()), question.alpha),
-    )
+
+    def has_infinity(c: Comparison) -> bool:  # a point that is infinitely bad needs no test
+        return any(np.isinf(column.values[label]).any() for label in (c.point, c.baseline))
+
+    decided = {}
+    for c in comparisons:
+        if c.metric == column.metric and not (c.verdict in EXPLAINED and has_infinity(c)):
+            decided[c.point, c.baseline] = c.verdict == Verdict.BETTER
+            decided[c.baseline, c.point] = c.verdict == Verdict.WORSE
+    ranking = rank_points(column, race, decided)
+    return ranking and replace(ranking, effects=factor_effects(factors, column))

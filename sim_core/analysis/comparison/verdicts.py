@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+import numpy as np
+
 from quorumlab.sim_core.analysis.comparison.differences import (
     EXACT,
     MAX_REPLICATES,
@@ -21,6 +23,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     probability,
     with_interval,
 )
+from quorumlab.sim_core.analysis.comparison.over_steps import Crossing
 from quorumlab.sim_core.analysis.comparison.pairing import Sample
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
@@ -39,9 +42,9 @@ class Verdict(StrEnum):
     TOO_FEW = "too few replicates"
     """A relevant difference is neither detected nor ruled out."""
     INCOMPLETE = "too many missing runs"
-    """The runs with a value give a verdict, but the others could overturn it."""
+    """The runs with a value give a verdict, but the others, or those that end early, could overturn it."""
     UNTESTED = "not tested"
-    """The points differ, but all replicates of each are identical."""
+    """The points differ, but all replicates of each are identical in every metric."""
     UNDEFINED = "undefined"
     """The metric has no values to compare."""
 
@@ -112,11 +115,20 @@ class Comparison:
     caution: str = ""
     """What speaks against the verdict, or why there is none."""
     sample: Sample | None = field(default=None, repr=False, compare=False)
+    when: str = ""
+    """Words for the step that the values are of."""
+    crossing: Crossing | None = None
+    """What the curves show, and their last step does not."""
 
     @property
     def is_finding(self) -> bool:
-        """Whether the difference is significant."""
+        """Whether the difference is significant, or a fact."""
         return self.verdict in FINDINGS
+
+    @property
+    def is_fact(self) -> bool:
+        """Whether the difference is the same in every run, so that it needs no test."""
+        return self.is_finding and self.found.p is None
 
     @property
     def amount(self) -> str:
@@ -140,13 +152,15 @@ class Comparison:
     @property
     def claim(self) -> str:
         """The sentence without its caution."""
+        but = f". But {self.crossing.in_words()}" if self.crossing else ""
         if self.is_finding:
-            return f"{self.point} is {self.verdict}: {self._finding()}"
-        return f"{self.point} against {self.baseline}: {self.metric} {self._predicate()}"
+            subject = "" if self.meaning.phrase else f" in {self.metric}"
+            return f"{self.point} is {self.verdict}{subject}{self.when}: {self._finding()}{but}"
+        subject = f"{self.point} against {self.baseline}: {self.metric}{self.when}"
+        return f"{subject} {self._predicate()}{but}"
 
     def _finding(self) -> str:
-        name = self.metric.replace("{", "{{").replace("}", "}}")
-        phrase = self.meaning.phrase or f"{name} is {{}}"
+        phrase = self.meaning.phrase or "{}"
         is_share = self.meaning.is_share and phrase.startswith("{} of")
         mean, other = (
             percent(value) if is_share and value is not None else plain(value)
@@ -163,8 +177,18 @@ class Comparison:
             amount += f" in all {self.found.n} pairs"
         if self.is_small and self.smallest_effect is not None:
             amount += f", a small effect of less than {plain(scale * self.smallest_effect)}"
-        means = f"{phrase.format(mean)}{joint} {other} with {self.baseline}"
+        means = f"{phrase.format(mean)}{joint} {other} with {self.baseline}{self._pairs}"
+        if self.is_fact:
+            difference = scale * (self.found.difference or 0.0)
+            more = "more" if difference > 0 else "less"
+            return f"{means} ({plain(abs(difference))}{unit} {more} in every run)"
         return f"{means} ({amount}, {probability(self.p_adjusted)})"
+
+    @property
+    def _pairs(self) -> str:
+        """Words for the runs that the figures are of, if a point has others."""
+        has_others = self.sample is not None and self.sample.stored_means is not None
+        return f", in their {self.found.n:,} pairs" if has_others else ""
 
     def _predicate(self) -> str:
         found, p = self.found, probability(self.p_adjusted)
@@ -172,9 +196,13 @@ class Comparison:
         if self.verdict == Verdict.UNDEFINED:
             return f"cannot be compared: {self.caution or 'one of them has no finished run'}"
         if self.verdict == Verdict.INCOMPLETE:
-            return (
-                f"is inconclusive, because {self.caution}. The other runs give {self.amount}, {p}"
+            has_all = (
+                self.sample is not None
+                and np.isfinite(self.sample.all_values).all()
+                and np.isfinite(self.sample.all_baseline).all()
             )
+            others = "" if has_all else f". The other runs give {self.amount}, {p}"
+            return f"is inconclusive, because {self.caution}{others}"
         if self.verdict == Verdict.UNTESTED:
             return f"differs by {self.amount}, but cannot be tested: {self.caution}"
         if self.verdict == Verdict.TOO_FEW and self._is_one_outcome:
@@ -184,6 +212,8 @@ class Comparison:
                 f"is inconclusive: it is {plain(found.mean)} in all {units}, which only rules out "
                 f"a chance above {risk} of {other}"
             )
+        if self.verdict == Verdict.EQUAL and found.p is None and not self._pairs:
+            return f"is {plain(found.mean)} in every run of both"
         if self.verdict == Verdict.EQUAL:
             return f"is equal in all {units}"
         if self.verdict == Verdict.NO_DIFFERENCE:
@@ -191,7 +221,10 @@ class Comparison:
                 f"shows no relevant difference (smaller than {plain(self.smallest_effect)}): "
                 f"{self.amount}, {p}"
             )
-        return f"is inconclusive: {self.amount}, {p}; {self.advice}"
+        if (found.ci_low or 0.0) * (found.ci_high or 0.0) > 0 and found.p != self.p_adjusted:
+            p += " after allowing for the other tests"
+        advice = "" if self.crossing else f"; {self.advice}"
+        return f"is inconclusive{self._pairs}: {self.amount}, {p}{advice}"
 
     @property
     def _is_one_outcome(self) -> bool:
@@ -227,8 +260,10 @@ class Comparison:
 
 
 def by_p_value(comparison: Comparison) -> tuple[float, float]:
-    """Return a key that sorts comparisons by their p-values; those without one come last."""
+    """Return a key that sorts comparisons by their p-values: facts first, the untested last."""
     p, adjusted = comparison.found.p, comparison.p_adjusted
+    if comparison.is_fact:
+        return 0.0, 0.0
     return 2.0 if adjusted is None else adjusted, 2.0 if p is None else p
 
 
@@ -244,16 +279,21 @@ def verdict_of(
     smallest: float | None,
     better: Direction,
     alpha: float,
+    *,
+    is_fact: bool = False,
 ) -> Verdict:
     """Return the verdict on a difference.
 
     A large p-value does not show that there is no difference. That verdict needs an interval
-    within ± the smallest effect (an equivalence test, Schuirmann 1987).
+    within ± the smallest effect (an equivalence test, Schuirmann 1987). With `is_fact`, both
+    points have the same value in every run, and that is not for lack of a seed.
     """
     if found.difference is None:
         return Verdict.UNDEFINED
     if found.test == Method.EQUAL:
         return Verdict.EQUAL
+    if is_fact:
+        return _direction(found.difference, better) if found.difference else Verdict.EQUAL
     if found.test == Method.COPIES:
         return Verdict.UNTESTED
     if p_adjusted is not None and p_adjusted < alpha:

@@ -74,8 +74,8 @@ def aim_of(config: ExperimentConfig, meanings: Meanings | None = None) -> Aim:
     assert settings.metric is not None
     constraints = tuple(parse_constraint(text) for text in settings.constraints)
     if meanings is None:
-        expect_metrics(config.model, "optimise.metric", [settings.metric])
-        expect_metrics(config.model, "optimise.constraints", [c.metric for c in constraints])
+        expect_metrics(config, "optimise.metric", [settings.metric])
+        expect_metrics(config, "optimise.constraints", [c.metric for c in constraints])
         declared = metrics_of(load_model(config.model), config)
         meanings = Meanings(declared, has_cost=bool(config.comparison.cost))
     ((metric, named),) = directed([settings.metric]).items()

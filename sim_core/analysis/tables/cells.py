@@ -26,7 +26,7 @@ TOTAL = re.compile(
 RULE = re.compile(r"[-+:=]{3,}")
 PREFIX = re.compile(r"(params?|metrics|tags|config|summary|values|user_attrs)[._/]")
 """What tracking tools put before a user's names."""
-NETLOGO_RUN = "[run number]"
+NETLOGO_HEADS = frozenset(["[run number]", "[step]"])
 Row = list[str]
 
 
@@ -42,6 +42,8 @@ class Cells:
     """Decimal sign of such files, if no cell proves one."""
     settings: tuple[str, ...] = ()
     """Columns that the source declares as parameters."""
+
+    n_files: int = 1
 
     @property
     def names(self) -> list[str]:
@@ -67,6 +69,12 @@ class Cells:
             return next(iter(signs))
         has_comma = any("," in cell for name in self.numeric for cell in self._samples[name])
         return self.usual_decimal if has_comma else "."
+
+    def is_category(self, name: str) -> bool:
+        """Return whether a column is mostly filled, with texts that repeat."""
+        given = self.frame[name][self.frame[name] != ""]
+        is_mostly_filled = 2 * len(given) > len(self.frame)
+        return name not in self.numeric and is_mostly_filled and 2 * given.nunique() <= len(given)
 
     def find(self, asked: str) -> str | None:
         """Return the column that a user means, who need not match its case, spaces or prefix."""
@@ -123,9 +131,11 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
     Raises:
         UserError: there is no header, or rows do not fit it.
     """
+    given = list(given)
     rows = [_trimmed(row) for row in given]
     start = _header_index(rows, keys)
     header, notes = rows[start], []
+    width = len(given[start]) if "" in header[1:] else len(header)  # it may end as it goes on
     if any(rows[:start]):
         notes.append(f"the header is in line {start + 1}")
     data = {
@@ -138,6 +148,7 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
         notes.append(f"skipped as a total or remark: data row {listed(first)}")
     if _has_row_names(header, list(data.values())):
         header = ["", *header]
+    header += [""] * (min(width, max(map(len, data.values()), default=0)) - len(header))
     if long := next((n for n, row in data.items() if len(row) > len(header)), None):
         raise UserError(
             f"data row {long} has more cells than the header. Check for decimal commas, and give "
@@ -175,7 +186,7 @@ def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
     if not any(head):
         raise UserError("it is empty")
     for index, row in enumerate(head):
-        if NETLOGO_RUN in map(str.lower, row):
+        if not NETLOGO_HEADS.isdisjoint(map(str.lower, row)):
             return index
     ((width, _),) = Counter(len(row) for row in reversed(head) if row).most_common(1)
     best, most = None, 0

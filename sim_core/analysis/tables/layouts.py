@@ -7,26 +7,45 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 from quorumlab.sim_core.analysis.tables.cells import folded
+from quorumlab.sim_core.metrics.names import RESOURCES
 
-SEEDS = r"(.*[_.])?seed|replicate|random_state|rng"
+SEEDS = r"(.*[_.])?seed|replicate|random_state|rng(_?run)?|seedset"
 FOLDS = r"(cv_)?fold(_id)?"
 BLOCKS = rf"(data_?set|instance|problem|benchmark|task|subject|block)(_name|_id)?|{FOLDS}"
 """Conditions that all points were tried on. Like seeds, they pair the runs."""
-RUNS = r"(run|trial|rep|repeat|repetition|replication|sim|simulation)_?(id|no|nr|number)?"
+RUNS = (
+    r"(run|trial|rep|repeat|repetition|replica(te|tion)?|realisation|realization|sim|simulation)"
+    r"_?(id|idx|index|no\.?|nr|num|number|#)?|ensemble|file_number"
+)
 """They tell runs apart, but equal numbers do not imply shared random numbers."""
 STEPS = r"\[step\]|(_|global_|time_?)?step|epoch|tick|generation|training_iteration"
-COUNTERS = r"iter(ation)?|episode|round|t|time|hour|day|week|month|year|period|(time_?)?steps|ticks"
+COUNTERS = (
+    r"(.*/)?(iter(ation)?s?|episodes?|round|cycle|t|(sim_?)?time|hour|day|week|month|year|period"
+    r"|(total_)?(time_?)?steps|ticks)"
+)
 """They may count steps, but also replicates, or be a result."""
+BEINGS = (
+    "customer|patient|person|individual|household|passenger|client|user|agent|turtle|entity|animal"
+    "|vehicle|car|van|truck|trip|flow|packet|node|host|module|order|item|particle"
+)
+MEMBERS = rf"(.*_)?({BEINGS})_?(id|no|nr|number|name|src|dst|index)|who|module|unique_id"
+"""What a run has many of. Their rows are not independent."""
+SPREADS = r"(.*[_.(:])?(sd|std|stdev|stddev)([_.):].*)?"
 IDENTIFIERS = (
-    rf"{SEEDS}|{BLOCKS}|{RUNS}|(.*[_.])?(uu)?id|unnamed:_[\d.]+|index|#|no\.?|iteration"
+    rf"{SEEDS}|{BLOCKS}|{RUNS}|{MEMBERS}|file|(.*[_.])?u?u?id|unnamed:_[\d.]+|index|#|no\.?|iteration"
     r"|date|timestamp|(start|end)_time|created(_at)?|notes?|comments?"
 )
-POINTS = r"(method|model|algo(rithm)?|variant|policy|strategy|optimi[sz]er|config|label)(_name)?"
+POINTS = (
+    r"(method|model|algo(rithm)?|variant|policy|strategy|optimi[sz]er|config|label|scenario|treatment)"
+    r"(_name)?"
+)
 METRICS = (
     r"(.*[_./])?(acc|accuracy|loss|f1|auc|precision|recall|score|error|r?mse|mae|r2|cost|reward"
     r"|time|seconds|mean|std|value|lr|rate|size)([_./].*)?"
 )
 """Names that are not those of methods, so a table that has them has no column per method."""
+TIMINGS = r"(.*[_/])?(seconds|secs?|ms|runtime|elapsed|duration|(wall|cpu|run|comp\w*)_?time)(_.*)?"
+"""What differs even between copies of one run."""
 STATES = r"state|status"
 FINISHED = ("finished", "complete", "completed")
 UNFINISHED = ("running", "scheduled", "waiting", "pending", "planned")
@@ -44,20 +63,34 @@ class Layout:
     run: str = RUNS
     ignored: str = ""
     """Columns that are neither settings nor metrics."""
+    point: str = ""
+    """The column that names the point, whatever its settings."""
     settings_prefix: str = ""
     settings_between: tuple[str, str] | None = None
     settings_after: str = ""
     """The settings follow this column, and the metrics follow them without a mark."""
-    agent: str = ""
     scores: str = ""
     """Metrics in which higher is better."""
     has_optional_settings: bool = False
     """Whether a run may lack a setting that others have."""
     refusal: str = ""
-    """What to save instead, if the layout cannot be compared."""
+    """Why the layout cannot be compared, and what to save instead."""
 
 
 LAYOUTS = (
+    Layout(
+        "quorumlab's runs",
+        marks=("run_id", "label", "replicate", "ledger_head"),
+        run="run_id",
+        ignored=rf"steps|ledger_head|ledger_rows|error|{'|'.join(RESOURCES)}",
+        point="label",
+        settings_between=("label", "replicate"),
+    ),
+    Layout(
+        "BehaviorSpace's lists output",
+        marks=(r"\[reporter\]", r"\[run_number\]"),
+        refusal="Run the experiment with table output instead",
+    ),
     Layout(
         "NetLogo's BehaviorSpace",
         marks=(r"\[run_number\]", r"\[step\]"),
@@ -67,15 +100,18 @@ LAYOUTS = (
     Layout(
         "a BehaviorSpace spreadsheet",
         marks=(r"\[run_number\]", "1"),
-        refusal="Run the experiment with table output instead",
+        refusal="It has a column per run. Run the experiment with table output instead",
+    ),
+    Layout(
+        "BehaviorSpace's stats output",
+        marks=(r"\[step\]", r"\(mean\).*"),
+        refusal="It has means, and no runs. Run the experiment with table output instead",
     ),
     Layout(
         "Mesa's batch_run",
         marks=("run_?id", "iteration", "step"),
         run="run_?id",
-        ignored="agent_?id",
         settings_after="step",
-        agent="agent_?id",
     ),
     Layout(
         "scikit-learn's cv_results",
@@ -96,7 +132,7 @@ LAYOUTS = (
     Layout(
         "a chart of W&B",
         marks=(".+_step_min", ".+_step_max"),
-        refusal="Export the table of runs instead, which has their settings",
+        refusal="It has a column per run. Export the table of runs instead, which has their settings",
     ),
     Layout(
         "W&B's runs",

@@ -16,7 +16,8 @@ from quorumlab.sim_core.text.messages import shown
 MISSING = frozenset(
     ["", "-", "--", "–", "—", "?", ".", "na", "n/a", "n.a.", "<na>", "nan", "-nan", "none", "null"]
 )
-SPREADSHEET_ERROR = re.compile(r"#(N/A|NA|NV|[A-ZÄÖÜ/0]+[!?])")
+ERROR = re.compile(r"#(N/A|NA|NV|[A-ZÄÖÜ/0]+[!?])|<\w*(Exception|Error)>")
+"""What spreadsheets and NetLogo write if they cannot compute a value."""
 TRUTH = {"true": 1.0, "false": 0.0, "yes": 1.0, "no": 0.0}
 PLAIN = {
     sign: re.compile(rf"[+-]?(?:(?:\d+[{sign}]?\d*|[{sign}]\d+)(?:e[+-]?\d{{1,3}})?|inf|infinity)")
@@ -48,7 +49,7 @@ def is_number(cell: str) -> bool:
 
 def is_missing(cell: str) -> bool:
     """Return whether a cell stands for no value."""
-    return cell.lower() in MISSING or bool(SPREADSHEET_ERROR.fullmatch(cell))
+    return cell.lower() in MISSING or bool(ERROR.fullmatch(cell))
 
 
 def is_numeric(cells: Iterable[str]) -> bool:

@@ -8,26 +8,16 @@ from dataclasses import dataclass
 
 from quorumlab.sim_core.analysis.tables import layouts
 from quorumlab.sim_core.analysis.tables.cells import Cells
+from quorumlab.sim_core.analysis.tables.files import FILE
 from quorumlab.sim_core.analysis.tables.layouts import Layout, named
-from quorumlab.sim_core.analysis.tables.numbers import TRUTH
+from quorumlab.sim_core.analysis.tables.points import points_of
+from quorumlab.sim_core.analysis.tables.request import NONE, ROW, Request
+from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.messages import listed
 
 FEW_FACTORS = 3
 MAX_SETTING_CHARACTERS = 7
-
-
-@dataclass(frozen=True)
-class Request:
-    """The columns that a user has named. The others are recognised."""
-
-    points: tuple[str, ...] = ()
-    seeds: tuple[str, ...] = ()
-    metrics: tuple[str, ...] = ()
-    """Columns, or expressions such as `max(COLUMN)`."""
-    step: str | None = None
-    columns: tuple[str, ...] = ()
-    """Columns that hold the results of one method each."""
 
 
 @dataclass(frozen=True)
@@ -46,12 +36,16 @@ class Roles:
     presumed: list[str]
     """Columns with numbers that look like settings, where a tool does not mark these."""
     state: str | None
+    declared: list[str]
+    """The columns that the tool marks as parameters."""
+    has_run_number: bool
+    """Whether a column is meant to number the runs, even if it has one value."""
 
     @property
     def options(self) -> str:
         """The options that choose these points and seeds."""
         seeds = ["--seed", ",".join(self.seeds)] if self.seeds else []
-        return shlex.join(["--point", ",".join(self.points), *seeds])
+        return shlex.join(["--point", ",".join(self.points) or NONE, *seeds])
 
 
 def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
@@ -60,8 +54,11 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
     Raises:
         UserError: a column is unknown, or the points are not obvious.
     """
-    points, seeds = cells.columns(request.points), cells.columns(request.seeds)
-    taken = {*points, *seeds, *map(cells.find, request.metrics)}
+    is_one_point = request.points == (NONE,) and not cells.find(NONE)
+    is_by_row = request.runs == (ROW,) and not cells.find(ROW)
+    points = [] if is_one_point else cells.columns(request.points)
+    seeds, chosen = cells.columns(request.seeds), [] if is_by_row else cells.columns(request.runs)
+    taken = {*points, *seeds, *chosen, *map(cells.find, request.metrics)}
     free = [name for name in cells.names if name not in taken]
     state = next((name for name in named(layouts.STATES, free) if _is_state(cells, name)), None)
     declared = _settings(cells, layout)
@@ -71,40 +68,46 @@ def roles_of(cells: Cells, layout: Layout, request: Request) -> Roles:
     if layout.has_optional_settings and not declared:
         presumed = [name for name in rest if name in cells.numeric and _has_levels(cells, name)]
     settings = _varying(
-        cells, [n for n in rest if n in (*declared, *presumed) or _is_category(cells, n)]
+        cells, [n for n in rest if n in (*declared, *presumed) or cells.is_category(n)]
     )
     pairing = _varying(cells, named(f"{layouts.SEEDS}|{layouts.BLOCKS}", free))
-    if not points:
-        points = [name for name in settings if name in declared] or _point(cells, rest, free)
+    numbers = [name for name in named(layout.run, free) if name not in pairing]
+    runs = list(dict.fromkeys([*seeds, *chosen] if chosen else [*seeds, *numbers, *pairing]))
+    if not request.points:
+        points = named(layout.point, free) or [name for name in settings if name in declared]
         if len(points) > FEW_FACTORS and not cells.frame.duplicated(points).any():
             raise UserError(
                 "no two runs have the same settings, so there are no replicates to test. To group "
                 f"the runs by some settings, pass these as --point, from: {listed(points)}"
             )
+        if not points and not (layout.settings_between and declared):
+            points = points_of(cells, request, rest, free, runs)
         seeds = seeds or [name for name in pairing if name not in points]
-    runs = dict.fromkeys([*seeds, *named(layout.run, free), *pairing])
+    runs = [name for name in runs if name not in points]
+    if FILE in free and not chosen and _tells_runs_apart(cells, [*points, *runs]):
+        runs.append(FILE)
     return Roles(
         points=points,
         seeds=seeds,
-        runs=[name for name in runs if name not in points],
+        runs=runs,
         settings=[name for name in settings if name not in points],
         metrics=[
             n for n in rest if n in cells.numeric and n not in (*declared, *presumed, *points)
         ],
         presumed=presumed,
         state=state,
+        declared=declared,
+        has_run_number=bool(chosen or numbers),
     )
+
+
+def _tells_runs_apart(cells: Cells, keys: list[str]) -> bool:
+    """Return whether several files have rows of the same point and run number."""
+    return cells.n_files > 1 and Structure(cells.frame, cells.decimal).varies(FILE, keys)
 
 
 def _varying(cells: Cells, names: Sequence[str]) -> list[str]:
     return [name for name in names if cells.frame[name].nunique() > 1]
-
-
-def _is_category(cells: Cells, name: str) -> bool:
-    """Return whether a column is mostly filled, with texts that repeat."""
-    given = cells.frame[name][cells.frame[name] != ""]
-    is_mostly_filled = 2 * len(given) > len(cells.frame)
-    return name not in cells.numeric and is_mostly_filled and 2 * given.nunique() <= len(given)
 
 
 def _has_levels(cells: Cells, name: str) -> bool:
@@ -144,19 +147,3 @@ def _grid_columns(cells: Cells, later: list[str], run: list[str], repeat: list[s
             n_points = len(runs.drop_duplicates(factors)) if factors else 1
             return later[:n] if n_points <= runs.groupby(repeat).size().max() else []
     return []
-
-
-def _point(cells: Cells, names: Sequence[str], free: Sequence[str]) -> list[str]:
-    """Return the only column that can name the points."""
-    texts = [name for name in names if name not in cells.numeric and cells.frame[name].any()]
-    blocks = _varying(
-        cells, [n for n in free if _is_category(cells, n) and not named(layouts.SEEDS, [n])]
-    )
-    switches = [n for n in names if all(c.lower() in TRUTH for c in cells.frame[n].unique())]
-    found = _varying(cells, [n for n in texts if _is_category(cells, n)]) or texts or blocks
-    if len(found := found or switches) != 1:
-        raise UserError(
-            "--point is missing. Pass the columns that identify a variant, from: "
-            f"{listed(cells.names)}. If each variant has its own column, pass these as --columns"
-        )
-    return found

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import shlex
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -13,20 +14,32 @@ import pandas as pd
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.tables import layouts
 from quorumlab.sim_core.analysis.tables.cells import PREFIX, Cells
+from quorumlab.sim_core.analysis.tables.files import PART
 from quorumlab.sim_core.analysis.tables.layouts import Layout, layout_of, named
-from quorumlab.sim_core.analysis.tables.numbers import PLAIN, canonical, is_number, number_in
-from quorumlab.sim_core.analysis.tables.roles import Request, Roles, roles_of
-from quorumlab.sim_core.analysis.tables.steps import Reduced, clash, reduce_steps
+from quorumlab.sim_core.analysis.tables.long import with_a_column_per_metric, without_summaries
+from quorumlab.sim_core.analysis.tables.numbers import (
+    PLAIN,
+    canonical,
+    is_number,
+    number_in,
+    numbers_of,
+)
+from quorumlab.sim_core.analysis.tables.reading import Reading, reading_of
+from quorumlab.sim_core.analysis.tables.request import Request
+from quorumlab.sim_core.analysis.tables.roles import Roles, roles_of
+from quorumlab.sim_core.analysis.tables.steps import Reduced, clash, reduce_rows
+from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.analysis.tables.wide import long_form
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric
+from quorumlab.sim_core.metrics.names import PREFIX as NAMED_TWICE
 from quorumlab.sim_core.text.messages import listed
 
 OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
 """An outlier is this many times as far from the median as any other run of its point."""
 MAX_ROWS_NAMED = 6
 MIN_RUNS_FOR_STRAY = 3
-UNSET = "None"
+UNSET, ALL = "None", "all runs"
 NOT_SIMULATED = RunRecord(
     run_id="", number=0, point_index=0, label="", point={}, replicate=0, seed=0, state="finished",
     steps=0, steps_executed=0, resumed_from_step=0, horizon=0, ledger_head=None, ledger_rows=0,
@@ -60,30 +73,106 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     Raises:
         UserError: a column is missing, incomplete or not numeric, or rows are ambiguous.
     """
+    cells = without_summaries(with_a_column_per_metric(cells, request))
     layout = layout_of(cells.names)
     if layout.refusal:
-        raise UserError(f"this is {layout.name}, with a column per run. {layout.refusal}")
+        raise UserError(f"this is {layout.name}. {layout.refusal}")
     cells, request = long_form(_without_parents(cells, layout), layout, request)
     roles = roles_of(cells, layout, request)
     how = [layout.name, *cells.notes, "decimal commas" if cells.decimal == "," else ""]
     cells, left_out = _with_keys(cells, layout, roles)
-    reduced = reduce_steps(cells, layout, roles, request)
-    how = [note for note in (*how, *reduced.notes) if note]
-    notes = [f"read as: {'; '.join(how)}"] if how else []
+    for name in filter(None, map(cells.find, request.metrics)):
+        if name not in cells.numeric:
+            numbers_of(cells.frame[name], cells.decimal)  # names the cell that is no number
+    reading = reading_of(cells, roles, request)
+    results, presumed = _results(cells, roles, reading)
+    if not (metrics := list(request.metrics or results)):
+        raise UserError(
+            f"the table has no numeric column to compare among: {listed(cells.names)}. Name one with --metric"
+        )
+    reduced = reduce_rows(cells, roles, reading, metrics)
+    has_chance = _replicates_differ(reduced.rows, roles.points, results)
+    runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
+    notes = [f"{reduced.notes[0]}; {_design(runs)}"]
+    if how := [note for note in (*how, *reduced.notes[1:]) if note]:
+        notes.append(f"read as: {'; '.join(how)}")
     if not request.points:
         notes.append(f"assumed {roles.options}")
-    if roles.presumed and not request.metrics:
-        notes.append(f"taken for settings: {listed(roles.presumed)}. To compare one, pass --metric")
-    runs, metrics = _runs(reduced, roles, layout), list(reduced.values)
+    if presumed and not request.metrics:
+        notes.append(f"taken for settings: {listed(presumed)}. To compare one, pass --metric")
+    if reading.bookkeeping and not roles.seeds and len({run.label for run in runs}) > 1:
+        name = reading.bookkeeping[0]
+        notes.append(
+            f"if runs with the same {name} share their random numbers, pass --seed {shlex.quote(name)}"
+        )
     folds = named(layouts.FOLDS, roles.runs)
     n_folds = reduced.rows[folds[0]].nunique() if folds else 0
     warnings = [
-        *reduced.warnings,
-        *_unused_columns(cells, reduced.rows, roles, request),
+        *reading.warnings,
+        *_unused_columns(cells, reduced.rows, roles, reading, request),
         *_doubtful_values(runs, metrics),
     ]
     return TableResults(
         runs, metrics, roles.seeds, n_folds if n_folds > 1 else None, notes + left_out, warnings
+    )
+
+
+def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], list[str]]:
+    """Return the columns to compare by default, and those with numbers that are taken for settings.
+
+    A column is a setting if the point alone decides it, or the seed alone. If that leaves nothing,
+    the runs are copies, and all columns count.
+    """
+    shape, points = Structure(cells.frame, cells.decimal), roles.points
+    counting = [
+        reading.step,
+        *reading.members,
+        *reading.bookkeeping,
+        *named(layouts.STEPS, roles.metrics),
+    ]
+    names = [name for name in roles.metrics if name not in counting and not name.startswith(PART)]
+    if reading.step:  # a second count of the steps
+        clocks = named(f"{layouts.COUNTERS}|.*_steps", names)
+        names = [name for name in names if name not in clocks or shape.varies(name, [reading.step])]
+    copies = [
+        n for n in names if n.startswith(NAMED_TWICE) and n.removeprefix(NAMED_TWICE) in names
+    ]
+    names = [
+        name
+        for name in names
+        if name not in copies
+        or not cells.frame[name].equals(cells.frame[name.removeprefix(NAMED_TWICE)])
+    ]
+    if "ledger_head" in cells.names:  # its settings are marked
+        return names, roles.presumed
+    is_paired = roles.seeds and shape.varies(roles.points[0], roles.seeds) if points else False
+    fixed = [
+        name
+        for name in names
+        if not shape.varies(name, points if not roles.declared else ())
+        or (is_paired and not roles.declared and not shape.varies(name, roles.seeds))
+    ]
+    if len(fixed) == len(names):
+        fixed = [name for name in fixed if not shape.varies(name)]
+        fixed = fixed if len(fixed) < len(names) else []
+    return [name for name in names if name not in fixed], [*roles.presumed, *fixed]
+
+
+def _replicates_differ(rows: pd.DataFrame, points: Sequence[str], results: Sequence[str]) -> bool:
+    shape = Structure(rows, None)
+    return any(shape.varies(n, points) for n in results if not named(layouts.TIMINGS, [n]))
+
+
+def _design(runs: Sequence[RunRecord]) -> str:
+    """Say how many points there are, with how many runs."""
+    sizes = Counter(run.label for run in runs).values()
+    each = (
+        _count(max(sizes))
+        if min(sizes) == max(sizes)
+        else f"{min(sizes):,} to {_count(max(sizes))}"
+    )
+    return (
+        f"one point with {each}" if len(sizes) == 1 else f"{len(sizes):,} points with {each} each"
     )
 
 
@@ -137,7 +226,9 @@ def _count(n: int, kind: str = "") -> str:
     return f"{n:,} {kind}".rstrip() + (" run" if n == 1 else " runs")
 
 
-def _runs(reduced: Reduced, roles: Roles, layout: Layout) -> list[RunRecord]:
+def _runs(
+    reduced: Reduced, roles: Roles, layout: Layout, details: dict[str, bool]
+) -> list[RunRecord]:
     scores = named(layout.scores, reduced.values)
     meanings = Meanings(dict.fromkeys(scores, Metric(Direction.HIGHER)), tuple(reduced.values))
     rows = reduced.rows
@@ -152,7 +243,7 @@ def _runs(reduced: Reduced, roles: Roles, layout: Layout) -> list[RunRecord]:
         run = replace(
             NOT_SIMULATED,
             run_id=str(index),
-            label=",".join(levels),
+            label=",".join(levels) or ALL,
             seed=seeds[index],
             metrics={
                 m: None if math.isnan(v) or state != "finished" else v for m, v in values.items()
@@ -162,6 +253,8 @@ def _runs(reduced: Reduced, roles: Roles, layout: Layout) -> list[RunRecord]:
             point=point,
             config={"parameters": point},
             meanings=meanings,
+            details=details,
+            courses={m: c for m, own in reduced.courses.items() if (c := own[index])},
         )
         position, earlier = runs.get((run.label, run.seed), (index, None))
         if earlier is None or _is_empty(earlier):  # a failed run may have been repeated
@@ -190,31 +283,23 @@ def _value(cell: str) -> float | str:
 
 
 def _unused_columns(
-    cells: Cells, rows: pd.DataFrame, roles: Roles, request: Request
+    cells: Cells, rows: pd.DataFrame, roles: Roles, reading: Reading, request: Request
 ) -> Iterator[str]:
     """Yield warnings about columns that make the rows of a point more than plain replicates."""
-    points = rows.groupby(roles.points)
-    if mixed := [name for name in roles.settings if points[name].nunique().max() > 1]:
+    shape, whole = Structure(rows, None), Structure(cells.frame, None)
+    mixed = [name for name in roles.settings if shape.varies(name, roles.points)]
+    if reading.runs is not None:  # what changes within a run is no setting
+        mixed = [name for name in mixed if not whole.varies(name, [*roles.points, *reading.runs])]
+    if mixed:
         yield (
             f"runs of one point differ in {listed(mixed)}, but count as replicates. "
             "Add settings to --point, or to --seed to pair by them"
         )
-    if (
-        roles.runs
-        and not mixed
-        and not roles.seeds
-        and rows.duplicated([*roles.points, *roles.runs]).any()
-    ):
-        yield (
-            f"rows of one point have the same {listed(roles.runs)}, but count as independent runs. "
-            "If they are steps, the verdicts are wrong: pass their column as --step"
-        )
-    sizes = points.size()
-    if sizes.median() >= MIN_RUNS_FOR_STRAY:
+    if roles.points and median(shape.sizes(roles.points)) >= MIN_RUNS_FOR_STRAY:
         for row in rows.index[~rows.duplicated(roles.points, keep=False)][:MAX_ROWS_NAMED]:
             yield f"data row {row} is the only run of its point. Check its {listed(roles.points)}"
     for name in [] if request.metrics else cells.names:
-        is_unused = name not in (*cells.numeric, *roles.points, *roles.runs)
+        is_unused = name not in (*cells.numeric, *roles.points, *roles.runs, *reading.members)
         if is_unused and not named(layouts.IDENTIFIERS, [name]) and any(map(is_number, rows[name])):
             yield f"column {name!r} is not compared, because most of its cells are not numbers"
 

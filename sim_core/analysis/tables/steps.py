@@ -1,4 +1,4 @@
-"""Reduce a table with a row per step to a value per run. Steps are never replicates."""
+"""Reduce the rows of each run to one value per metric: its last step, a mean, or an expression."""
 
 from __future__ import annotations
 
@@ -7,12 +7,15 @@ from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
+from numpy.typing import NDArray
 
-from quorumlab.sim_core.analysis.tables import layouts
+from quorumlab.sim_core.analysis.courses import Course, course_of
+from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.tables.cells import Cells
-from quorumlab.sim_core.analysis.tables.layouts import Layout, named
-from quorumlab.sim_core.analysis.tables.numbers import numbers_of
-from quorumlab.sim_core.analysis.tables.roles import Request, Roles
+from quorumlab.sim_core.analysis.tables.numbers import TRUTH, is_number, numbers_of
+from quorumlab.sim_core.analysis.tables.reading import Reading
+from quorumlab.sim_core.analysis.tables.roles import Roles
+from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
 from quorumlab.sim_core.text.messages import listed
@@ -24,117 +27,111 @@ class Reduced(NamedTuple):
     rows: pd.DataFrame
     values: dict[str, list[float]]
     """By metric; NaN is undefined."""
+    courses: dict[str, list[Course | None]]
     notes: list[str]
-    warnings: list[str]
+    """The first says what a run is."""
 
 
-def reduce_steps(cells: Cells, layout: Layout, roles: Roles, request: Request) -> Reduced:
+def reduce_rows(cells: Cells, roles: Roles, reading: Reading, metrics: Sequence[str]) -> Reduced:
     """Return the runs of a table with the values of their metrics.
 
     Raises:
-        UserError: a metric is unknown or not numeric, or steps cannot be assigned to runs.
+        UserError: a metric is unknown or not numeric, or two rows claim the same step of a run.
     """
-    step = cells.columns([request.step])[0] if request.step else _step_column(cells, roles)
-    steps = [step, *named(layouts.STEPS, cells.names)]
-    metrics = request.metrics or [m for m in roles.metrics if m not in steps]
-    if not metrics:
-        raise UserError(
-            f"the table has no numeric column to compare among: {listed(cells.names)}. Name one with --metric"
-        )
-    if step is not None:
-        return _of_steps(cells, layout, roles, step, metrics)
-    warnings = _check_independence(cells, roles, request)
+    if reading.runs is not None:
+        return _of_several_rows(cells, roles, reading, metrics)
     for metric in metrics:
         if not cells.find(metric) and parse_expression(metric):
             raise UserError(f"{metric} needs a row per step. If the table has that, pass --step")
     columns = {metric: cells.frame[cells.columns([metric])[0]] for metric in metrics}
     values = {m: numbers_of(column, cells.decimal).tolist() for m, column in columns.items()}
-    return Reduced(cells.frame, values, [], warnings)
+    return Reduced(cells.frame, values, {}, ["each row is one run"])
 
 
-def _step_column(cells: Cells, roles: Roles) -> str | None:
-    """Return the column that orders the rows of a run, if runs have several."""
-    frame, keys = cells.frame, [*roles.points, *roles.runs]
-    if not roles.runs or not frame.duplicated(keys).any():
-        return None
-    free = [name for name in cells.numeric if name not in keys]
-    counters = [name for name in named(layouts.COUNTERS, free) if _counts(cells, name, keys)]
-    return next(iter([*named(layouts.STEPS, free), *counters]), None)
-
-
-def _counts(cells: Cells, name: str, keys: list[str]) -> bool:
-    """Return whether a column starts alike in all groups of rows, and mostly rises evenly."""
-    values = pd.to_numeric(cells.frame[name].str.replace(",", "."), errors="coerce")
-    groups = values.groupby(cells.frame.groupby(keys).ngroup().to_numpy())
-    gaps = np.diff(np.unique(values[np.isfinite(values)]))
-    if not len(gaps) or groups.min().nunique() > 1:
-        return False
-    return bool(groups.nunique().min() > len(gaps) or np.isclose(gaps, gaps[0]).mean() > 0.8)
-
-
-def _check_independence(cells: Cells, roles: Roles, request: Request) -> list[str]:
-    """Refuse rows that are evidently steps of unknown runs, and warn of those that may be."""
-    asked = [*roles.points, *map(cells.find, request.metrics)]
-    free = named(layouts.STEPS, roles.seeds) if roles.runs else cells.numeric
-    for name in named(f"{layouts.STEPS}|{layouts.COUNTERS}", free):
-        is_step = bool(named(layouts.STEPS, [name]))
-        if name in asked or cells.frame.groupby(roles.points)[name].nunique().max() < 2:
-            continue
-        counts = _counts(cells, name, roles.points)
-        if counts and not roles.runs and (is_step or not request.points):
-            raise UserError(
-                f"column {name!r} suggests several rows per run, and steps are not replicates. "
-                f"Pass the columns that identify a run as --seed, or --step {name} if each point "
-                f"is one run. If each row is an independent run, rename {name!r} to 'run'"
-            )
-        if counts or is_step:
-            warning = (
-                f"each row counts as an independent run. If {name!r} counts the steps of a run, "
-                f"the verdicts are wrong: pass --step {name}"
-            )
-            return [warning]
-    return []
-
-
-def _of_steps(
-    cells: Cells, layout: Layout, roles: Roles, step: str, metrics: Sequence[str]
+def _of_several_rows(
+    cells: Cells, roles: Roles, reading: Reading, metrics: Sequence[str]
 ) -> Reduced:
-    frame, agent = cells.frame.drop_duplicates(), named(layout.agent, cells.names)
-    keys = [*roles.points, *(name for name in roles.runs if name != step)]
-    at = numbers_of(frame[step], cells.decimal).to_numpy()
-    if not np.isfinite(at).all():
-        row = frame.index[int(np.isfinite(at).argmin())]
-        raise UserError(f"column {step!r} has no value in row {row}: fill it in, or remove the row")
-    _expect_one_row(frame, [*keys, step, *agent])
-    run = frame.groupby(keys, sort=False).ngroup().to_numpy()
+    step, keys = reading.step, [*roles.points, *(reading.runs or ())]
+    frame = (
+        cells.frame
+        if reading.is_averaged and not reading.members
+        else cells.frame.drop_duplicates()
+    )
+    run = Structure(frame, cells.decimal).codes(keys)
+    at = (
+        _steps_of(frame, step, cells.decimal)
+        if step
+        else pd.Series(run).groupby(run).cumcount().to_numpy(np.float64)
+    )
+    if step and not reading.is_averaged:
+        _expect_one_row(frame, [*keys, step])
     last = pd.Series(at).groupby(run).idxmax().to_numpy(dtype=np.int64)
-    ends, is_last = at[last], at == at[last][run]
-    span = f"{ends.min():g}" + (f" to {ends.max():g}" if ends.max() > ends.min() else "")
-    notes = [f"{len(frame):,} rows are steps of {len(last):,} runs"]
+    ends, horizon = at[last], int(at.max()) + 1
+    members = listed(reading.members) or "its rows"
+    what = f"one run is all rows with the same {listed(keys)}" if keys else "the table is one run"
+    notes = [
+        f"{what}: {len(frame):,} rows are {'steps' if step else 'parts'} of {len(last):,} runs"
+    ]
     values: dict[str, list[float]] = {}
+    courses: dict[str, list[Course | None]] = {}
     for metric in metrics:
         expression = None if cells.find(metric) else parse_expression(metric, cells.names)
         if metric == LENGTH and not cells.find(metric):
-            values[metric] = ends.tolist()
+            values[metric] = (ends if step else ends + 1).tolist()
             continue
         (name,) = cells.columns([expression.series if expression else metric])
-        used = np.full(len(frame), True) if expression else is_last
-        groups = numbers_of(frame[name][used], cells.decimal).groupby([run[used], at[used]])
-        if agent and groups.nunique().max() > 1:
-            notes.append(f"{name} is the mean over agents")
-        if expression is None:
-            notes.append(f"values are those of each run's last {step} ({span})")
-            values[metric] = groups.mean().tolist()
+        numbers = (
+            numbers_of(frame[name], cells.decimal)
+            if expression or not step
+            else _before_the_end(frame[name], at == ends[run], cells.decimal)
+        )
+        if expression is None and not step:
+            notes.append(f"values are means over {members}")
+            values[metric] = numbers.groupby(run).mean().tolist()
             continue
-        horizon = int(ends.max()) + 1
-        found = [
-            expression.evaluate(own, steps=own.index.get_level_values(1), horizon=horizon)
-            for _, own in groups.mean().groupby(level=0)
-        ]
+        groups = numbers.groupby([run, at])
+        if reading.is_averaged and groups.nunique().max() > 1:
+            notes.append(
+                f"{name} is the mean over {members if reading.members else 'the rows of a step'}"
+            )
+        means = groups.mean()
+        bounds = np.flatnonzero(np.diff(means.index.get_level_values(0))) + 1
+        series = list(
+            zip(
+                np.split(means.to_numpy(), bounds),
+                np.split(means.index.get_level_values(1).to_numpy(), bounds),
+                strict=True,
+            )
+        )
+        if expression is None:
+            span = f"{ends.min():g}" + (f" to {ends.max():g}" if ends.max() > ends.min() else "")
+            notes.append(f"values are those of each run's last {step} ({span})")
+            values[metric] = [float(own[-1]) for own, _ in series]
+            courses[metric] = [course_of(own.astype(float), steps) for own, steps in series]
+            continue
+        found = [expression.evaluate(own, steps=steps, horizon=horizon) for own, steps in series]
         values[metric] = np.array(found, dtype=np.float64).tolist()
         if expression.carries_forward(int(ends.min()) + 1, horizon):
             notes.append(f"in {metric}, runs that stopped early keep their last value")
-    return Reduced(frame.iloc[last], values, list(dict.fromkeys(notes)), [])
+    return Reduced(frame.iloc[last], values, courses, list(dict.fromkeys(notes)))
+
+
+def _steps_of(frame: pd.DataFrame, step: str, decimal: str | None) -> Values:
+    at = np.asarray(numbers_of(frame[step], decimal), dtype=np.float64)
+    if not np.isfinite(at).all():
+        row = frame.index[int(np.isfinite(at).argmin())]
+        raise UserError(f"column {step!r} has no value in row {row}: fill it in, or remove the row")
+    return at
+
+
+def _before_the_end(
+    column: pd.Series[str], is_last: NDArray[np.bool_], decimal: str | None
+) -> pd.Series[float]:
+    """Return a column as numbers. Only its last steps count, so text in the others is no error."""
+    cells = {
+        cell: cell if is_number(cell) or cell.lower() in TRUTH else "" for cell in column.unique()
+    }
+    return numbers_of(column.where(is_last, column.map(cells)), decimal)
 
 
 def _expect_one_row(frame: pd.DataFrame, keys: list[str]) -> None:

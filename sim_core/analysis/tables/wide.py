@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -12,7 +13,7 @@ from quorumlab.sim_core.analysis.tables import layouts
 from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.layouts import Layout, named
 from quorumlab.sim_core.analysis.tables.numbers import numbers_of
-from quorumlab.sim_core.analysis.tables.roles import Request
+from quorumlab.sim_core.analysis.tables.request import Request
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.messages import listed
 
@@ -23,6 +24,7 @@ REPLICATE = re.compile(
 VALUE, METHOD = "value", "column name"
 MAX_RATIO = 10
 """Columns whose sizes differ more are not assumed to measure the same."""
+SURE_RATIO = 1.5
 
 
 def long_form(cells: Cells, layout: Layout, request: Request) -> tuple[Cells, Request]:
@@ -65,7 +67,17 @@ def _methods(cells: Cells, request: Request) -> list[str]:
     values = pd.DataFrame({m: numbers_of(cells.frame[m], cells.decimal) for m in methods})
     sizes, n_values = values.abs().median(), values.nunique()
     has_setting = 2 * n_values.min() <= n_values.max()
-    return [] if has_setting or sizes.max() > MAX_RATIO * sizes.min() else methods
+    if has_setting or sizes.max() > MAX_RATIO * sizes.min():
+        return []
+    is_family = len({name[:3] for name in methods}) == 1 or max(map(len, methods)) <= 2
+    is_alike = sizes.max() <= SURE_RATIO * sizes.min()
+    if not (is_family or is_alike or texts or named(layouts.BLOCKS, keys)):
+        raise UserError(
+            f"it is not clear what {listed(methods)} are.\n  if each is a variant:\n    "
+            f"{shlex.join([*request.command, '--columns', ','.join(methods)])}\n  if they are "
+            f"metrics of one variant:\n    {request.with_options([])}"
+        )
+    return methods
 
 
 def _of_methods(cells: Cells, methods: Sequence[str], request: Request) -> tuple[Cells, Request]:

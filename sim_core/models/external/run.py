@@ -18,6 +18,7 @@ from quorumlab.sim_core.models.external.check import Check
 from quorumlab.sim_core.models.external.detection.detect import with_binding
 from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, Collected, RunFolder
 from quorumlab.sim_core.models.external.pool import host_of
+from quorumlab.sim_core.models.external.randomness import uses_no_randomness
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.models.external.resuming import Saved, prove
 from quorumlab.sim_core.models.external.settings import (
@@ -238,6 +239,8 @@ class ExternalRun:
                 )
             self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
         details |= self._verdict
+        if self._check is not None and uses_no_randomness(self._binding, self._folder.sources()):
+            details["uses_no_randomness"] = True
         warnings += details.get("warnings", [])
         return details | {"warnings": warnings} if warnings else details, collected
 

@@ -2,18 +2,17 @@
 
 import math
 from collections import Counter
+from itertools import product
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.ranking import rank_points
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.results import interval
 from quorumlab.sim_core.analysis.selection import Race, select_best
 from quorumlab.sim_core.analysis.stopping import is_narrow
 from quorumlab.sim_core.config.design import UntilConfig
-from quorumlab.sim_core.metrics.meanings import Direction, Metric
-from tests.support.statistics.run_records import records
+from tests.support.statistics.run_records import record, records
 
 TRIALS = 1_000
 
@@ -24,6 +23,16 @@ def normal(mean, sd):
 
 def lognormal(sigma, mean=1.0, shift=0.0):
     return lambda rng, u: shift + mean * rng.lognormal(-(sigma**2) / 2, sigma, len(u))
+
+
+def pareto(shape):
+    """With the mean 1."""
+    return lambda rng, u: (1 + rng.pareto(shape, len(u))) * (shape - 1) / shape
+
+
+def waits(mean):
+    """Exponential, from the random numbers that both points share."""
+    return lambda _, u: -mean * np.log1p(-u)
 
 
 def event(chance, size=1.0, noise=0.0, *, shared=False):
@@ -49,6 +58,8 @@ EQUAL = {
     "lognormal, σ 1 and 0.25": (lognormal(1), lognormal(0.25)),
     "lognormal, σ 1.5 and 0.25": (lognormal(1.5), lognormal(0.25)),
     "the same, plus 100": (lognormal(1.5, shift=100), lognormal(0.25, shift=100)),
+    "Pareto 2.5 and normal, sd 0.1": (pareto(2.5), normal(1, 0.1)),
+    "Pareto 2.5 and normal, sd 0.5": (pareto(2.5), normal(1, 0.5)),
     "event in 50 %": (event(0.5), event(0.5)),
     "event in 5 %": (event(0.05), event(0.05)),
     "outbreak of 800 in 50 %": (event(0.5, 800, 30), event(0.5, 800, 30)),
@@ -66,6 +77,9 @@ UNEQUAL = {
     "normal, 5 % more, sd 2 %": (normal(105, 2), normal(100, 2)),
     "normal, one sd more": (normal(110, 10), USUAL),
     "lognormal, σ 1, 50 % more": (lognormal(1, 1.5), lognormal(1)),
+    "lognormal, σ 1, ten times as much": (lognormal(1, 10), lognormal(1)),
+    "waits, halved in every pair": (waits(4), waits(8)),
+    "lognormal around 50, and always 0": (lognormal(1, 50), copies(0, 0)),
     "event in 70 % and 50 %": (event(0.7), event(0.5)),
     "event in 70 % and 50 %, shared": (event(0.7, shared=True), event(0.5, shared=True)),
     "event in 10 % and 1 %, shared": (event(0.1, shared=True), event(0.01, shared=True)),
@@ -124,9 +138,49 @@ def best_is_kept(lead, n, trials=TRIALS):
     for _ in range(trials):
         values = rng.normal(size=(12, n)) + rng.normal(size=n)
         values[5] += lead
-        points = {str(k): {(1, r): v for r, v in enumerate(row)} for k, row in enumerate(values)}
-        n_kept += "5" in rank_points(points, "x", Metric(Direction.HIGHER), 0.05).best
+        n_kept += "5" in ranking_of(-values).best
     return n_kept / trials
+
+
+def ranking_of(values):
+    """Return the ranking of points "0", "1" and so on with a row of values each. Lower is better."""
+    labels = [str(k) for k in range(len(values))]
+    runs = [run for label, x in zip(labels, values, strict=True) for run in records(label, x=x)]
+    return compare(runs, labels, Question(metrics=("x:lower",))).rankings[0]
+
+
+def rare_losses(n=10, trials=TRIALS):
+    """Return how often the best is dropped, and without a caution. It costs 10; rivals 8, or 48."""
+    rng, counts = np.random.default_rng(n), Counter()
+    for _ in range(trials):
+        rivals = rng.normal(8, 1, (3, n)) + 40 * (rng.random((3, n)) < 0.1)
+        found = ranking_of([rng.normal(10, 1, n), *rivals])
+        is_dropped = "0" not in found.best
+        counts.update(false=int(is_dropped), unwarned=int(is_dropped and not found.caution))
+    return {name: count / trials for name, count in counts.items()}
+
+
+def normal_rankings(n_points, n=10, trials=TRIALS):
+    """Return how often a ranking of normal points, half a standard deviation apart, has a caution."""
+    rng, means = np.random.default_rng(n), 100 + np.arange(n_points)[:, None] / 2
+    found = (ranking_of(rng.normal(means, 1, (n_points, n))) for _ in range(trials))
+    return sum(bool(ranking.caution) for ranking in found) / trials
+
+
+def idle_factors(shapes, n=30, trials=TRIALS):
+    """Return how often a grid without effects shows one. Its first factor sets a Pareto tail."""
+    rng, counts = np.random.default_rng(n), Counter()
+    cells = list(product(range(len(shapes)), range(2)))
+    for _ in range(trials):
+        runs = [
+            record(f"{a},{b}", replicate, {"x": x}, config={"a": a, "b": b})
+            for a, b in cells
+            for replicate, x in enumerate(pareto(shapes[a])(rng, range(n)))
+        ]
+        report = compare(runs, [f"{a},{b}" for a, b in cells], Question(metrics=("x:lower",)))
+        shown = [effect for effect in report.rankings[0].effects if effect.is_shown]
+        counts.update(false=int(bool(shown)), unwarned=int(any(not e.caution for e in shown)))
+    return {name: count / trials for name, count in counts.items()}
 
 
 def selections(trials):
@@ -149,12 +203,15 @@ def row_of_case(case, found):
     return row(case, *([each[name] for each in found] for name in ("false", "unwarned", "caution")))
 
 
-SIZES = (5, 10, 20)
+SIZES = (5, 10, 20, 30)
 
 if __name__ == "__main__":
     for case in EQUAL | UNEQUAL:
         print(row_of_case(case, [rates(case, n) for n in SIZES]), flush=True)
     for rule in RULES:
-        print(row(rule, [coverage(rule, n) for n in SIZES]), flush=True)
+        print(row(rule, [coverage(rule, n) for n in SIZES[:3]]), flush=True)
+    print("rare losses:", rare_losses())
+    print("normal rankings with a caution:", {k: normal_rankings(k) for k in (4, 12)})
+    print("idle factors:", {s: idle_factors(s) for s in ((1.5, 10), (2.5, 10))})
     print("best of 12 kept:", {lead: best_is_kept(lead, 10) for lead in (0, 0.5)})
     print("best of 100 found, runs:", *selections(200))

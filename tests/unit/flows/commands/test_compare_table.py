@@ -123,16 +123,19 @@ def test_mlflow_that_cannot_be_read_says_so(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("argv", "reason"),
     [
-        (["results.csv"], "same seed.*add it to --point"),
+        (["results.csv"], "(?s)differ in window.*--point detector,window"),
         (["steps.csv"], "several rows per run"),
         (["numbers.csv"], "--point is missing.* p, seed, m"),
         (["results.csv", "--point", "detectr"], "did you mean detector"),
-        (["results.csv", "--point", "detector", "--seed", "seed"], "same seed.*add it to --point"),
+        (
+            ["results.csv", "--point", "detector", "--seed", "seed"],
+            "(?s)differ in window.*--point detector,window",
+        ),
         (["results.csv", "--point", "window", "--metric", "detector"], "only numbers: .*zscore"),
         (["gap.csv", "--point", "p", "--seed", "s"], "column 's' has no value in row 2"),
         (["mlflow:none", "--point", "p"], "no such experiment"),
         (["none.csv", "--point", "a"], "none.csv: No such file"),
-        (["results.csv", "other.csv", "--point", "a"], "a table cannot be combined"),
+        (["results.csv", "other.csv", "--point", "a"], "other.csv: No such file"),
         (["quick", "--seed", "seed"], "are for tables"),
     ],
 )
@@ -155,7 +158,7 @@ def test_mistakes_are_explained(argv: list[str], reason: str) -> None:
         ("p,x a,1, a,2, b,81, b,82,", 0, "b is higher"),
         ("p;x a;1,2E-05 a;1,3E-05 b;8,1E-05 b;8,2E-05", 0, "b is higher"),
         ("p,s,x a,1,10 a,2,50 a,3,90 b,1.0,30 b,2.0,71 b,3.0,110", 0, "b is higher"),
-        ("p,s,x a,1,1 a,2,2 b,3,8 b,4,9", 0, "without common seeds"),
+        ("p,s,x a,1,1 a,2,2 b,3,8 b,4,9", 0, "few common seeds or none"),
         (",p,x 0,a,1 1,a,2 2,b,8 3,b,9", 0, "^(?!.*Unnamed)"),
     ],
 )

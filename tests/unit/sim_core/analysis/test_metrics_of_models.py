@@ -85,8 +85,8 @@ def test_entries_without_a_table_are_refused_before_any_run(tmp_path, monkeypatc
 
 def test_expressions_come_from_stored_series(tmp_path, monkeypatch):
     install(monkeypatch, wave)
-    (hint,) = run_inline(tmp_path, *scripted(2, 4, steps=10, replicates=1)).findings.warnings
-    assert "peaks at 2 in one and at 4 in another. Compare with --metric 'max(ill)'" in hint
+    (found,) = run_inline(tmp_path, *scripted(2, 4, steps=10, replicates=1)).comparison.comparisons
+    assert "its peak, max(ill), is higher: 4 vs 2" in found.sentence
     expected = {
         "max(ill)": [2, 4],
         "length": [3, 7],

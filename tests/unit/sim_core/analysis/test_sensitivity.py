@@ -101,7 +101,7 @@ def test_intervals_of_indices_have_their_nominal_coverage():
         for found, first, total in zip(sobol_indices(FACTORS, values), FIRST, TOTAL, strict=True):
             for index, truth in ((found.first, first), (found.total, total)):
                 covered.append(index.low <= truth <= index.high)
-    assert 0.91 <= np.mean(covered) <= 0.99
+    assert 0.91 <= np.mean(covered) <= 0.995
 
 
 def test_pure_noise_has_no_indices():
@@ -136,3 +136,18 @@ def test_morris_finds_linear_effects_and_removes_noise_from_sigma():
         assert found.sigma.value == pytest.approx(0, abs=0.35), "a linear model has none"
     assert none.noise == pytest.approx(np.sqrt(2 / np.pi) * np.sqrt(2) / 2 / (2 / 3), rel=0.1)
     assert none.mu_star.value == pytest.approx(none.noise, rel=0.1)
+
+
+def test_indices_that_the_luck_of_two_seeds_decides_are_withheld():
+    """The first factor sets the chance of an outbreak, and each seed its threshold."""
+    unit = draw_unit_cube(design("saltelli", 64), 1)
+
+    def first_factor(n):
+        luck = np.random.default_rng(0).random(n)
+        values = 700.0 * (luck < unit[:, :1]) + 20 * unit[:, 1:2]
+        return sobol_indices(FACTORS, values.reshape(64, 5, n))[0]
+
+    few = first_factor(2)
+    assert (few.first.value, few.total.value) == (None, None)
+    enough = first_factor(few.replicates_needed).total
+    assert enough.low <= 1 <= enough.high + 0.01

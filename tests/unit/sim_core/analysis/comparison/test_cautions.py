@@ -8,11 +8,11 @@ import pytest
 from scipy import stats
 
 from quorumlab.sim_core.analysis.comparison.differences import difference_of
-from quorumlab.sim_core.analysis.comparison.explanations import explanations, others
+from quorumlab.sim_core.analysis.comparison.explanations import explanations
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.results import in_words, interval
-from tests.support.statistics.error_rates import coverage, rates
+from tests.support.statistics.error_rates import coverage, idle_factors, rare_losses, rates
 from tests.support.statistics.run_records import records
 
 SLOW, FAST = np.random.default_rng(1).normal([[30], [24]], 1, (2, 20))
@@ -78,9 +78,7 @@ def test_interval_of_paired_events_covers_the_difference():
 def test_identical_replicates_get_no_p_value(other):
     found = compared([5.0] * 10, [other] * 10)
     assert (found.found.difference, found.found.p) == (other - 5, None)
-    assert (
-        others([found])[0] == "nothing could be tested: all replicates of each point are identical"
-    )
+    assert not found.is_finding
 
 
 def test_pairs_of_a_model_that_does_not_repeat_itself_share_no_random_numbers():
@@ -102,6 +100,31 @@ def test_skewed_values_get_a_caution_and_normal_ones_hardly_ever():
     skewed = rates("lognormal, σ 1.5 and 0.25", 10, trials=200)
     assert skewed["unwarned"] <= 0.07 < skewed["false"]
     assert rates("normal, one sd more", 10, trials=200)["caution"] <= 0.05
+
+
+@pytest.mark.parametrize(
+    ("case", "share", "most"),
+    [
+        ("lognormal, σ 1, ten times as much", "caution", 0.1),
+        ("waits, halved in every pair", "caution", 0.1),
+        ("lognormal around 50, and always 0", "caution", 0.1),
+        ("Pareto 2.5 and normal, sd 0.1", "unwarned", 0.07),
+        ("lognormal, σ 1.5 and 0.25", "unwarned", 0.07),
+        ("normal, one sd more", "caution", 0.03),
+    ],
+)
+def test_cautions_at_thirty_replicates_follow_the_risk(case, share, most):
+    assert rates(case, 30, trials=150)[share] <= most
+
+
+def test_best_point_is_rarely_dropped_without_a_caution():
+    found = rare_losses(trials=100)
+    assert found["unwarned"] <= 0.15 < found["false"]
+
+
+def test_factor_that_only_changes_a_tail_rarely_matters_without_a_caution():
+    found = idle_factors((1.5, 10), trials=100)
+    assert found["unwarned"] <= 0.07 < found["false"]
 
 
 def test_stopping_rule_covers_a_rare_event():

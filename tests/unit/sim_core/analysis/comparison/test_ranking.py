@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 from scipy import stats
 
-from quorumlab.sim_core.analysis.comparison.explanations import summary
+from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from tests.support.statistics.run_records import record, records
 
@@ -31,12 +31,13 @@ def test_point_stays_unless_another_beats_it_at_the_divided_level(is_paired):
         x
         for x in sorted(points, key=lambda x: points[x].mean())
         if all(
-            test(points[y], points[x], alternative="less", **options).pvalue >= 0.05 / 11
+            test(points[y], points[x], alternative="less", **options).pvalue >= 0.05 / 12
             for y in points
             if y != x
         )
     ]
     assert 1 < len(kept) < 12
+    points = {"far behind": rng.normal(99, 1, 10)} | points  # the baseline has its own verdicts
     assert ranking_of(points, is_paired=is_paired).best == kept
     mirrored = {label: -values for label, values in points.items()}
     assert ranking_of(mirrored, is_paired=is_paired, metric="x:higher").best == kept
@@ -78,7 +79,7 @@ def test_many_metrics_are_summed_up_after_the_first_three():
     report = compare(
         runs, "pqr", Question(metrics=tuple(f"{m}:lower" for m in ("a", "tie", *"bcd")))
     )
-    assert summary(report, 5)[3:] == [
+    assert answer_of(report).texts[3:5] == [
         "some points are also ruled out by d",
         "no point is ruled out by tie",
     ]

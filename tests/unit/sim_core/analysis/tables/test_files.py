@@ -164,7 +164,7 @@ def test_expression_reduces_the_steps_of_each_run_whatever_the_order_and_the_age
     (peak, wealth), out = compared(saved(agents.sample(frac=1, random_state=1)), options)
     expect(peak, {"n": 4, "p": stats.ttest_ind(peaks[0.2], peaks[0.1], equal_var=False).pvalue})
     expect(wealth, LAST_STEPS)
-    assert "wealth is the mean over agents" in out
+    assert "wealth is the mean over AgentID" in out
 
 
 @pytest.mark.parametrize(
@@ -172,10 +172,9 @@ def test_expression_reduces_the_steps_of_each_run_whatever_the_order_and_the_age
     [
         (TEXT.replace("sgd,3", "sgd.,3"), "data row 3 is the only run of its point"),
         (TEXT.replace("method", "config_id"), "assumed --point config_id"),
-        (FRAME.drop(columns="seed").assign(run=1), "same run, but count as independent"),
         (pd.read_csv(FILES / "mlflow_runs.csv").assign(depth=3), "taken for settings: depth"),
     ],
-    ids=["stray point", "identifier as point", "unknown steps", "unmarked setting"],
+    ids=["stray point", "identifier as point", "unmarked setting"],
 )
 def test_doubtful_reading_is_pointed_out(content, words):
     assert words in compared(saved(content))[1]
@@ -189,14 +188,15 @@ def test_seeds_that_one_point_lacks_are_named_in_the_sentence():
 @pytest.mark.parametrize(
     ("rows", "options", "reason"),
     [
-        ("p,step,x a,1,1 a,2,2 b,1,8 b,2,9", "--point p", "steps are not replicates.*--seed"),
-        ("p,seed,k,x a,1,1,1 a,1,2,2 b,2,1,8 b,2,2,9", "", "differ in: k, x.*--step"),
+        ("p,step,x a,1,1 a,2,2 b,1,8 b,2,9", "--point p", "(?s)steps are not replicates.*--seed"),
+        ("p,seed,k,x a,1,1,1 a,1,2,2 b,2,1,8 b,2,2,9", "", "(?s)differ in k.*--step k"),
         ('p,x a,"1,234" a,"1,240" b,"1,300" b,999', "", "1,234 is ambiguous"),
         ("p;x a;0,5 a;0.6 b;0,7 b;0,8", "", "mixes decimal signs"),
         ("p;x a;0.5 a;4.201.771 b;0.7 b;0.8", "", "data row 2 has '4.201.771'"),
         ("a,1 a,2 b,8 b,9", "", "no header"),
         ('p,x a,1 "a,2 b,8 b,9', "", "quote in line 3"),
-        ("seed,cost,time 1,5,6 2,6,8 3,7,9", "", "--point is missing.*--columns"),
+        ("load,cost,time 1,5,6 2,6,8 3,9,7 4,7,9", "", "(?s)--point is missing.*--point load"),
+        ("p,run,x a,1,1 a,1,2 b,1,8 b,1,9", "", "not clear what one run is"),
         ("p,x a,1 a,2 b,8 b,9", "--metric max(x)", "needs a row per step"),
         ('{"a":1}', "", "holds no table"),
     ],

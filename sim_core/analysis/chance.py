@@ -1,0 +1,36 @@
+"""Whether the results of runs depend on chance. That decides what a constant value means."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.metrics.names import RESOURCES
+from quorumlab.sim_core.runs.run_row import State
+
+
+def replicates_differ(records: Sequence[RunRecord]) -> bool:
+    """Return whether two runs of one point differ in a metric, or on the way to it."""
+    first: dict[str, RunRecord] = {}
+    for record in records:
+        if record.state != State.FINISHED:
+            continue
+        other = first.setdefault(record.label, record)
+        if record.details.get("replicates_differ"):  # in metrics that were not read
+            return True
+        if any(v != other.metrics.get(m) for m, v in record.metrics.items() if m not in RESOURCES):
+            return True
+        both = record.courses.keys() & other.courses.keys()
+        if any(record.courses[name][:2] != other.courses[name][:2] for name in both):
+            return True
+    return False
+
+
+def uses_no_randomness(records: Sequence[RunRecord]) -> bool:
+    """Return whether the model says so, and replicates bear it out."""
+    n_finished = sum(record.state == State.FINISHED for record in records)
+    return (
+        any(record.details.get("uses_no_randomness") for record in records)
+        and n_finished > len({record.label for record in records})
+        and not replicates_differ(records)
+    )

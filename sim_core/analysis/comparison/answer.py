@@ -1,0 +1,240 @@
+"""The answer of a comparison in sentences. Every output shows these, so no two can disagree."""
+
+from __future__ import annotations
+
+import shlex
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
+from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
+from quorumlab.sim_core.analysis.comparison.effects import Effect
+from quorumlab.sim_core.analysis.comparison.formatting import percent, some
+from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking
+from quorumlab.sim_core.analysis.comparison.report import Report
+from quorumlab.sim_core.analysis.comparison.verdicts import (
+    EXPLAINED,
+    Comparison,
+    Verdict,
+    most_significant,
+)
+from quorumlab.sim_core.analysis.intervals import Interval, in_words
+from quorumlab.sim_core.metrics.meanings import Direction
+
+MAX_FINDINGS = 8
+MAX_OTHERS = 3
+MAX_RANKINGS = 3
+FEW_RUNS = 20
+"""Up to this many runs per point, the answer says what they can miss."""
+COUNTED = {
+    Verdict.NO_DIFFERENCE: "with no relevant difference",
+    Verdict.TOO_FEW: "inconclusive (too few replicates)",
+    Verdict.INCOMPLETE: "inconclusive (too many missing runs)",
+    Verdict.EQUAL: "equal in every replicate",
+    Verdict.UNTESTED: "not tested (identical replicates)",
+    Verdict.UNDEFINED: "undefined",
+}
+
+
+class Statement(NamedTuple):
+    """A sentence of the answer."""
+
+    claim: str
+    caution: str = ""
+    lead: str = ""
+    """The start of the claim, which is worth stressing."""
+    verdict: Verdict | None = None
+    """Of a finding. A sole winner without a caution is `better`."""
+
+    @property
+    def text(self) -> str:
+        """The claim with its caution."""
+        return f"{self.claim}. Caution: {self.caution}" if self.caution else self.claim
+
+
+@dataclass(frozen=True)
+class Answer:
+    """What a report says, the most important first."""
+
+    heading: str
+    statements: tuple[Statement, ...]
+    notes: tuple[str, ...]
+    """What is true of all statements, and what to ask next. Each is said once, below them."""
+
+    @property
+    def texts(self) -> list[str]:
+        """The statements as text."""
+        return [statement.text for statement in self.statements]
+
+
+def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
+    """Return the answer, with at most `limit` differences from the baseline."""
+    step = " at the last step" if report.is_last_step else ""
+    if report.means:
+        means = (_mean(metric, found) for metric, found in report.means.items())
+        legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
+        return Answer(f"{report.baseline}{step}", tuple(means), (legend,))
+    rest = report.beside_rankings.comparisons
+    findings = most_significant([c for c in rest if c.is_finding], limit)
+    leading, more = _leading_rankings(report)
+    statements = [*map(_of_ranking, leading), *more, *_other_metrics(report, findings)]
+    for ranking in report.rankings[:1]:
+        prefix = f"{ranking.metric}: " if len(report.rankings) > 1 else ""
+        statements += [s._replace(claim=prefix + s.claim) for s in _of_effects(ranking.effects)]
+    statements += map(_of_comparison, _by_metric(findings, report))
+    if n_more := sum(c.is_finding for c in rest) - len(findings):
+        statements.append(Statement(f"and {n_more:,} more {'difference' + 's' * (n_more > 1)}"))
+    statements += _without_finding(rest, has_rankings=bool(leading))
+    heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
+    return Answer(heading, tuple(_said_once(statements)), tuple(_notes(report, rest)))
+
+
+def _mean(metric: str, found: Interval) -> Statement:
+    if found.mean is None:
+        return Statement(f"{metric} has no value")
+    if found.n == 1:
+        return Statement(f"{metric} is {in_words(found)} in its only run, which gives no interval")
+    if found.ci_low == found.ci_high:
+        return Statement(f"{metric} is {found.mean:,.6g} in all {found.n:,} runs")
+    return Statement(f"{metric} is {in_words(found)} on average, in {found.n:,} runs")
+
+
+def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
+    """Return the few rankings that get a sentence, and lines that name the other metrics."""
+    if len(report.rankings) <= MAX_RANKINGS:
+        return list(report.rankings), []
+    first, *rest = report.rankings
+    telling = [first, *(r for r in rest if len(r.best) < len(r.standings))]
+    groups = {
+        "some points are also ruled out by": telling[MAX_RANKINGS:],
+        "no point is ruled out by": [r for r in rest if len(r.best) == len(r.standings)],
+    }
+    lines = [f"{text} {some([r.metric for r in own])}" for text, own in groups.items() if own]
+    return telling[:MAX_RANKINGS], list(map(Statement, lines))
+
+
+def _of_ranking(ranking: Ranking) -> Statement:
+    is_clear = len(ranking.best) == 1 and not ranking.caution and not ranking.crossing
+    verdict = Verdict.BETTER if is_clear else None
+    return Statement(ranking.answer, ranking.caution, ranking.lead, verdict)
+
+
+def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[Statement]:
+    """Keep a reader from stopping at one metric, if the next sentences are not about the others."""
+    if report.rankings:
+        ranked = report.best
+        names = [c.metric for c in report.comparisons if c.is_finding and c.metric not in ranked]
+        text = "the points also differ in {}, so another may suit you better"
+    else:
+        names = [c.metric for c in _by_metric(findings, report)]
+        names = names if set(names[:2]) != set(names) and report.n_points > 2 else []
+        text = "the points differ in {}"
+    return [Statement(text.format(some(list(dict.fromkeys(names)))))] if names else []
+
+
+def _of_effects(effects: Sequence[Effect]) -> list[Statement]:
+    """Return a statement per effect, but only one for all interactions that are not shown."""
+    absent = [effect for effect in effects if not effect.means and not effect.is_shown]
+    if len(absent) < 2:
+        absent = []
+    found = [Statement(effect.claim, effect.caution) for effect in effects if effect not in absent]
+    counted = Statement(f"{len(absent)} pairs of factors have no clear interaction")
+    return [*found, counted] if absent else found
+
+
+def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Comparison]:
+    """Return comparisons in the order of their metrics, those with a direction first."""
+    metrics = list(dict.fromkeys(c.metric for c in report.comparisons))
+    return sorted(
+        comparisons, key=lambda c: (c.meaning.better == Direction.NEITHER, metrics.index(c.metric))
+    )
+
+
+def _of_comparison(c: Comparison) -> Statement:
+    caution = "" if c.verdict in EXPLAINED else c.caution
+    if not c.is_finding:
+        return Statement(c.claim, caution)
+    return Statement(c.claim, caution, f"{c.point} is {c.verdict}", c.verdict)
+
+
+def _without_finding(comparisons: Sequence[Comparison], *, has_rankings: bool) -> list[Statement]:
+    """Describe the comparisons that found no difference, or count them if there are many."""
+    rest = [c for c in comparisons if not c.is_finding]
+    is_all = bool(rest) and len(rest) == len(comparisons)
+    lines = _nothing_found(rest) if is_all and not has_rankings else []
+    named = [c for c in rest if c.verdict != Verdict.UNTESTED]
+    if len(rest) > MAX_OTHERS:
+        named = [c for c in named if c.verdict == Verdict.INCOMPLETE or c.crossing][:MAX_OTHERS]
+    named += [c for c in rest if c.verdict == Verdict.UNTESTED][:1]
+    lines += map(_of_comparison, named)
+    if not (rest := [c for c in rest if all(c is not other for other in named)]):
+        return lines
+    counts = Counter(c.verdict for c in rest)
+    counted = ", ".join(f"{counts[v]} {text}" for v, text in COUNTED.items() if counts[v])
+    if n := sum(
+        c.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(c.caution) for c in rest
+    ):
+        counted += f"; {n} with a caution"
+    which = "other" if len(rest) < len(comparisons) else "all"
+    return [*lines, Statement(f"{which} comparisons with {rest[0].baseline}: {counted}")]
+
+
+def _nothing_found(comparisons: Sequence[Comparison]) -> list[Statement]:
+    """Say that no test found a difference, or why there was no test."""
+    if any(c.crossing for c in comparisons):
+        return []
+    if any(c.found.p is not None for c in comparisons):
+        is_open = any(c.verdict in (Verdict.INCOMPLETE, Verdict.UNTESTED) for c in comparisons)
+        return [] if is_open else [Statement("no significant difference")]
+    if all(c.verdict == Verdict.EQUAL for c in comparisons):
+        return []
+    reasons = dict.fromkeys(map(_why_untested, comparisons))
+    return [Statement(f"nothing could be tested: {'; '.join(reasons)}")]
+
+
+def _why_untested(comparison: Comparison) -> str:
+    if comparison.verdict == Verdict.UNDEFINED:
+        return "values are missing"
+    if comparison.found.test == Method.NONE:
+        return "each point needs at least two replicates with a value"
+    return "all replicates of each point are identical"
+
+
+def _said_once(statements: Iterable[Statement]) -> Iterator[Statement]:
+    """Yield the statements, with a short reference in place of a caution that was given before."""
+    given: set[str] = set()
+    for statement in statements:
+        if statement.caution and any(text.endswith(statement.caution) for text in given):
+            yield statement._replace(claim=f"{statement.claim} (same caution)", caution="")
+        else:
+            given.update(filter(None, [statement.caution]))
+            yield statement
+
+
+def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
+    crossings = [*(r.crossing for r in report.rankings), *(c.crossing for c in shown)]
+    for expression in list(dict.fromkeys(c.expression for c in crossings if c))[:MAX_OTHERS]:
+        yield f"To judge by {expression} instead, run compare with --metric {shlex.quote(expression)}"
+    if any(c.found.ci_low is not None for c in shown):
+        pairs = f", from {report.pairs}" if report.beside_rankings.saved else ""
+        yield (
+            f"± is the {percent(1 - report.alpha)} margin of error{pairs}. "
+            "The smaller p, the less chance explains a difference."
+        )
+    if line := few_runs(report):
+        yield line
+    if not report.rankings and report.n_points >= MIN_POINTS:
+        yield "To find the best point, run compare with --metric NAME:higher or :lower."
+    if report.hint and shown:
+        yield report.hint
+
+
+def few_runs(report: Report) -> str:
+    """Return what no verdict can see, while the runs are so few that it matters."""
+    judged = (c for c in report.comparisons if c.found.p is not None or c.is_fact)
+    sizes = [min(c.found.n, c.found.n_baseline) for c in judged if c.found.test not in EXACT]
+    if report.is_exact or not sizes or min(sizes) > FEW_RUNS:
+        return ""
+    return f"Rare outcomes may not show yet: {unseen_outcome(min(sizes), report.alpha)}."

@@ -1,0 +1,118 @@
+"""One metric at all points. Verdicts, rankings and effects judge their evidence here, so they agree."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import dataclass, field
+from functools import cached_property
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.cautions import Evidence, against_pairs, fold_caution
+from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
+from quorumlab.sim_core.analysis.comparison.over_steps import (
+    Courses,
+    Crossing,
+    crossing,
+    early_ends,
+)
+from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, as_values
+from quorumlab.sim_core.analysis.comparison.tails import Tails
+from quorumlab.sim_core.analysis.events import Values, is_constant
+from quorumlab.sim_core.metrics.meanings import Metric
+
+RUNS_FOR_A_FACT = 3
+"""Two runs of a random model agree by chance too often."""
+
+
+@dataclass(frozen=True)
+class Column:
+    """The values of a metric, and all that decides what may be said about them."""
+
+    metric: str
+    meaning: Metric
+    points: Mapping[str, Outcomes]
+    alpha: float
+    is_binary: bool = False
+    has_chance: bool = False
+    """Whether the replicates differ in anything, which shows that the seed has an effect."""
+    is_exact: bool = False
+    """Whether the model uses no randomness."""
+    caution: str = ""
+    """What speaks against every verdict on this metric."""
+    courses: Courses = field(default_factory=dict)
+    beside: Collection[str] = ()
+    """The metrics that are compared too."""
+    n_folds: int | None = None
+    expects_all_seeds: bool = False
+
+    @cached_property
+    def values(self) -> dict[str, Values]:
+        """Of each point, with NaN for a run without a value."""
+        return {label: as_values(own.values()) for label, own in self.points.items()}
+
+    @cached_property
+    def finite(self) -> dict[str, Values]:
+        """The finite values of the points that have any."""
+        finite = {label: values[np.isfinite(values)] for label, values in self.values.items()}
+        return {label: values for label, values in finite.items() if len(values)}
+
+    @cached_property
+    def tails(self) -> Tails:
+        """The tails of the values."""
+        return Tails(self.finite)
+
+    @cached_property
+    def is_last_step(self) -> bool:
+        """Whether the metric is the last value of a series."""
+        return any(self.courses.values())
+
+    @cached_property
+    def when(self) -> str:
+        """Words for the step that the values are of. A running total is about all steps."""
+        is_total = all(c.is_total for own in self.courses.values() for c in own.values())
+        return "" if is_total else " at the last step"
+
+    @cached_property
+    def has_unequal_ends(self) -> bool:
+        """Whether runs end at different steps, and it is unknown whether all are complete."""
+        return len({c.end for own in self.courses.values() for c in own.values()}) > 1
+
+    def evidence(self, label: str, other: str) -> Evidence:
+        """Return the difference between two points."""
+        return Evidence.of(self.points, (label, other), self.alpha, is_binary=self.is_binary)
+
+    def are_facts(self, *labels: str) -> bool:
+        """Return whether these points each have one value, and that is not for lack of a seed."""
+        if self.is_binary or not (self.is_exact or self.has_chance):
+            return False
+        least = 1 if self.is_exact else RUNS_FOR_A_FACT
+        found = (self.finite.get(label, np.empty(0)) for label in labels)
+        return all(len(values) >= least and is_constant(values) for values in found)
+
+    def why_withheld(self, evidence: Evidence) -> str:
+        """Say why a difference does not count although it is significant, if it does not."""
+        return early_ends(self.metric, self.courses, evidence) if self.has_unequal_ends else ""
+
+    def doubts(self, claim: Evidence) -> Iterator[str]:
+        """Yield what was seen in the values that could overturn a claim, and empty texts."""
+        if self.expects_all_seeds and claim.sample.is_paired:
+            for label, other in (claim.labels, claim.labels[::-1]):
+                seeds = self.points[other].keys()
+                if n := len(seeds - self.points[label].keys()):
+                    yield f"{label} has no run for {n} of the {len(seeds)} seeds of {other}"
+        if claim.margin is None:
+            yield against_pairs(claim)
+        if self.n_folds:
+            yield fold_caution(claim.found, self.n_folds)
+        elif claim.found.test in EXACT:
+            sides = (claim.sample.values, claim.sample.baseline)
+            if not self.has_chance and all(map(is_constant, sides)):
+                yield "all replicates of each point are identical, so check that the seed has an effect"
+        elif not self.is_exact and claim.found.test != Method.NONE:
+            yield self.tails.caution(claim)
+
+    def crossing(self, evidence: Evidence, shown: int) -> Crossing | None:
+        """Return a difference of two curves that the sign `shown` of their last step hides."""
+        found = crossing(self.metric, self.courses, evidence, shown) if self.is_last_step else None
+        return None if found is None or found.expression in self.beside else found

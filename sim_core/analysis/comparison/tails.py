@@ -1,0 +1,168 @@
+"""Cautions about outcomes that some runs have shown, and that could overturn a verdict.
+
+A mean is too certain if its runs have missed the far end of a long tail. That alone is true of any
+verdict. One gets a caution if a tail was seen, at its points or at another, that works against it
+and is large against the effect.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from functools import cache
+from typing import NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.cautions import Evidence
+from quorumlab.sim_core.analysis.comparison.formatting import plain
+from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of, unseen_share
+
+FALSE_ALARMS = 0.02
+"""Chance that normal values look long-tailed at any of the points."""
+SKEW_LEVEL, UNEQUAL_SPREAD = 0.1, 2.0
+"""A more lenient one-sided level for a point that scatters this much more than the other."""
+SKEWED = 0.5
+WIDE_SPREAD = 0.6
+"""Positive values whose standard deviation exceeds this share of their mean cannot be normal."""
+REACH = 3.0
+"""A tail is taken to reach this many times as far as it was seen to."""
+ALIKE, SHARED = 0.8, 0.5
+STRANGE = 3.0
+"""A tail at another point counts if it is this many times as long as the point's own."""
+GAP = 0.6
+"""Values are in two groups if this share of their range is empty."""
+CONVINCING_PAIRS = 30
+"""This many pairs need no caution if none of them disagrees."""
+MIN_FOR_SHAPE, MIN_FOR_SKEW, MAX_FOR_SHAPE, MAX_OTHERS = 4, 8, 5_000, 5
+OVERTURN = "could overturn this"
+
+
+class Tail(NamedTuple):
+    """One side of a point's values."""
+
+    label: str
+    median: float
+    reach: float
+    """From the median to the farthest value."""
+    skew: float
+    """Positive if this is the longer side."""
+
+
+class Tails:
+    """The tails of all points in one metric. A side is 1 for high values and -1 for low ones."""
+
+    def __init__(self, points: Mapping[str, Values]) -> None:
+        """`points` has the finite values of each point."""
+        self._scale = scale_of(*points.values()) if points else 1.0
+        self._points = {label: values / self._scale for label, values in points.items()}
+        self._is_never_negative = all(values.min() >= 0 for values in points.values())
+        self._tail, self._is_odd = cache(self._new_tail), cache(self._is_not_normal)
+        self._longest = cache(self._find_longest)
+
+    def caution(self, evidence: Evidence) -> str:
+        """Return what was seen that could overturn a claim, if anything."""
+        if _all_pairs_agree(evidence):
+            return ""
+        first, second = evidence.labels
+        side = 1 if (evidence.found.difference or 0.0) > 0 else -1
+        moves = [(first, second, -side), (second, first, side)]
+        if evidence.margin is not None:
+            moves += [(first, second, side), (second, first, -side)]
+        share = unseen_share(evidence.n, evidence.alpha)
+        least = evidence.room / share / self._scale
+        found = (self.against(*move, least) for move in moves)
+        return self._two_groups(evidence, least) or next(filter(None, found), "")
+
+    def against(self, label: str, other: str, side: int, least: float) -> str:
+        """Name a tail that could move one point by `least` more than another, in scaled units."""
+        theirs = self._tail(other, side)
+        for tail, reach in self._seen(label, other, side):
+            # A like tail of the other point would move that as well.
+            is_alike = theirs.skew > min(SKEWED, ALIKE * tail.skew)
+            shared = theirs.reach * SHARED if is_alike else 0.0
+            if REACH * (reach - shared) > max(least, 0.0):
+                end = plain((tail.median + side * tail.reach) * self._scale)
+                if tail.label == label:
+                    way = "up" if side > 0 else "down"
+                    return f"a few runs of {label} go far {way}, to {end}. More of those {OVERTURN}"
+                return (
+                    f"a run of {tail.label} reached {end}, far from its usual values. "
+                    f"Such runs of {label} {OVERTURN}"
+                )
+        return ""
+
+    def scaled(self, size: float) -> float:
+        """Return a size in the units that `against` takes."""
+        return size / self._scale
+
+    def _seen(self, label: str, other: str, side: int) -> Iterator[tuple[Tail, float]]:
+        """Yield the long tails that a point has or may have, each with its reach at that point."""
+        own = self._tail(label, side)
+        if self._is_long(own) or self._may_be_long(label, other, side):
+            yield own, own.reach
+        for tail in self._longest(side):
+            reach = tail.reach
+            if self._is_never_negative and own.median < tail.median:
+                reach *= own.median / tail.median
+            if tail.label not in (label, other) and reach > STRANGE * own.reach:
+                yield tail, reach
+
+    def _new_tail(self, label: str, side: int) -> Tail:
+        values = self._points[label]
+        median = float(np.median(values))
+        if is_constant(values + 4):
+            return Tail(label, median, 0.0, 0.0)
+        skew = float(np.mean(((values - values.mean()) / values.std()) ** 3))
+        return Tail(label, median, float((side * (values - median)).max()), side * skew)
+
+    def _find_longest(self, side: int) -> list[Tail]:
+        tails = sorted((self._tail(x, side) for x in self._points), key=lambda t: -t.reach)
+        return [tail for tail in tails[:MAX_OTHERS] if self._is_long(tail)]
+
+    def _is_long(self, tail: Tail) -> bool:
+        return tail.skew > SKEWED and self._is_odd(tail.label)
+
+    def _is_not_normal(self, label: str) -> bool:
+        from scipy import stats
+
+        values = self._points[label]
+        if len(values) < MIN_FOR_SHAPE or is_constant(values + 4):
+            return False
+        standard = (values - values.mean()) / values.std()
+        level = FALSE_ALARMS / len(self._points)
+        return bool(stats.shapiro(standard[:MAX_FOR_SHAPE]).pvalue < level)
+
+    def _may_be_long(self, label: str, other: str, side: int) -> bool:
+        """Return whether weaker signs point to a long tail, where missing it would matter most."""
+        from scipy import stats
+
+        values = side * self._points[label]
+        if self._tail(label, side).skew <= 0:
+            return False
+        is_bounded = side > 0 and self._is_never_negative
+        if is_bounded and values.std(ddof=1) > WIDE_SPREAD * values.mean():
+            return bool(np.median(values) < values.mean())
+        if len(values) < MIN_FOR_SKEW or values.std() <= UNEQUAL_SPREAD * self._points[other].std():
+            return False
+        return bool(stats.skewtest(values, alternative="greater").pvalue < SKEW_LEVEL)
+
+    def _two_groups(self, evidence: Evidence, least: float) -> str:
+        """Name a gap between two groups of runs, if no pair has had a run on each side of it yet."""
+        part = evidence.sample
+        if not part.is_paired:
+            return ""
+        spread = np.ptp(part.values / self._scale - part.baseline / self._scale)
+        for label in evidence.labels:
+            values = self._points[label]
+            gap = np.diff(np.sort(values)).max(initial=0.0)
+            if gap > max(GAP * np.ptp(values), 2 * spread, least) and self._is_odd(label):
+                return f"the runs fall into two groups. A few that change groups {OVERTURN}"
+        return ""
+
+
+def _all_pairs_agree(evidence: Evidence) -> bool:
+    part = evidence.sample
+    if not part.is_paired or evidence.n < CONVINCING_PAIRS:
+        return False
+    above, below = (part.values > part.baseline).any(), (part.values < part.baseline).any()
+    return not (above and below) if evidence.margin is None else not (above or below)

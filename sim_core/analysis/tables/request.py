@@ -1,0 +1,41 @@
+"""What a user has said about the columns of a table."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+ROW = "row"
+"""As `--run`, says that each row is a run."""
+NONE = "none"
+"""As `--point`, says that all runs are of one point."""
+
+
+@dataclass(frozen=True)
+class Request:
+    """The columns that a user has named. The others are recognised."""
+
+    points: tuple[str, ...] = ()
+    seeds: tuple[str, ...] = ()
+    metrics: tuple[str, ...] = ()
+    """Columns, or expressions such as `max(COLUMN)`."""
+    step: str | None = None
+    columns: tuple[str, ...] = ()
+    """Columns that hold the results of one method each."""
+    runs: tuple[str, ...] = ()
+    """Columns that identify a run of a point."""
+    command: tuple[str, ...] = ("quorumlab", "compare", "FILE")
+    """The user's command without these options, for advice."""
+
+    def with_options(
+        self,
+        points: Sequence[str],
+        seeds: Sequence[str] = (),
+        runs: Sequence[str] = (),
+        step: str | None = None,
+    ) -> str:
+        """Return the command that reads the table in another way."""
+        options = {"--point": points or [NONE], "--seed": seeds, "--run": runs}
+        words = [w for flag, names in options.items() if names for w in (flag, ",".join(names))]
+        return shlex.join([*self.command, *words, *(["--step", step] if step else [])])

@@ -1,0 +1,249 @@
+"""What one run of a table is. The files are invented; the figures are those of pandas and SciPy."""
+
+import json
+import re
+import shlex
+from pathlib import Path
+
+import numpy as np
+import pandas as pd
+import pytest
+from scipy import stats
+
+from tests.support.commands.inline import call
+
+FILES = Path(__file__).with_name("simulations")
+RNG = np.random.default_rng(0)
+
+
+@pytest.fixture(autouse=True)
+def own_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def compared(*words):
+    done = call("compare", *map(str, words), "--json", "out.json")
+    assert done.code == 0, done.err
+    return json.loads(Path("out.json").read_text()), " ".join(done.out.split())
+
+
+def choices(*words):
+    """Return the arguments of each command that a refusal offers, by its condition."""
+    done = call("compare", *map(str, words))
+    assert (done.code, done.out) == (2, "")
+    found = re.findall(r"  (.+):\n    quorumlab compare (.+)", done.err)
+    return {condition: shlex.split(command) for condition, command in found}
+
+
+def welch(means, point, baseline):
+    return pytest.approx(stats.ttest_ind(means[point], means[baseline], equal_var=False).pvalue)
+
+
+def saved(frame, name="results.csv"):
+    Path(name).parent.mkdir(exist_ok=True)
+    frame.to_csv(name, index=False)
+    return name
+
+
+VANS = pd.read_csv(FILES / "vans.csv")
+PER_RUN = VANS.groupby(["gate", "replication"])["delay"].mean()
+
+
+def test_customers_of_a_run_are_averaged_and_that_is_said_first():
+    found, out = compared(FILES / "vans.csv")
+    (row,) = found["comparisons"]
+    assert (row["n"], row["n_baseline"], row["p"]) == (4, 4, welch(PER_RUN, "two", "one"))
+    assert out.startswith("one run is all rows with the same gate, replication")
+    assert "+2.0 ± 4.7" in out
+    (row,) = compared(FILES / "vans.csv", "--point=gate", "--seed=replication")[0]["comparisons"]
+    assert row["p"] == pytest.approx(stats.ttest_rel(PER_RUN["two"], PER_RUN["one"]).pvalue)
+
+
+def test_expression_sums_up_the_customers_in_another_way():
+    (row,) = compared(FILES / "vans.csv", "--metric=max(delay)")[0]["comparisons"]
+    assert row["p"] == welch(VANS.groupby(["gate", "replication"])["delay"].max(), "two", "one")
+
+
+@pytest.mark.parametrize(
+    ("frame", "condition"),
+    [
+        (VANS.rename(columns={"van_id": "k"}), "for the mean of each run's rows"),
+        (VANS.drop(columns="van_id"), "for the mean of each run's rows"),
+        (VANS.rename(columns={"replication": "batch"}), "if batch tells the runs apart"),
+        (
+            VANS.rename(columns={"replication": "batch"}).drop(columns="van_id"),
+            "if batch tells the runs apart",
+        ),
+    ],
+)
+def test_rows_that_may_belong_together_get_a_question_that_leads_to_the_runs(frame, condition):
+    (row,) = compared(*choices(saved(frame), "--point=gate")[condition])[0]["comparisons"]
+    assert (row["n"], row["p"]) == (4, welch(PER_RUN, "two", "one"))
+
+
+def test_one_queue_for_each_point_gets_no_verdict():
+    waits = np.abs(RNG.normal(size=(2, 100)).cumsum(axis=1)).ravel()
+    frame = pd.DataFrame({"gate": np.repeat(["a", "b"], 100), "wait": waits})
+    (command,) = choices(saved(frame)).values()
+    assert compared(*command)[0]["comparisons"][0]["n"] == 100
+    shuffled = saved(frame.sample(frac=1, random_state=0))
+    assert compared(shuffled)[0]["comparisons"][0]["n"] == 100
+
+
+def test_column_that_may_be_a_setting_or_the_step_gets_a_question():
+    command = choices(FILES / "setting_t.csv")["if t is a setting"]
+    for t, difference in ((3, 4.83), (40, -2.15)):
+        rows = compared(*command, f"--baseline=flood,{t}")[0]["comparisons"]
+        (row,) = [row for row in rows if row["point"] == f"drip,{t}"]
+        assert row["difference"] == pytest.approx(difference, abs=0.01)
+
+
+def test_runs_that_end_early_withhold_the_verdict_that_they_cause():
+    found, out = compared(FILES / "aborted.csv")
+    assert found["comparisons"][0]["verdict"] == "too many missing runs"
+    assert "4 of 5 runs of 5 end at step 2" in out
+    alike, own = re.findall(r"--metric '(.+?)'", out)
+    steps = pd.read_csv(FILES / "aborted.csv", skiprows=6)
+    (row,) = compared(FILES / "aborted.csv", "--metric", alike)[0]["comparisons"]
+    assert row["p"] == welch(steps[steps["[step]"] == 2].set_index("food")["algae"], 5, 1)
+    assert (
+        compared(FILES / "aborted.csv", "--metric", own)[0]["comparisons"][0]["verdict"] == "lower"
+    )
+
+
+def test_curves_that_all_end_at_zero_lead_to_their_peak():
+    _, out = compared(FILES / "ends_at_zero.csv")
+    assert "no significant difference" not in out
+    (metric,) = re.findall(r"--metric '(.+?)'", out)
+    assert "+40.0 ± 2.3" in compared(FILES / "ends_at_zero.csv", "--metric", metric)[1]
+
+
+@pytest.mark.parametrize(
+    ("command", "point", "metrics"),
+    [
+        ("scalars.csv", "2", ["delay:mean"]),
+        ("constant_setting.csv", "2", ["moves"]),
+        ("constant_setting.csv --point scenario", "2", ["moves"]),
+        ("one_per_run", "two", ["delay"]),
+        ("error_at_setup.csv --metric max(mean-age)", "5", ["max(mean-age)"]),
+    ],
+)
+def test_settings_name_the_points_and_are_no_metrics(command, point, metrics):
+    name, *options = command.split()
+    rows = compared(FILES / name, *options)[0]["comparisons"]
+    assert [(row["point"], row["metric"]) for row in rows] == [(point, m) for m in metrics]
+
+
+def test_error_text_at_setup_is_no_value():
+    steps = pd.read_csv(FILES / "error_at_setup.csv", skiprows=6).query("`[step]` > 0")
+    peaks = steps.astype({"mean-age": float}).groupby(["food", "[run number]"])["mean-age"].max()
+    (row,) = compared(FILES / "error_at_setup.csv", "--metric=max(mean-age)")[0]["comparisons"]
+    assert row["p"] == welch(peaks, 5, 1)
+
+
+def test_several_files_are_one_table():
+    (row,) = compared(*sorted((FILES / "one_per_run").iterdir()))[0]["comparisons"]
+    assert (row["n"], row["p"]) == (2, pytest.approx(stats.ttest_rel([13, 9], [10, 14]).pvalue))
+
+
+@pytest.mark.parametrize("pattern", ["{}_{}.csv", "{}/run{}.csv", "out-seed={1}-{0}.csv"])
+def test_names_of_files_give_points_and_runs(pattern):
+    Path("all").mkdir()
+    for (gate, run), rows in VANS.groupby(["gate", "replication"]):
+        saved(rows[["van_id", "delay"]], "all/" + pattern.format(gate, run))
+    (row,) = compared("all")[0]["comparisons"]
+    assert (row["n"], row["difference"]) == (
+        4,
+        pytest.approx(PER_RUN["two"].mean() - PER_RUN["one"].mean()),
+    )
+
+
+def test_two_bare_numbers_in_the_names_of_files_get_a_question():
+    for (gate, run), rows in VANS.groupby(["gate", "replication"]):
+        saved(rows[["van_id", "delay"]], f"all/out_{int(gate == 'two')}_{run}.csv")
+    first, _ = choices("all").values()
+    assert compared(*first)[0]["comparisons"][0]["p"] == welch(PER_RUN, "two", "one")
+
+
+def test_table_with_a_row_per_value_has_a_metric_for_each_name():
+    runs = PER_RUN.reset_index().assign(cost=RNG.normal(size=8))
+    long = runs.melt(["gate", "replication"], var_name="metric")
+    rows = compared(saved(long))[0]["comparisons"]
+    assert [row["metric"] for row in rows] == ["delay", "cost"]
+    assert rows[0]["p"] == welch(PER_RUN, "two", "one")
+
+
+def test_scalars_of_omnet_are_averaged_over_modules():
+    rows = [
+        row
+        for (gate, run), mean in PER_RUN.items()
+        for row in [
+            (f"{gate}{run}", "itervar", "", "", "gate", gate, ""),
+            (f"{gate}{run}", "runattr", "", "", "repetition", run, ""),
+            *((f"{gate}{run}", "scalar", f"host[{k}]", "delay", "", "", mean + k) for k in (-1, 1)),
+        ]
+    ]
+    heads = ["run", "type", "module", "name", "attrname", "attrvalue", "value"]
+    (row,) = compared(saved(pd.DataFrame(rows, columns=heads)))[0]["comparisons"]
+    assert row["p"] == welch(PER_RUN, "two", "one")
+
+
+def test_row_that_sums_up_the_runs_is_no_run():
+    Path("out.dat").write_text(
+        "Replication\tserved\t\tlost\t\n1\t5\t\t1\t\n2\t7\t\t0\t\n3\t9\t\t5\t\n\t7\t5\t2\t6.6\n"
+    )
+    assert (
+        compared(*choices("out.dat")["if they are metrics of one variant"])[0]["means"]["served"][
+            "n"
+        ]
+        == 3
+    )
+
+
+def test_one_point_gets_its_mean_and_interval():
+    costs = pd.read_csv(FILES / "single.csv")["cost"]
+    found, out = compared(FILES / "single.csv", "--html=page.html")
+    ends = found["means"]["cost"]["ci_low"], found["means"]["cost"]["ci_high"]
+    assert ends == pytest.approx(stats.ttest_1samp(costs, 0).confidence_interval())
+    assert "cost is 5.568 ± 1.221" in out
+    assert "cost is 5.568 ± 1.221" in Path("page.html").read_text()
+
+
+def test_own_table_of_runs_needs_no_options():
+    runs = PER_RUN.reset_index().rename(columns={"gate": "label", "replication": "replicate"})
+    runs.insert(0, "run_id", list("abcdefgh"))
+    runs.insert(2, "parameters.lanes", np.repeat([1, 2], 4))
+    runs = runs.assign(state="finished", steps=9, ledger_head="0f", cost=np.repeat([0, 7], 4))
+    runs.assign(wall_seconds=RNG.random(8), error=None).to_parquet("runs.parquet")
+    delay, cost = compared("runs.parquet")[0]["comparisons"]
+    assert delay["p"] == pytest.approx(stats.ttest_rel(PER_RUN["two"], PER_RUN["one"]).pvalue)
+    assert "7 more in every run" in cost["sentence"]
+
+
+@pytest.mark.parametrize(
+    ("name", "words"),
+    [("stats_format.csv", "means, and no runs.*table output"), ("no_names.csv", "'plan' is empty")],
+)
+def test_file_without_runs_or_points_gets_its_cause(name, words):
+    done = call("compare", str(FILES / name))
+    assert done.code == 2
+    assert re.search(words, done.err)
+
+
+def test_rare_loss_at_another_point_gives_the_ranking_a_caution():
+    (ranking,) = compared(FILES / "rare_loss.csv", "--metric=cost:lower")[0]["rankings"]
+    assert "safe may be ruled out wrongly" in ranking["caution"]
+
+
+def test_factor_that_only_changes_the_tail_gets_a_caution():
+    (ranking,) = compared(FILES / "skewed_grid.csv", "--metric=damage:lower")[0]["rankings"]
+    assert [bool(effect["caution"]) for effect in ranking["effects"]] == [True, False, False]
+
+
+def test_thirty_pairs_that_agree_get_no_caution():
+    found, out = compared(FILES / "halved.csv", "--metric=wait:lower")
+    assert (found["comparisons"][0]["verdict"], found["comparisons"][0]["caution"]) == (
+        "better",
+        None,
+    )
+    assert "can miss" not in out
