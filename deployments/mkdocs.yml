@@ -102,6 +102,7 @@ nav:
   - Guides:
       - guides/sweep.md
       - guides/compare.md
+      - guides/tables.md
       - guides/metrics.md
       - guides/analyse.md
       - guides/python.md

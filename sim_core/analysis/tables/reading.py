@@ -99,7 +99,7 @@ class _Table:
         expressions = (parse_expression(name, self.cells.names) for name in request.metrics)
         is_summed_up = bool(request.metrics) and all(expressions) and not step and not settings
         if request.runs or is_summed_up or (members and not settings):
-            return Reading(runs, step, members, is_averaged=True)
+            return Reading(runs, step, members, is_averaged=True, bookkeeping=settings)
         if step and np.median(shape.sizes(keys)) == 1:
             return Reading(runs, step)  # the few rows that clash get their own message
         what = f"rows with the same {listed(keys)} differ in {listed(settings or inner or self.results)}"

@@ -100,7 +100,7 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         notes.append(f"assumed {roles.options}")
     if presumed and not request.metrics:
         notes.append(f"taken for settings: {listed(presumed)}. To compare one, pass --metric")
-    if reading.bookkeeping and not roles.seeds and len({run.label for run in runs}) > 1:
+    if reading.bookkeeping and reading.runs is None and not roles.seeds and len({run.label for run in runs}) > 1:
         name = reading.bookkeeping[0]
         notes.append(
             f"if runs with the same {name} share their random numbers, pass --seed {shlex.quote(name)}"
