@@ -27,6 +27,14 @@ points: {}
 output:
   tables: true # runs.parquet and steps.parquet
   plots: true
+  bands: null # true: curves show the spread of the runs; null: only with uncertain inputs
+  time: {unit: step, per_step: 1, start: null} # what a step means, such as a day
+
+# Inputs that each replicate draws anew; see docs/guides/uncertainty.md
+uncertainty:
+  factors: null # KEY: {distribution: normal, mean: ..., sd: ...}
+  table: null # a file with a draw in each row, or the name of a calibration
+  seeds: 1 # runs per draw
 
 # Settings of `quorumlab optimise`; see docs/guides/analyse.md
 optimise:
@@ -46,6 +54,9 @@ comparison:
   cost: {} # weights of the derived metric `cost`, such as {missed: 3, benign_blocked: 0.5}
   alpha: 0.05
   smallest_effect: 0.05 # fraction of the baseline's mean (counted as at least 0.2 for metrics between 0 and 1)
+  deterministic: false # true: the model uses no randomness, so differences are facts
+  percentiles: [] # across runs, such as [50, 95]
+  tradeoff: null # {cost: METRIC, effect: METRIC}
 
 checkpoint:
   every: 50

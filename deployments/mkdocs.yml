@@ -103,6 +103,7 @@ nav:
       - guides/sweep.md
       - guides/compare.md
       - guides/tables.md
+      - guides/uncertainty.md
       - guides/metrics.md
       - guides/analyse.md
       - guides/python.md

@@ -19,14 +19,18 @@ from rich.console import Console
 
 from quorumlab.flows.commands.run import launch_experiment
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model, quoted
+from quorumlab.flows.config.overrides import choose_model
 from quorumlab.flows.environment import is_in_flow, worker_overrides, workspace_folder
-from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
+from quorumlab.sim_core.analysis.bands import LEVELS
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
-from quorumlab.sim_core.analysis.series import expect_named, with_expressions
+from quorumlab.sim_core.analysis.series import expect_named, stored_series, with_expressions
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.design import ComparisonConfig
+from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed, UserError
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -125,6 +129,7 @@ class Results:
         metrics: Sequence[str] = (),
         alpha: float | None = None,
         smallest_effect: float | None = None,
+        percentiles: Sequence[float] = (),
     ) -> Report:
         """Return the comparison as an object with its sentences. The arguments are those of `compare`."""
         question = Question.of(self.config)
@@ -135,13 +140,64 @@ class Results:
             baseline=baseline or question.baseline,
             metrics=tuple(metrics) or question.metrics,
             alpha=alpha or question.alpha,
+            tradeoff=None if metrics else question.tradeoff,
         )
         records = self._results.records
         if directed(metrics).keys() - metric_names(records):
             with opened(self.folder.parents[1]) as (_, ledger):
                 records = with_expressions(ledger, records, metrics)
                 expect_named(ledger, records, metrics)
-        return compare(records, self._results.labels, question)
+        return compare(
+            records,
+            self._results.labels,
+            replace(question, percentiles=tuple(percentiles) or question.percentiles),
+        )
+
+    def percentiles(self, *levels: float, metrics: Sequence[str] = ()) -> pd.DataFrame:
+        """Return a row per metric, point and percentile across runs, with its confidence interval.
+
+        Args:
+            levels: Numbers between 0 and 100; by default the median.
+            metrics: Metrics or expressions; by default the configuration's, or the main ones.
+
+        Raises:
+            UserError: there is no such metric, or a level is out of range.
+        """
+        import pandas as pd
+
+        asked = validated(ComparisonConfig, {"percentiles": levels or (50,)}).percentiles
+        return pd.DataFrame(self.report(metrics=metrics, percentiles=asked).percentiles)
+
+    def bands(self, series: str, baseline: str | None = None) -> pd.DataFrame:
+        """Return a row per point and step: percentiles of the runs, and the difference from a baseline.
+
+        `low` and `high` enclose the mean `difference` at all steps at once, with 95 % confidence.
+
+        Raises:
+            UserError: there is no such series or point.
+        """
+        import pandas as pd
+
+        from quorumlab.sim_core.analysis.stored_bands import read_bands
+
+        settings, labels = self.config.comparison, self._results.labels
+        baseline = baseline or settings.baseline or labels[0]
+        expect_known("point", [baseline], labels)
+        runs = [record for record in self._results.records if record.state == "finished"]
+        with opened(self.folder.parents[1]) as (_, ledger):
+            expect_known("series", [series], list(stored_series(ledger, runs)))
+            found = read_bands(
+                ledger, runs, series, baseline, settings.alpha, self.config.output.time
+            )
+        if found is None:
+            raise UserError(f"{series} has only one step. For its spread, use percentiles()")
+        parts = []
+        for label, values in found.percentiles.items():
+            columns = {f"p{level:g}": row for level, row in zip(LEVELS, values, strict=True)}
+            if band := found.differences.get(label):
+                columns |= {"difference": band.mean, "low": band.low, "high": band.high}
+            parts.append(pd.DataFrame({"label": label, "step": found.steps.astype(int), **columns}))
+        return pd.concat(parts, ignore_index=True)
 
     def files(self, run_id: str) -> dict[str, Path]:
         """Return what a run of your own model printed and wrote, and its tables, by name.
@@ -213,11 +269,10 @@ def run(
             raise ConfigurationError(
                 f"points[{label!r}]: expected a list of overrides, such as [{settings!r}]"
             )
-        arguments.append(f"+points.{label}=[{','.join(map(quoted, settings))}]")
     is_among_overrides = any(word.lstrip("+").startswith("workspace=") for word in overrides)
     if workspace is not None or not is_among_overrides:
         arguments.append(f"workspace={_folder(workspace)}")
-    config, found = compose_experiment(arguments)
+    config, found = compose_experiment(arguments, points=points)
     console = Console(quiet=quiet)
     try:
         launch_experiment(config, found, console=console)

@@ -13,7 +13,13 @@ from pydantic import BaseModel, Field
 
 from quorumlab.flows.config.overrides import as_name, override_value
 from quorumlab.flows.config.project_files import leaves
-from quorumlab.flows.config.registered import Registration, is_word, registered_models, registration
+from quorumlab.flows.config.registered import (
+    TABLES,
+    Registration,
+    is_word,
+    registered_models,
+    registration,
+)
 from quorumlab.flows.deployed import run_from_form
 from quorumlab.flows.environment import worker_overrides
 from quorumlab.flows.sweep import MANY, MAX_STEPS, NameOrEmpty, Replicates, Seed, Word
@@ -31,6 +37,11 @@ RESERVED = {
 }
 """Names that Python, Prefect or Pydantic do not allow for a flow's parameter."""
 TYPES: dict[str, Any] = {"bool": bool, "int": int, "float": float, "str": Word}
+Metrics = Annotated[
+    list[Annotated[str, Field(pattern=r"^[^$\\\x00-\x1f]{1,200}$")]], Field(max_length=30)
+]
+METRICS_HELP = "What to compare, such as cost:lower or max(ill):lower. Empty: all metrics."
+DRAWS_HELP = "A table of uncertain inputs. Each replicate takes one of its rows."
 
 
 class FormField(NamedTuple):
@@ -85,11 +96,19 @@ def _fields(model: Registration) -> dict[str, FormField]:
             "experiment.name", NameOrEmpty, "", "Name of the experiment. Generated if empty."
         ),
     ]
+    metrics = list(model.config.comparison.metrics)
+    general.append(FormField("comparison.metrics", Metrics, metrics, METRICS_HELP))
+    if model.tables:
+        literal: Any = Literal
+        tables = literal[
+            tuple(dict.fromkeys(["", model.config.uncertainty.table or "", *model.tables]))
+        ]
+        general.append(FormField(TABLES, tables, model.config.uncertainty.table or "", DRAWS_HELP))
     if steps > 1:
         longest = Annotated[int, Field(ge=1, le=max(steps, MAX_STEPS))]
         general.insert(0, FormField("simulation.steps", longest, steps, "Length of each run."))
     for field in general:
-        name = field.key.partition(".")[2]
+        name = "draws" if field.key == TABLES else field.key.partition(".")[2]
         while name in fields:
             name = f"experiment_{name}"
         fields[name] = field
@@ -149,6 +168,9 @@ def _overrides(
     for name, value in given.items():
         field = fields[name]
         if value in (field.default, []):
+            continue
+        if field.key in ("comparison.metrics", TABLES):  # one value each, not a sweep
+            yield f"{field.key}={override_value(value or None)}"
             continue
         values = value if isinstance(value, list) else [value]
         if field.key.startswith("parameters."):

@@ -11,7 +11,13 @@ from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.metrics.expressions import FORMS, LENGTH, is_malformed, parse_expression
+from quorumlab.sim_core.metrics.expressions import (
+    FORMS,
+    LENGTH,
+    is_malformed,
+    parse_expression,
+    parse_threshold,
+)
 from quorumlab.sim_core.metrics.meanings import Metric, directed
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
 from quorumlab.sim_core.model_interface.capabilities import (
@@ -176,7 +182,8 @@ def expect_metrics(config: ModelSettings, key: str, names: Collection[str]) -> N
                 f"{key}: cannot read {name!r}. {FORMS}. To add up metrics, use comparison.cost. "
                 "If the model reports a metric of this name, declare it under metrics"
             )
-    for name in directed(names) if found.metrics else ():
+    for text in directed(names) if found.metrics else ():
+        name = text if text in known or not (passes := parse_threshold(text)) else passes.metric
         if name in known or (expression := parse_expression(name, found.series)) is None:
             expect_known("metric", [name], sorted(known), key)
         elif found.series:

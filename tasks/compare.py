@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config.design import SampledDesign
@@ -30,7 +31,7 @@ def compare_points(
 def _with_baseline(session: Session, findings: ExperimentResults) -> Report | None:
     """Compare the points with the baseline.
 
-    None for a single point, for points that a design has chosen, without
+    None for a single point without ranges, percentiles or bands, for points that a design has chosen, without
     `output.tables`, and for so many comparisons that they are left to `quorumlab compare`.
     A selection of the best point always gets its answer.
     """
@@ -38,8 +39,15 @@ def _with_baseline(session: Session, findings: ExperimentResults) -> Report | No
     n = (len(findings.labels) - 1) * len(settings.metrics or findings.main_metrics)
     is_drawn = isinstance(config.design, SampledDesign)
     question = Question.of(config)
-    is_wanted = not is_drawn and config.output.tables and 0 < n <= MAX_COMPARISONS
+    has_more = question.over_draws or question.percentiles or config.has_bands
+    is_enough = n > 0 or (has_more and findings.main_metrics)
+    is_wanted = not is_drawn and config.output.tables and is_enough and n <= MAX_COMPARISONS
     if not is_wanted and not (question.race and n):
         return None
     with session.stage("compare", "comparing points"):
-        return compare(findings.records, findings.labels, question)
+        report = compare(findings.records, findings.labels, question)
+        if not config.has_bands:
+            return report
+        from quorumlab.sim_core.analysis.stored_bands import with_bands  # imports pandas
+
+        return with_bands(report, session.ledger, findings.records, config.output.time)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.report import Report
+from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.results import Execution, ExperimentResults
 from quorumlab.sim_core.ledger.writer import QueueCounts

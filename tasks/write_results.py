@@ -42,6 +42,8 @@ HIDDEN = {
     "scales",
     "caveats",
     "courses",
+    "draw",
+    "drawn",
     "further_steps",
 }
 OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"
@@ -96,8 +98,9 @@ def _hash(origin: object) -> str:
 
 
 def report_page(session: Session, outcome: Outcome) -> Path | None:
-    """Return the page that compares the points; None for one point or without `output.tables`."""
-    is_made = session.config.output.tables and len(outcome.findings.labels) > 1
+    """Return the page that compares the points; None for one plain point, or without `output.tables`."""
+    has_answer = len(outcome.findings.labels) > 1 or outcome.comparison is not None
+    is_made = session.config.output.tables and has_answer
     return session.folder / "report.html" if is_made else None
 
 
@@ -157,7 +160,11 @@ def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[s
         if outcome.optimisation is not None:
             yield "Optimisation", {"optimisation": gallery.optimisation(outcome.optimisation)}
         yield from gallery.sections(
-            subject.points, subject.records, subject.report, subject.steps_of
+            subject.points,
+            subject.records,
+            subject.report,
+            subject.steps_of,
+            session.config.output.time,
         )
         if (
             outcome.effort.executions
@@ -210,7 +217,8 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "best": comparison.best if comparison else {},
     }
     settings = {point["label"]: point["settings"] for point in findings.point_descriptions}
-    resolved = {**config.model_dump(mode="json"), "points": settings}
+    values = config.model_dump(mode="json", exclude={"uncertainty": {"content"}})
+    resolved = {**values, "points": settings}
     write_whole(session.folder / "config.yaml", yaml_text(resolved))
     write_json(session.folder / "summary.json", summary)
     if comparison is not None:

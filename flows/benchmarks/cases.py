@@ -22,6 +22,7 @@ from quorumlab.sim_core.text.messages import expect_known
 
 ALONE = ("executor=processes", "orchestrator=none", "tracking=off")
 NO_ISOLATION = "isolation=none"
+DRAWN = "uncertainty.factors={parameters.arrivals: {distribution: lognormal, mean: 1, sd: 0.05}}"
 
 
 def run_network(runs: int, *overrides: str, nodes: int = 50, steps: int = 50) -> Sample:
@@ -59,6 +60,8 @@ class Programs:
             Case("driver_replicates", "ms/run", self._driver_replicates, None, self._tiny_shape()),
             Case("driver_network", "ms/run", self._driver_network, None, self._smallest_network()),
             self._memory(),
+            self._draws("draws", "s"),
+            self._draws("draws_memory", "MB"),
         ]
         return {case.name: self._labelled(case) for case in cases}
 
@@ -97,6 +100,19 @@ class Programs:
     def _driver_network(self) -> Sample:
         sizes = (scaled(runs, self.scale) for runs in (700, 2_700))
         return per_further_run({runs: run_network(runs, *self.overrides) for runs in sizes})
+
+    def _draws(self, name: str, unit: str) -> Case:
+        """Compare replicates that each draw an input with plain ones, at two points."""
+
+        def measure(*settings: str) -> Sample:
+            found = run_shape(
+                shapes(self.scale)["replicates"], NO_ISOLATION, *settings, *self.overrides
+            )
+            return found._replace(value=found.peak_rss_mb) if unit == "MB" else found
+
+        plain = " ".join([f"plain_for_{name}", *self.overrides])
+        reference = Case(plain, unit, measure, warm_up=self._tiny_shape())
+        return Case(name, unit, partial(measure, DRAWN), reference, self._tiny_shape())
 
     def _memory(self) -> Case:
         def peak(scale: float) -> Sample:

@@ -77,6 +77,22 @@ def compare(
     deterministic: Annotated[
         bool, Option("--deterministic", help="The model uses no randomness: differences are facts.")
     ] = False,
+    percentile: Annotated[
+        list[float] | None,
+        Option(
+            min=0.001,
+            max=99.999,
+            metavar="P",
+            help="Also give this percentile across runs. Repeatable.",
+        ),
+    ] = None,
+    tradeoff: Annotated[
+        str | None, Option(metavar="COST,EFFECT", help="Give the cost of each unit of an effect.")
+    ] = None,
+    bands: Annotated[
+        bool | None,
+        Option("--bands/--no-bands", help="Show the spread of curves, and when they differ."),
+    ] = None,
     across_versions: Annotated[
         bool, Option("--across-versions", help="Allow different model versions.")
     ] = False,
@@ -105,6 +121,8 @@ def compare(
         "smallest_effect": smallest_effect or (),
         "html_file": html_file,
         "deterministic": deterministic,
+        "percentiles": percentile or (),
+        "tradeoff": _tradeoff(tradeoff) if tradeoff else None,
     }
     if any(is_table(name, workspace) for name in experiments):
         from quorumlab.flows.commands.compare_table import compare_table
@@ -113,6 +131,8 @@ def compare(
         are_files = (is_table(n, workspace) and not n.startswith(MLFLOW) for n in experiments)
         if len(experiments) > 1 and not all(are_files):
             raise UserError("a table cannot be combined with experiments, only with other files")
+        if bands:
+            raise UserError("--bands needs an experiment. For a table, use --metric 'NAME[STEP]'")
         if experiments[0].startswith(MLFLOW):
             expect_unix("reading runs from MLflow")
         points, seeds, methods, runs = (
@@ -130,7 +150,7 @@ def compare(
         expect_unix(f"there is no file {experiments[0]}, and comparing experiments")
         from quorumlab.sim_core.ledger.access import opened
 
-        asked |= {"across_versions": across_versions}
+        asked |= {"across_versions": across_versions, "bands": bands}
         with opened(workspace) as (_, ledger):
             report, about = compare_experiments(
                 ledger, experiments, Console(highlight=False), **asked
@@ -147,6 +167,17 @@ def compare(
         note_own_files(workspace, filter(None, (json_file, csv_file)))
 
 
+def _tradeoff(text: str) -> Any:
+    from quorumlab.sim_core.config.design import TradeOffConfig
+    from quorumlab.sim_core.config.experiment import validated
+
+    if text.count(",") != 1:
+        raise UserError(
+            f"--tradeoff {text}: expected two metrics, such as cost,qalys or cost,cases:lower"
+        )
+    return validated(TradeOffConfig, dict(zip(("cost", "effect"), text.split(","), strict=True)))
+
+
 @app.command(rich_help_panel=PANEL)
 def sensitivity(
     experiment: Annotated[str, Argument(help="Name of the experiment.")],
@@ -159,7 +190,8 @@ def sensitivity(
 ) -> None:
     """Show which factors affect the results most.
 
-    Needs design=saltelli (Sobol' indices) or design=morris (elementary effects).
+    Needs design=saltelli (Sobol' indices), design=morris (elementary effects),
+    design=one_at_a_time (a tornado), or uncertain inputs.
     """
     from quorumlab.flows.commands.sensitivity import report_sensitivity
 

@@ -13,10 +13,12 @@ from typing import TYPE_CHECKING, Any
 from rich.console import Console
 
 from quorumlab.flows.terminal.comparison import show_report
-from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, shared_units
+from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.metrics.meanings import merged
 from quorumlab.sim_core.model_interface.provenance import Provenance
@@ -39,6 +41,9 @@ def compare_experiments(
     smallest_effect: Sequence[str] = (),
     across_versions: bool = False,
     deterministic: bool = False,
+    percentiles: Sequence[float] = (),
+    tradeoff: TradeOffConfig | None = None,
+    bands: bool | None = None,
     html_file: Path | None = None,
 ) -> tuple[Report, dict[str, Any]]:
     """Print a comparison with a baseline, and return the report and its metadata.
@@ -52,6 +57,7 @@ def compare_experiments(
     """
     # Imported here, because `parse_smallest` works without `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import expect_named, with_expressions
+    from quorumlab.sim_core.analysis.stored_bands import with_bands
     from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.row_checks import readable_config
     from quorumlab.tasks.report.page import Origin
@@ -67,7 +73,8 @@ def compare_experiments(
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
-    found = {name: collect_results(ledger, name, metrics=metrics, units=units) for name in names}
+    asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
+    found = {name: collect_results(ledger, name, metrics=asked, units=units) for name in names}
     named = merged(results.meanings for results in found.values()).named
     runs = {name: with_expressions(ledger, found[name].records, named) for name in names}
     for name, experiment in experiments.items():
@@ -100,18 +107,26 @@ def compare_experiments(
     notes = expect_one_version(origins, runs, across_versions=across_versions, changes=changes)
     if any(config.comparison.cost != settings.cost for config in configs.values()):
         notes.append("the experiments differ in comparison.cost, so their costs are different sums")
-    expect_named(ledger, records, metrics)
+    expect_named(ledger, records, asked)
     if settings.baseline and len(names) > 1:
         settings = settings.model_copy(update={"baseline": f"{names[0]}/{settings.baseline}"})
-    question = Question(
+    own = Question.of(configs[names[0]])
+    question = replace(
+        own if len(names) == 1 else replace(own, race=None, one_at_a_time=()),
         baseline=baseline or settings.baseline,
         metrics=tuple(metrics) or settings.metrics,
         alpha=alpha or settings.alpha,
         smallest=parse_smallest(smallest_effect, settings.smallest_effect),
-        race=Question.of(configs[names[0]]).race if len(names) == 1 else None,
         is_deterministic=deterministic or settings.deterministic,
+        percentiles=tuple(percentiles) or settings.percentiles,
+        tradeoff=tradeoff or (None if metrics else settings.tradeoff),
     )
-    report = compare(records, labels, question)
+    if len({str(config.uncertainty.identity()) for config in configs.values()}) > 1:
+        question = replace(question, over_draws=False)
+        notes.append("the experiments differ in their uncertain inputs, so their means are tested")
+    report, time = compare(records, labels, question), configs[names[0]].output.time
+    if configs[names[0]].has_bands if bands is None else bands:
+        report = with_bands(report, ledger, records, time)
     notes += _notes(records, report)
     title = ", ".join(names)
     show_report(report, console, title=title, notes=notes)
@@ -121,7 +136,7 @@ def compare_experiments(
 
         steps_of = partial(steps_in_parts, ledger)
         subject = ReportData(title, origins, labels, records, report, steps_of, notes=notes)
-        pictures = gallery(subject.points, records, report, subject.steps_of)
+        pictures = gallery(subject.points, records, report, subject.steps_of, time)
         write_report(subject, pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": about, "notes": notes}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -11,11 +12,15 @@ from rich.console import Console
 
 from quorumlab.flows.commands.compare import parse_smallest
 from quorumlab.flows.terminal.comparison import show_report
-from quorumlab.sim_core.analysis.comparison.report import ALPHA, Question, Report, compare
+from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question, Report
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.tables.layouts import SEEDS, named
 from quorumlab.sim_core.analysis.tables.request import Request
 from quorumlab.sim_core.analysis.tables.runs import TableResults, results_of_table
+from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.read_table import read_tables
 
 
@@ -31,6 +36,8 @@ def compare_table(
     alpha: float | None = None,
     smallest_effect: Sequence[str] = (),
     deterministic: bool = False,
+    percentiles: Sequence[float] = (),
+    tradeoff: TradeOffConfig | None = None,
     html_file: Path | None = None,
 ) -> tuple[Report, dict[str, Any]]:
     """Print the comparison of a table's points, and return the report and its metadata.
@@ -43,11 +50,15 @@ def compare_table(
     options = {"--sheet": [sheet], "--metric": metrics}
     given = (word for flag, values in options.items() for v in values if v for word in (flag, v))
     command = ("quorumlab", "compare", *sources, *given)
-    request = replace(request, metrics=tuple(directed(metrics)), command=command)
+    asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
+    request = replace(request, metrics=tuple(directed(asked)), command=command)
     keys = [*request.points, *request.seeds, *request.columns]
     table = results_of_table(read_tables(sources, keys, workspace, sheet), request)
     source = sources[0] + f" and {len(sources) - 1} more" * (len(sources) > 1)
     with_commas = {label.replace(".", ","): label for label in table.labels}
+    with_commas |= {
+        re.sub(r"\d+\.\d{12,}", lambda n: f"{float(n[0]):.10g}", x): x for x in table.labels
+    }
     question = Question(
         baseline=baseline
         if baseline in table.labels
@@ -58,8 +69,12 @@ def compare_table(
         n_folds=table.n_folds,
         expects_all_seeds=True,
         is_deterministic=deterministic,
+        percentiles=tuple(percentiles),
+        tradeoff=tradeoff,
     )
     report = replace(compare(table.runs, table.labels, question), warnings=tuple(table.warnings))
+    if not named(SEEDS, table.seeds):
+        report = replace(report, shared=listed(table.seeds))
     notes = list(table.notes)
     if any(not c.found.is_paired and c.found.n for c in report.comparisons):
         reason = "with few common seeds or none" if table.seeds else "without --seed"

@@ -16,6 +16,8 @@ from quorumlab.flows.estimates.sampling import try_points
 from quorumlab.flows.estimates.storage import measure_storage
 from quorumlab.flows.estimates.totals import Totals, estimate
 from quorumlab.flows.estimates.trial import Trial
+from quorumlab.sim_core.analysis.designs import shared_seed_advice
+from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, factor_in_words
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
@@ -42,7 +44,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
     missing = _without_result(config, plan)
     runs: dict[int, list[RunSpec]] = defaultdict(list)
     for run in missing or plan.runs[:1]:
-        runs[run.point].append(run.spec)
+        runs[run.point].append(run.spec.resolved())
     say_what_is_shared(plan.configs[0], "the dry run", console)
     with console.status("estimating") as status, planning_cache(config.workspace):
         with watching(psutil.Process()) as usage:
@@ -81,6 +83,12 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
     yield Note("experiment", plan.name)
     yield Note("points", f"{len(plan.labels)}: {listed(plan.labels)}")
     yield Note("runs", f"{n_runs} of {config.simulation.steps} steps{more}")
+    for key, factor in config.uncertainty.factors.items():
+        yield Note("uncertain", f"{key}: {factor_in_words(factor)}")
+    for key, values in config.uncertainty.columns().items():
+        yield Note("uncertain", f"{key}: {column_in_words(values)} of {config.uncertainty.table}")
+    if advice := shared_seed_advice(config.model_dump(mode="json")):
+        yield Note("note", advice, is_warning=True)
     if n_missing < n_runs:
         yield Note("reused", f"{n_runs - n_missing} of these runs have a result already")
 
@@ -88,11 +96,9 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
 def _model_lines(plan: Plan, trials: Mapping[int, Trial]) -> list[Note]:
     """Return what the model says about the first point, and what it adds for a few others."""
     first, *others = list(trials)[:DESCRIBED_POINTS]
-    model, lines = (
-        load_model(plan.configs[first].model),
-        notes_on(trials[first], plan.configs[first]),
-    )
-    lines += [line for point in others for line in model.notes_on(plan.configs[point])]
+    configs = plan.examples
+    model, lines = load_model(configs[first].model), notes_on(trials[first], configs[first])
+    lines += [line for point in others for line in model.notes_on(configs[point])]
     return list(dict.fromkeys(lines))
 
 

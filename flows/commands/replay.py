@@ -57,10 +57,10 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         has_twins = may_have_twin_streams(experiment.config)
         if has_twins:
             spec = replace(spec, config=spec.config.model_copy(update={"seeding": "shared"}))
-        spec.model.check(spec.config)
+        spec.model.check(spec.resolved().config)
         say_what_is_shared(spec.config, "the replay", console)
         if is_broken:
-            ledger.erase(key, **planned_run(spec, spec.model.identity(spec.config)))
+            ledger.erase(key, **planned_run(spec, spec.identity))
             (claim,) = ledger.claim([spec])
         with console.status("replaying"):
             for last in simulate(spec):

@@ -49,7 +49,7 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
         )
         finished = (each for each in ledger.runs_of(experiment.name) if each.has_result)
         example = row if row.has_result else next(finished, row)
-    settings, replicate = spec.config, Replicate(spec.seed, spec.replicate)
+    settings, replicate = spec.resolved().config, Replicate(spec.seed, spec.replicate)
     if not isinstance(settings, ExternalSettings):
         raise UserError(
             f"--script is for models of your own. Run {row.run_key[:12]} is of the model "

@@ -98,7 +98,7 @@ def launch_experiment(
             token = LISTENER.set(terminal)
             try:
                 if not is_complete:
-                    for note in model.notes_on(plan.configs[0]):
+                    for note in model.notes_on(plan.examples[0]):
                         if note.is_warning:
                             terminal.warn(note.text)
                 if is_flow:
@@ -180,7 +180,7 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
     if not is_complete:
         with planning_cache(config.workspace):
-            for run_config in plan.configs:
+            for run_config in plan.examples:
                 load_model(run_config.model).check(run_config)
         if config.validation.expectations:
             from quorumlab.tasks.validation.user_expectations import own_expectations
@@ -209,7 +209,7 @@ def profile_run(config: ExperimentConfig, points: Sequence[Point], console: Cons
     refuse_what_does_not_fit(plan.configs[:1], 1, config.executor, config.limits.max_estimated_mb)
     workspace = open_workspace(config.workspace)
     folder = workspace.folder / "profiles" / f"{plan.name}-{datetime.now():%Y%m%d-%H%M%S}"  # noqa: DTZ005
-    spec = replace(plan.runs[0].spec, partitions=1)
+    spec = replace(plan.runs[0].spec.resolved(), partitions=1)
     passes = {"warming up": spec}
     passes |= {f"profiling {kind}": with_profiler(spec, kind) for kind in PROFILERS}
     say_what_is_shared(spec.config, "the profiled run", console)

@@ -7,7 +7,7 @@ import math
 import shlex
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, astuple
+from dataclasses import asdict, astuple, replace
 from itertools import chain
 from pathlib import Path
 
@@ -18,7 +18,10 @@ from rich.markup import escape
 from rich.table import Table
 
 from quorumlab.flows.config.design_points import value_at
+from quorumlab.flows.terminal.inputs import show_inputs
+from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.comparison.formatting import plain
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.designs import Design, make_design
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import collect_results
@@ -43,6 +46,7 @@ from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 
 Factors = Sequence[SobolIndices] | Sequence[ElementaryEffects]
+DESIGNS = ("saltelli", "morris")
 HEADINGS = {
     "first": "first order",
     "total": "total order",
@@ -67,6 +71,18 @@ def report_sensitivity(
     """
     with opened(folder) as (_, ledger):
         experiment = find_experiment(ledger, name)
+        config = readable_config(experiment)
+        if config.design.kind == "one_at_a_time" or (
+            config.uncertainty.is_set and config.design.kind not in DESIGNS
+        ):
+            findings = collect_results(ledger, name, metrics=metrics)
+            expect_named(ledger, findings.records, metrics)
+            question = Question.of(config)
+            question = replace(question, metrics=tuple(metrics) or question.metrics, tradeoff=None)
+            show_inputs(
+                compare(findings.records, findings.labels, question), console, as_json=as_json
+            )
+            return
         settings, design = stored_design(experiment)
         metrics = list(directed(metrics))
         findings = collect_results(ledger, name, metrics=metrics)
@@ -106,7 +122,8 @@ def report_sensitivity(
         console.print(sensitivity_table(metric, factors))
         for text in withheld(factors, name, settings.samples):
             console.print(for_terminal(text, "yellow"))
-        console.print(in_words(variance), highlight=False)
+        if not all(getattr(factor, "replicates_needed", None) for factor in factors):
+            console.print(in_words(variance), highlight=False)
     for metric, reason in left_out.items():
         console.print(for_terminal(f"{metric}: {reason}", "dim"))
     for warning in findings.warnings:
@@ -125,10 +142,10 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
         UserError: it has another design or none, or another version of the libraries drew its points.
     """
     config, points = readable_config(experiment), experiment.points
-    if config.design.kind not in ("saltelli", "morris"):
+    if not isinstance(config.design, SampledDesign) or config.design.kind not in DESIGNS:
         raise UserError(
             f"experiment {experiment.name} has design={config.design.kind}; sensitivity needs points "
-            "of design=saltelli (indices) or design=morris (screening)"
+            "of design=saltelli (indices), design=morris (screening) or design=one_at_a_time, or uncertain inputs"
         )
     design = make_design(config.design, config.experiment.seed)
     base = config.model_dump(mode="json")

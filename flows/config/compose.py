@@ -12,7 +12,7 @@ from typing import Any
 
 from hydra.types import RunMode
 
-from quorumlab.flows.config.design_points import changed_settings, design_points
+from quorumlab.flows.config.design_points import Compose, changed_settings, design_points
 from quorumlab.flows.config.hydra_config import (
     initialized,
     provide_plugins,
@@ -22,16 +22,15 @@ from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.overrides import as_name, quote_paths, refuse_hostile
 from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
-from quorumlab.flows.config.values import in_point, load_values, read_values
+from quorumlab.flows.config.tables import with_table_of_draws
+from quorumlab.flows.config.values import checked_points, in_point, load_values, read_values
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_registry import experiment_config, load_model
-from quorumlab.sim_core.runs.plan import Point, check_run_limit
+from quorumlab.sim_core.runs.plan import MAX_LABEL, Point, check_run_limit
 from quorumlab.sim_core.text.messages import expect_known, shortened
-
-MAX_LABEL = 100
 
 
 class IsOptimisation(ConfigurationError):
@@ -44,12 +43,14 @@ def compose_experiment(
     config_name: str = "config",
     multirun: bool = False,
     preview: Callable[[Mapping[str, Any]], None] | None = None,
+    points: Mapping[str, Sequence[str]] | None = None,
 ) -> tuple[ExperimentConfig, list[Point]]:
     """Return the configuration and the points of an experiment.
 
     With `multirun`, overrides may be sweeps (`key=a,b`, `range`, `choice`, `glob`); the points are
     all combinations, each with the points of the study. `hydra.sweeper.params` is always swept.
-    `preview` gets the first point's unchecked values, before its model is loaded.
+    `preview` gets the first point's unchecked values, before its model is loaded. `points` are added
+    to those of the study.
 
     Raises:
         ConfigurationError: an unknown key or choice, a wrong type or value.
@@ -60,35 +61,91 @@ def compose_experiment(
             with explained(overrides):
                 preview(unresolved(config_name, sweeps[0]).values)
         base, study = _base(config_name, common, sweeps[0])
+        study |= checked_points({label: list(own) for label, own in (points or {}).items()})
         config = experiment_config(base)
         if config.optimise.factors:
             raise IsOptimisation(
                 "optimise.factors: quorumlab optimise chooses the points of an optimisation"
             )
-        if config.design.kind == "none":
-            check_run_limit(len(sweeps) * max(1, len(study)), config)
-            points = _points(config, config_name, common, sweeps, study)
-            _warn_of_replaced(overrides, study)
-            baseline = config.comparison.baseline
-            if baseline in study:  # a sweep makes several points of it: take the first
-                label = points[list(study).index(baseline)].label
-                comparison = config.comparison.model_copy(update={"baseline": label})
-                config = config.model_copy(update={"comparison": comparison})
-            elif baseline is not None and points:
-                labels = [point.label for point in points]
-                expect_known(
-                    "point", [current_label(baseline, labels)], labels, "comparison.baseline"
-                )
-        elif len(sweeps) > 1 or study:
+        check_run_limit(len(sweeps) * max(1, len(study)), config)
+        found = _points(config, config_name, common, sweeps, study)
+        _warn_of_replaced(overrides, study)
+        config = _with_baseline(config, list(study), found)
+        if config.design.kind != "none":
+            found = _with_design(config, config_name, common, found, _own_overrides(sweeps, study))
+        if (baseline := config.comparison.baseline) is not None and found:
+            labels = [point.label for point in found]
+            expect_known("point", [current_label(baseline, labels)], labels, "comparison.baseline")
+        config = config.model_copy(update=workspace)
+        config = with_table_of_draws(config, [point.settings for point in found] or [{}])
+        _warn_of_drawn(config, overrides)
+        return config, found
+
+
+def _with_baseline(
+    config: ExperimentConfig, study: Sequence[str], points: Sequence[Point]
+) -> ExperimentConfig:
+    """Return a configuration whose baseline is the first point that a sweep has made of it."""
+    if config.comparison.baseline not in study or config.design.kind != "none":
+        return config
+    label = points[study.index(str(config.comparison.baseline))].label
+    comparison = config.comparison.model_copy(update={"baseline": label})
+    return config.model_copy(update={"comparison": comparison})
+
+
+def _own_overrides(
+    sweeps: Sequence[Sequence[str]], study: Mapping[str, list[str]]
+) -> list[list[str]]:
+    """Return the overrides of each point that `_points` makes."""
+    pairs = itertools.product(sweeps, study.values() or [[]])
+    return [[*sweep, *map(quote_paths, settings)] for sweep, settings in pairs]
+
+
+def _with_design(
+    config: ExperimentConfig,
+    config_name: str,
+    common: list[str],
+    scenarios: Sequence[Point],
+    overrides: Sequence[list[str]],
+) -> list[Point]:
+    """Return the points of the design, for each point of a sweep or a study."""
+
+    def composing(own: list[str]) -> Compose:
+        return lambda more: load_values(config_name, [*own, *more])[0]
+
+    if not scenarios:
+        return design_points(config, composing(common))
+    if config.design.kind in ("morris", "saltelli"):
+        raise ConfigurationError(
+            f"design={config.design.kind} makes all points of an experiment: leave out the sweep "
+            "(-m) and the points of the study, and put their keys into design.factors"
+        )
+    points: list[Point] = []
+    for scenario, own in zip(scenarios, overrides, strict=True):
+        rows = design_points(config.with_settings(scenario.settings), composing(own), config)
+        check_run_limit(len(rows) * len(scenarios), config)
+        names = (f"{row.label}_{scenario.label}" for row in rows)
+        short = (
+            n if len(n) <= MAX_LABEL else f"p{len(points) + k}" for k, n in enumerate(names, 1)
+        )
+        points += [
+            Point(label=n, settings=row.settings) for n, row in zip(short, rows, strict=True)
+        ]
+    seen: dict[str, str] = {}
+    for point in points:
+        if (first := seen.setdefault(repr(point.settings), point.label)) != point.label:
             raise ConfigurationError(
-                f"design={config.design.kind} makes all points of an experiment: leave out "
-                f"{'the points of the study' if study else 'the sweep (-m)'}, and put the keys into design.factors"
+                f"points {first!r} and {point.label!r} are the same. The design and the sweep or "
+                "study must not set the same key"
             )
-        else:
-            points = design_points(
-                config, lambda more: load_values(config_name, [*common, *more])[0]
-            )
-        return config.model_copy(update=workspace), points
+    return points
+
+
+def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
+    drawn = {*config.uncertainty.factors, *config.uncertainty.columns()}
+    for word in (word for word in overrides if key_of(word) in drawn and "," not in word):
+        text = f"{shortened(word)} has no effect, because this key is drawn"
+        print(f"quorumlab: warning: {text}", file=sys.stderr)
 
 
 def compose_optimisation(
@@ -108,6 +165,7 @@ def compose_optimisation(
                 "an optimisation chooses its points itself: leave out points of a study and "
                 "design, and put what varies into optimise.factors"
             )
+        config = with_table_of_draws(config, [{}])
         return with_choices(config, lambda more: load_values(config_name, [*overrides, *more])[0])
 
 

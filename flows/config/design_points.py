@@ -14,38 +14,76 @@ from pydantic import ValidationError
 
 from quorumlab.flows.config.overrides import choices_of
 from quorumlab.flows.config.search_path import groups
-from quorumlab.sim_core.analysis.designs import listed_rows, make_design
+from quorumlab.flows.config.tables import KEEP, scenarios_of
+from quorumlab.sim_core.analysis.designs import ends_of, listed_rows, make_design
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import Factor, NoDesign, SampledDesign
+from quorumlab.sim_core.config.design import NoDesign, OneAtATimeDesign, SampledDesign, TableDesign
+from quorumlab.sim_core.config.factors import Factor, bounded
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.draws import ABSENT, part_at
 from quorumlab.sim_core.runs.plan import Point, check_run_limit
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.text.messages import describe_validation, did_you_mean, shown, similar_names
 
 MAX_LABEL = 40
+MAX_ENDS = 50
+"""Values of a factor that are checked alone. The others are checked with their points."""
 Compose = Callable[[list[str]], dict[str, Any]]
 """From choices `GROUP=NAME` to a composed configuration as plain values."""
 
 
-def design_points(config: ExperimentConfig, compose: Compose) -> list[Point]:
+def design_points(
+    config: ExperimentConfig, compose: Compose, base: ExperimentConfig | None = None
+) -> list[Point]:
     """Return the points of a configuration's design, each validated like any other point.
+
+    Their settings are those that differ from `base`, by default the configuration itself.
 
     Raises:
         ConfigurationError: naming the factor, and what is wrong with it or one of its values.
     """
-    assert not isinstance(config.design, NoDesign)
-    if isinstance(config.design, SampledDesign):
-        rows, labels = list(make_design(config.design, config.experiment.seed).rows), []
-    else:
-        rows = listed_rows(config.design)
-        labels = ["_".join(map(_label, config.design.factors, row)) for row in rows]
-    if len(set(labels)) < len(rows) or max(map(len, labels)) > MAX_LABEL:
+    design, place, labels = config.design, "design.factors", list[str]()
+    assert not isinstance(design, NoDesign)
+    factors: Mapping[str, Factor]
+    if isinstance(design, TableDesign):
+        keys, rows, labels = scenarios_of(design, config)
+        columns = zip(keys, zip(*rows, strict=True), strict=True)
+        factors = {key: [v for v in column if v is not KEEP] for key, column in columns}
+        place = f"design.path={design.path}"
+    elif isinstance(design, SampledDesign):
+        factors, rows = design.factors, list(make_design(design, config.experiment.seed).rows)
         labels = [f"p{number}" for number in range(1, len(rows) + 1)]
+    elif isinstance(design, OneAtATimeDesign):
+        factors, rows = design.factors, _one_at_a_time(design, config.model_dump(mode="json"))
+    else:
+        factors, rows = design.factors, listed_rows(design)
+    labels = labels or _labels(list(factors), rows)
     check_run_limit(len(rows), config)
-    maker = PointMaker(config, config.design.factors, compose, place="design.factors")
+    maker = PointMaker(base or config, factors, compose, place)
     maker.check(rows)
     return list(map(maker.point, labels, rows))
+
+
+def _one_at_a_time(design: OneAtATimeDesign, base: Mapping[str, Any]) -> list[tuple[Any, ...]]:
+    """Return the configuration itself, and a row for each value of a factor that it does not have."""
+    rows = [(KEEP,) * len(design.factors)]
+    for key, factor in design.factors.items():
+        own = value_at(base, f"{key}.kind" if is_group(key) else key)
+        others = (value for value in ends_of(factor) if value != own)
+        rows += [tuple(v if k == key else KEEP for k in design.factors) for v in others]
+    return rows
+
+
+def _labels(keys: Sequence[str], rows: Sequence[Sequence[Any]]) -> list[str]:
+    """Return labels that name the values of each row, or numbers if those are too long."""
+    labels = [
+        "_".join(_label(k, v) for k, v in zip(keys, row, strict=True) if v is not KEEP) or "base"
+        for row in rows
+    ]
+    if len(set(labels)) < len(rows) or max(map(len, labels)) > MAX_LABEL:
+        return [f"p{number}" for number in range(1, len(rows) + 1)]
+    return labels
 
 
 def _label(key: str, value: Any) -> str:
@@ -70,7 +108,9 @@ class PointMaker:
 
     def _choices(self, row: Sequence[Any]) -> tuple[str, ...]:
         pairs = zip(self._factors, row, strict=True)
-        return tuple(f"{key}={value}" for key, value in pairs if is_group(key))
+        return tuple(
+            f"{key}={value}" for key, value in pairs if is_group(key) and value is not KEEP
+        )
 
     def composed(self, row: Sequence[Any]) -> dict[str, Any]:
         """Return the configuration with a row's choices; not to be changed."""
@@ -84,9 +124,18 @@ class PointMaker:
                 values is not allowed.
         """
         refuse_unfit(self._factors, self._place)
-        ends = [(k, end) for k, f in self._factors.items() if not is_group(k) for end in _ends(f)]
+        keys = (key for key in self._factors if not is_group(key))
+        ends = [(key, end) for key in keys for end in _ends(self._factors[key])[:MAX_ENDS]]
+        used = {
+            (self._choices(row), key)
+            for row in rows
+            for key, value in zip(self._factors, row, strict=True)
+            if value is not KEEP
+        }
         combinations = dict.fromkeys(map(self._choices, rows))
         for choices, (key, value) in itertools.product(combinations, ends):
+            if (choices, key) not in used:
+                continue
             changed = copy.deepcopy(self._compose(choices))
             _set(changed, key, value, self._place)
             try:
@@ -108,7 +157,7 @@ class PointMaker:
         base = self.composed(row)
         values = dict(base)
         for key, value in zip(self._factors, row, strict=True):
-            if is_group(key):
+            if is_group(key) or value is KEEP:
                 continue
             top = key.split(".")[0]
             if values[top] is base[top]:
@@ -118,7 +167,7 @@ class PointMaker:
             config = load_model(values["model"]).experiment.model_validate(values)
         except ValidationError as error:
             pairs = zip(self._factors, row, strict=True)
-            settings = ", ".join(f"{key}={value}" for key, value in pairs)
+            settings = ", ".join(f"{key}={value}" for key, value in pairs if value is not KEEP)
             raise ConfigurationError(
                 f"point {label} ({settings}): {describe_validation(error)}"
             ) from error
@@ -156,8 +205,8 @@ def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
             )
 
 
-def _ends(factor: Factor) -> list[Any]:
-    if isinstance(factor, list):
+def _ends(given: Factor) -> list[Any]:
+    if isinstance(factor := bounded(given), list):
         return factor
     if factor.integer:
         return [int(factor.low), int(factor.high)]
@@ -184,14 +233,8 @@ def value_at(values: Mapping[str, Any], key: str) -> Any:
     >>> value_at({"a": {"b": [{"c": 1}, {"c": 2}]}}, "a.b.1.c"), value_at({"a": [1]}, "a.7")
     (2, None)
     """
-    place: Any = values
-    for part in key.split("."):
-        if isinstance(place, Mapping):
-            place = place.get(part)
-        else:
-            is_there = isinstance(place, list) and part.isdecimal() and int(part) < len(place)
-            place = place[int(part)] if is_there else None
-    return place
+    found = part_at(values, key)
+    return None if found is ABSENT else found
 
 
 def changed_settings(base: Mapping[str, Any], other: ExperimentConfig) -> dict[str, Any]:

@@ -5,16 +5,19 @@ from __future__ import annotations
 import re
 
 KEYS = re.compile(
-    r"\+*(comparison(\.metrics|\.cost)?|optimise(\.metric|\.constraints)?"
+    r"\+*(comparison(\.metrics|\.cost|\.tradeoff(\.\w+)?)?|optimise(\.metric|\.constraints)?"
     r"|experiment(\.until(\.metrics|\.best)?)?)"
 )
 HYDRAS_OWN = "bool|choice|extend_list|float|int|json_str|range|shuffle|sort|str"
 QUOTED = r"'(?:\\.|[^'\\])*'" + r'|"(?:\\.|[^"\\])*"'
 PLAIN = r"""[^()'"\\]"""
 CALL = rf"\b(?!(?:{HYDRAS_OWN})\()\w+\((?:{PLAIN}|\({PLAIN}*\))*\)"
+NAME = r"\b[A-Za-z_][\w.]*"
+AT_STEP = rf"{NAME}\[ *-?\d+ *\]"
+LIMIT = r" *(?:[<>]=?|[=!]=) *[-+.\deE]+"
 EXPRESSION = re.compile(
     rf"{QUOTED}|(?P<key>{CALL})(?= *: *[-+.\d])"
-    rf"|(?P<value>{CALL}(?::higher|:lower| *[<>]= *[-+.\deE]+)?)"
+    rf"|(?P<value>(?:(?:{CALL}|{AT_STEP})(?:{LIMIT})?|{NAME}{LIMIT})(?::higher|:lower)?)"
 )
 
 

@@ -39,7 +39,9 @@ IS_MODEL = re.compile(r"(?m)^(program:|# *@package +_global_)")
 """Tells our files in `conf/model` from those of another Hydra application."""
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
 WORKSPACE = re.compile(r"\+*workspace=(['\"]?)(.*)\1", re.DOTALL)
-BARE_PATHS = re.compile(r"(\+*[\w.]*path=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)")
+BARE_PATHS = re.compile(
+    r"(\+*(?:[\w.]*path|uncertainty\.table)=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)"
+)
 """An override of a path that uses no quotes, lists, functions or escapes of Hydra's grammar."""
 
 

@@ -17,6 +17,8 @@ from quorumlab.flows.config.overrides import choices_of
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.values import read_values
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.model_interface.capabilities import Preparation
@@ -44,6 +46,8 @@ FROM_FORMS = {
     "workspace",
 }
 """Other settings of a model name code or files. Version, binding and workspace are checked apart."""
+TABLES = "uncertainty.table"
+"""Under `choices`, it lists tables of draws."""
 FOR_READERS = {"guessed", "trial", "source", "warnings", "if_untried"}
 """The parts of a binding that change no run."""
 
@@ -63,6 +67,8 @@ class Registration:
     """Names of the plain types that parameters are annotated with."""
     in_templates: Container[str] = ()
     """The parameters whose values become part of a file's text, which may be code."""
+    tables: Sequence[str] = ()
+    """The tables of draws that a form offers."""
 
     def check(self, name: str, value: Any) -> None:
         """Check the value that a form gives to a parameter.
@@ -121,6 +127,7 @@ def registration(overrides: Sequence[str]) -> Registration:
             raise ConfigurationError(
                 "choices: expected parameters with lists of values, such as `data: [a.csv, b.csv]`"
             )
+        tables = [str(name) for name in choices.pop(TABLES, ())]
         expect_known("parameter", choices, list(parameters | dict(leaves(parameters))), "choices")
         config = experiment_config(values)
         found: dict[str, Any] = {}
@@ -130,7 +137,13 @@ def registration(overrides: Sequence[str]) -> Registration:
     needed = [name for name in found.get("needed", []) if parameters.get(name, "") is None]
     choices = found.get("choices", {}) | choices
     return Registration(
-        config, parameters, choices, needed, found.get("types", {}), found.get("in_templates", ())
+        config,
+        parameters,
+        choices,
+        needed,
+        found.get("types", {}),
+        found.get("in_templates", ()),
+        tables,
     )
 
 
@@ -197,6 +210,12 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
         if section != "parameters" or not name or search["choices"]:
             return f"optimise.factors: {shown(key)} is chosen on the command line only"
         given += [(name, value) for _, value in leaves(factor) if isinstance(value, str)]
+    uncertain = validated(UncertaintyConfig, settings["uncertainty"])
+    for key, factor in (uncertain.factors | uncertain.columns()).items():
+        section, _, name = key.partition(".")
+        if section != "parameters" or not name:
+            return f"uncertainty: {shown(key)} is drawn on the command line only"
+        given += [(name, value) for value in (factor if isinstance(factor, list) else [0.5])]
     try:
         for name, value in given:
             model.check(name, value)

@@ -20,7 +20,7 @@ from quorumlab.sim_core.analysis.optimisation.trials import (
 )
 from quorumlab.sim_core.analysis.results import ExperimentResults, RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import Range
+from quorumlab.sim_core.config.factors import Range, bounded
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
@@ -50,7 +50,7 @@ class Search:
         """
         self.config = config
         self.aim = aim_of(config, meanings)
-        self.space = Space(config.optimise.factors)
+        self.space = Space({key: bounded(f) for key, f in config.optimise.factors.items()})
         self._maker = PointMaker(config, config.optimise.factors, self._chosen, PLACE)
 
     def row_of(self, settings: Mapping[str, Any]) -> Row:

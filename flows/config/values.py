@@ -65,10 +65,13 @@ def read_values(
     section = values.get("comparison")
     if isinstance(section, dict) and type(section.get("baseline")) in (int, float):
         section["baseline"] = str(section["baseline"])
+    section = values.get("uncertainty")
+    if isinstance(section, dict) and type(section.get("table")) is int:
+        section["table"] = str(section["table"])
     section = values.get("validation")
     if isinstance(section, dict) and isinstance(section.get("expectations"), str):
         section["expectations"] = _read_list(Path(section["expectations"]))
-    return values | located(values), _checked_points(study)
+    return values | located(values), checked_points(study)
 
 
 def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequence[str]) -> None:
@@ -100,7 +103,12 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             expect_known("key", [key], known, key)
 
 
-def _checked_points(study: Any) -> dict[str, list[str]]:
+def checked_points(study: Any) -> dict[str, list[str]]:
+    """Return the overrides of points by their labels.
+
+    Raises:
+        ConfigurationError: a label or an override is refused.
+    """
     if not isinstance(study, dict) or not all(isinstance(v, list) for v in study.values()):
         raise ConfigurationError(
             "points: expected labels with lists of overrides, such as `few: [parameters.boats=10]`"

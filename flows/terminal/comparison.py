@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
@@ -12,19 +12,21 @@ from rich.text import Text
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, answer_of
 from quorumlab.sim_core.analysis.comparison.explanations import (
-    FIGURES,
+    PERCENTILE_HEADS,
     RANKING_HEADS,
     ComparisonTable,
     comparison_tables,
     explanations,
+    figures_of,
+    percentile_rows,
     ranking_rows,
     short_verdict,
     size_of,
 )
+from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
-from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
+from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
 from quorumlab.sim_core.text.escaping import for_terminal
 
 MAX_SENTENCES = 20
@@ -32,7 +34,8 @@ WIDE = 110
 """Terminal width needed to show all columns."""
 MAX_GAPS = 10
 MAX_RANKS = 12
-CAUTION = ("Caution:", "(same caution)")
+MAX_PERCENTILES = 40
+CAUTION = ("Caution:", "same caution", "caution as above")
 STYLES = {
     Verdict.BETTER: "green",
     Verdict.WORSE: "red",
@@ -44,12 +47,14 @@ STYLES = {
 def show_report(report: Report, console: Console, *, title: str, notes: Sequence[str] = ()) -> None:
     """Print the answer, a table per point or metric, and notes."""
     show_answer(answer_of(report, MAX_SENTENCES), console, title)
+    show_percentiles(report, console)
     rest, legend = report.beside_rankings, []
     if len(report.rankings) == 1 and not rest.comparisons:
         console.print()
         console.print(_ranking_table(report.rankings[0]))
         level = percent(1 - report.alpha)
-        legend.append(f"difference: from the first, with its unadjusted {level} interval.")
+        kind = f"{level} range" if report.uncertainty else f"unadjusted {level} interval"
+        legend.append(f"difference: from the first, with its {kind}.")
     elif rest is not report and report.rankings:
         legend.append("To see a whole ranking, pass one --metric.")
     if rest.comparisons and (rest is report or not report.rankings):
@@ -71,8 +76,28 @@ def _show_tables(report: Report, console: Console) -> None:
     console.print()
     is_wide = console.width >= WIDE
     for part in comparison_tables(report):
-        table = _table(part, [name for name in FIGURES if is_wide or name not in ("d", "saved")])
-        console.print(table if fits(table, console) else _table(part, ["difference", "p"]))
+        figures = figures_of(report)
+        table = _table(
+            part, {k: f for k, f in figures.items() if is_wide or k not in ("d", "saved")}
+        )
+        narrow = {k: f for k, f in figures.items() if k in ("difference", "p", "lower in")}
+        console.print(table if fits(table, console) else _table(part, narrow))
+
+
+def show_percentiles(report: Report, console: Console) -> None:
+    """Print the percentiles across runs, if any were asked for."""
+    if not (rows := percentile_rows(report)):
+        return
+    table = Table(
+        title="Percentiles across runs", title_justify="left", box=SIMPLE_HEAD, pad_edge=False
+    )
+    for index, head in enumerate(PERCENTILE_HEADS):
+        table.add_column(head, justify="left" if index < 2 else "right", overflow="fold")
+    for row in rows[:MAX_PERCENTILES]:
+        table.add_row(*map(for_terminal, row))
+    if rows[MAX_PERCENTILES:]:
+        table.caption = f"and {len(rows) - MAX_PERCENTILES:,} more, see --json"
+    console.print(table)
 
 
 def show_answer(answer: Answer, console: Console, title: str = "") -> None:
@@ -116,7 +141,7 @@ def fits(table: Table, console: Console) -> bool:
     return console.measure(table, options=unbounded).maximum <= console.width
 
 
-def _table(part: ComparisonTable, headings: Sequence[str]) -> Table:
+def _table(part: ComparisonTable, headings: Mapping[str, Callable[[Comparison], str]]) -> Table:
     sizes = {size_of(comparison) for comparison in part.rows}
     n = f" ({next(iter(sizes))})" if len(sizes) == 1 else ""
     table = Table(
@@ -134,7 +159,7 @@ def _table(part: ComparisonTable, headings: Sequence[str]) -> Table:
     table.add_column("verdict", no_wrap=True)
     for comparison in part.rows:
         n_cell = [] if n else [size_of(comparison)]
-        figures = [FIGURES[heading](comparison) for heading in headings]
+        figures = [figure(comparison) for figure in headings.values()]
         name = for_terminal(getattr(comparison, part.first))
         style = STYLES.get(comparison.verdict, "none")
         verdict = f"[{style}]{escape(short_verdict(comparison))}[/]"

@@ -30,18 +30,19 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
-from quorumlab.flows.terminal.comparison import fits, show_answer
+from quorumlab.flows.terminal.comparison import fits, show_answer, show_percentiles
 from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
 from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS, answer_of
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
-from quorumlab.sim_core.analysis.comparison.report import ALPHA, Report
+from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Report
+from quorumlab.sim_core.analysis.intervals import means_title
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import mean_cell
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.config.design import SampledDesign, UntilConfig
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
-from quorumlab.sim_core.metrics.expressions import parse_expression
+from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.text.escaping import for_terminal
@@ -177,10 +178,8 @@ class Terminal(ProgressListener):
         is_drawn = outcome.optimisation is not None or isinstance(
             session.config.design, SampledDesign
         )
-        if (
-            (outcome.comparison or not is_drawn)
-            and len(outcome.findings.labels) > 1
-            and outcome.counts["finished"]
+        if (outcome.comparison or (not is_drawn and len(outcome.findings.labels) > 1)) and (
+            outcome.counts["finished"]
         ):
             if (report := outcome.comparison) is not None and not self._has_answered:
                 _show_answer(report, self.console)
@@ -194,7 +193,8 @@ def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:
     described = getattr(session.config, "metrics", None)
     if reported and isinstance(described, dict):
         for name in described:
-            if stored_name(name) not in reported and parse_expression(name, reported) is None:
+            is_derived = parse_expression(name, reported) or parse_threshold(name)
+            if stored_name(name) not in reported and not is_derived:
                 try:
                     expect_known("metric", [name], reported, "metrics")
                 except UserError as error:
@@ -202,6 +202,7 @@ def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:
 
 
 def _show_answer(report: Report, console: Console) -> None:
+    show_percentiles(report, console)
     console.print()
     show_answer(answer_of(report), console)
 
@@ -212,7 +213,8 @@ def _stopping(outcome: Outcome, until: UntilConfig, batch: int) -> list[str]:
     open_ = [label for label, stop in stops.items() if not stop.reached]
     counts = [stop.replicates for stop in stops.values()]
     if until.best is not None:
-        return [f"the selection in experiment.until ran {min(counts)} to {max(counts)} replicates"]
+        span = " to ".join(map(str, sorted({min(counts), max(counts)})))
+        return [f"the selection in experiment.until ran {span} replicates of each point"]
     found = f"{len(stops) - len(open_)} of {len(stops)} points reached the precision in experiment.until"
     lines = [f"{found}; not {', '.join(open_[:5])}" if open_ else found]
     if any(0 in stops[label].half_widths.values() for label in open_):
@@ -236,7 +238,7 @@ def results_tables(outcome: Outcome, console: Console) -> list[Table]:
         f"{label} (n={max((found.n for found in point.values()), default=0)})": point
         for label, point in zip(findings.labels[:MAX_ROWS], findings.points, strict=False)
     }
-    title = "Mean ± 95 % confidence interval"
+    title = means_title(findings.points)
     if len(findings.labels) > MAX_ROWS:
         title += f" (the first {MAX_ROWS} of {len(findings.labels)} points)"
     rows = [
@@ -288,7 +290,7 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
         )
     if (until := session.config.experiment.until) is not None:
         lines += map(escape, _stopping(outcome, until, session.config.experiment.replicates))
-    if session.config.design.kind in ("saltelli", "morris"):
+    if session.config.design.kind in ("saltelli", "morris", "one_at_a_time"):
         lines.append(
             f"which factors matter: {escape(_command(session, 'sensitivity', outcome.name))}"
         )

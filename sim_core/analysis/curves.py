@@ -16,7 +16,7 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.running_sums import Curve, RunningSums, finish
-from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression
+from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import COLUMNS, COST, PREFIX, RESOURCES
 
@@ -29,6 +29,8 @@ def series_behind(metric: str, names: Collection[str], *, has_cost: bool = False
     """Return the column of `steps_frame` that a metric or an expression comes from, if any."""
     if metric in RESOURCES or (metric == COST and has_cost):
         return None
+    if metric not in names and (threshold := parse_threshold(metric)) is not None:
+        metric = threshold.metric
     if metric not in names and (expression := parse_expression(metric, names)) is not None:
         metric = expression.series
     column = PREFIX + metric if metric in COLUMNS else metric

@@ -6,18 +6,18 @@ import itertools
 import json
 import math
 import warnings
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from quorumlab.sim_core.config.design import Factor, GridDesign, ListDesign, SampledDesign
+from quorumlab.sim_core.config.design import GridDesign, ListDesign, SampledDesign
+from quorumlab.sim_core.config.factors import Factor, Range, bounded, values_at
 from quorumlab.sim_core.errors import ConfigurationError
 
 MAX_ROWS = 1_000_000
-DIGITS = 6
-"""Sampled values are rounded to this many significant digits, so displayed and simulated values agree."""
 
 
 @dataclass(frozen=True)
@@ -44,8 +44,8 @@ def make_design(design: SampledDesign, seed: int) -> Design:
     numbers: dict[str, int] = {}
     rows: list[tuple[Any, ...]] = []
     row_of = np.empty(len(unit), dtype=np.int64)
-    for index, draw in enumerate(unit.tolist()):
-        row = tuple(map(value_at, design.factors.values(), draw))
+    factors = [bounded(f) if design.kind == "morris" else f for f in design.factors.values()]
+    for index, row in enumerate(zip(*map(values_at, factors, unit.T.tolist()), strict=True)):
         row_of[index] = numbers.setdefault(json.dumps(row), len(rows))
         if row_of[index] == len(rows):
             rows.append(row)
@@ -62,44 +62,31 @@ def listed_rows(design: GridDesign | ListDesign) -> list[tuple[Any, ...]]:
     [(1.0,), (10.0,), (100.0,)]
     """
     if isinstance(design, ListDesign):
-        return list(zip(*design.factors.values(), strict=True))
-    columns = [_grid_values(factor, design.levels) for factor in design.factors.values()]
+        lists = (factor for factor in design.factors.values() if isinstance(factor, list))
+        return list(zip(*lists, strict=True))
+    columns = [_grid_values(bounded(factor), design.levels) for factor in design.factors.values()]
     _check_size(math.prod(map(len, columns)))
     return list(itertools.product(*columns))
 
 
-def _grid_values(factor: Factor, levels: int) -> list[Any]:
+def _grid_values(factor: Range | list[Any], levels: int) -> list[Any]:
     if isinstance(factor, list):
         return factor
     if factor.integer:
         spaced = (np.geomspace if factor.log else np.linspace)(factor.low, factor.high, levels)
         return list(dict.fromkeys(map(round, spaced.tolist())))
-    return list(dict.fromkeys(value_at(factor, level / (levels - 1)) for level in range(levels)))
+    return list(dict.fromkeys(values_at(factor, [level / (levels - 1) for level in range(levels)])))
+
+
+def ends_of(factor: Factor) -> list[Any]:
+    """Return the values that a factor takes in `one_at_a_time`."""
+    ends = bounded(factor)
+    return ends if isinstance(ends, list) else _grid_values(ends, 2)
 
 
 def _check_size(n_rows: int) -> None:
     if n_rows > MAX_ROWS:
         raise ConfigurationError(f"design: up to {n_rows:,} points. The maximum is {MAX_ROWS:,}")
-
-
-def value_at(factor: Factor, unit: float) -> Any:
-    """Map a number in [0, 1] to a factor value, uniformly or log-uniformly.
-
-    >>> from quorumlab.sim_core.config.design import Range
-    >>> value_at(Range(low=1, high=6, integer=True), 0.99), value_at(["a", "b"], 0.5)
-    (6, 'b')
-    """
-    if isinstance(factor, list):
-        return factor[min(int(unit * len(factor)), len(factor) - 1)]
-    low, high = factor.low, factor.high
-    top = high + 1 if factor.integer else high
-    if factor.log:
-        value = math.exp(math.log(low) + unit * (math.log(top) - math.log(low)))
-    else:
-        value = low + unit * (top - low)
-    if factor.integer:
-        return int(min(max(math.floor(value), low), high))
-    return min(max(float(f"{value:.{DIGITS}g}"), low), high)
 
 
 def draw_unit_cube(design: SampledDesign, seed: int) -> NDArray[np.float64]:
@@ -132,3 +119,17 @@ def draw_unit_cube(design: SampledDesign, seed: int) -> NDArray[np.float64]:
 def salib_problem(names: list[str]) -> dict[str, object]:
     """Return SALib's description of factors from 0 to 1."""
     return {"num_vars": len(names), "names": names, "bounds": [[0.0, 1.0]] * len(names)}
+
+
+def shared_seed_advice(config: Mapping[str, Any]) -> str:
+    """Warn if stored settings sample many points, and give them all one and the same seed."""
+    design, section = config.get("design", {}), config.get("experiment", {})
+    is_sampled = design.get("kind") in ("random", "latin_hypercube", "sobol")
+    is_single = section.get("replicates") == 1 and not section.get("until")
+    is_exact = config.get("comparison", {}).get("deterministic")
+    if not is_sampled or not is_single or is_exact or design.get("seed_per_point"):
+        return ""
+    return (
+        "All points have the same random numbers, so together they show one outcome of chance. "
+        "For a seed per point, set design.seed_per_point=true"
+    )

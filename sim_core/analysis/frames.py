@@ -27,17 +27,20 @@ VALUES_PER_STEP = 10
 
 
 def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return a row per run: identity, the point's values, state, metrics."""
+    """Return a row per run: identity, the point's values, drawn values, state, metrics."""
     import pandas as pd
 
-    settings = {key for record in records for key in record.point}
-    taken = COLUMNS | settings
+    drawn = {key for record in records for key in record.drawn or ()}
+    settings = {key for record in records for key in record.point} | drawn
+    taken = COLUMNS | settings | ({"draw", "model_seed"} if drawn else set())
     rows = [
         {
             "run_id": r.run_id,
             "label": r.label,
             **r.point,
+            **(r.drawn or {}),
             "replicate": r.replicate,
+            **({"draw": r.draw, "model_seed": r.details.get("seed", r.replicate)} if drawn else {}),
             "state": r.state,
             "steps": r.steps,
             "ledger_head": r.ledger_head,

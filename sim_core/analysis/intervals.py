@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.events import are_events, scale_of, share_interval
+from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.uncertainty.ranges import central_range
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.runs.run_row import State
@@ -32,6 +34,9 @@ class Interval:
     ci_low: float | None
     ci_high: float | None
     sd: float | None
+    range_low: float | None = None
+    """With uncertain inputs: the ends of the central 95 % of the draws."""
+    range_high: float | None = None
 
     @property
     def half_width(self) -> float | None:
@@ -78,6 +83,8 @@ def in_words(found: Interval | None) -> str:
     """
     if found is None or found.mean is None:
         return "-"
+    if found.range_low is not None and found.range_high is not None:
+        return with_range(found.mean, found.range_low, found.range_high)
     size = max(abs(found.mean), found.half_width or 0.0)
     if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
         margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
@@ -93,6 +100,19 @@ def in_words(found: Interval | None) -> str:
     if abs(found.ci_high - found.mean - half) > ROUNDING * size:
         return f"{text} [{found.ci_low:.2g}, {found.ci_high:.{digits}g}]"
     return f"{text} ± {half:,.{digits}f}"
+
+
+def with_range(mean: float, low: float, high: float) -> str:
+    """Return a mean and its range, each with three digits of that range.
+
+    >>> with_range(1234.5, 987.6, 1500.1), with_range(0.5, 0.41234, 0.6), with_range(3, 3, 3)
+    ('1,234 (988 to 1,500)', '0.500 (0.412 to 0.600)', '3')
+    """
+    if high - low <= ROUNDING * abs(mean):
+        return f"{mean:,.6g}"
+    is_plain = high - low >= SMALLEST_PLAIN and max(abs(low), abs(high)) < LARGEST_PLAIN
+    form = f",.{max(0, 2 - math.floor(math.log10(high - low)))}f" if is_plain else ".4g"
+    return f"{mean:{form}} ({low:{form}} to {high:{form}})"
 
 
 def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
@@ -141,15 +161,35 @@ def point_intervals(
     records: Sequence[RunRecord], labels: Sequence[str]
 ) -> list[dict[str, Interval]]:
     """Return, per point, the interval of each metric over its finished runs."""
-    names = metric_names(records)
+    has_draws = bool(records) and all(record.drawn for record in records)
+    names, records = metric_names(records), per_draw(records)
     binary = {name for name in names if is_binary_metric(records, name)}
     return [
         {
-            name: interval([metrics.get(name) for metrics in runs], is_binary=name in binary)
+            name: (_with_range if has_draws and name not in binary else interval)(
+                [metrics.get(name) for metrics in runs], is_binary=name in binary
+            )
             for name in names
         }
         for runs in finished_metrics(records, labels).values()
     ]
+
+
+def _with_range(values: Sequence[float | None], *, is_binary: bool | None) -> Interval:
+    found = interval(values, is_binary=is_binary)
+    if found.n < 2:
+        return found
+    every = np.array(values, dtype=np.float64)
+    low, high = central_range(every[np.isfinite(every)], 1 - CONFIDENCE)
+    return replace(found, range_low=low, range_high=high)
+
+
+def means_title(points: Sequence[Mapping[str, Interval]]) -> str:
+    """Say what the cells of `mean_cell` show."""
+    has_ranges = any(
+        found.range_low is not None for point in points[:1] for found in point.values()
+    )
+    return "Mean (95 % range over the draws)" if has_ranges else "Mean ± 95 % confidence interval"
 
 
 def shown_metrics(points: Sequence[Mapping[str, Interval]], meanings: Meanings) -> list[str]:

@@ -51,6 +51,10 @@ class RunRecord:
     """Those of its warnings that the analysis has added. They speak of all runs already."""
     courses: Mapping[str, Course] = field(default_factory=dict, repr=False, compare=False)
     """For metrics that are the last value of a series. In a large experiment, only some runs have them."""
+    draw: int | None = None
+    """Number of its draw of the uncertain inputs, if there are any."""
+    drawn: Mapping[str, Any] | None = field(default=None, repr=False)
+    """The values of that draw, by key."""
 
     def with_warnings(self, warnings: Sequence[str]) -> RunRecord:
         """Return the run with more sentences to show beside its results."""

@@ -6,7 +6,8 @@ import math
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.metrics.meanings import Direction, directed
@@ -44,6 +45,12 @@ def compare_versions(
 
     The points share `question.alpha` equally, and Holm's correction covers the metrics of each.
     """
+    question = Question(
+        metrics=question.metrics,
+        alpha=question.alpha,
+        smallest=question.smallest,
+        is_deterministic=question.is_deterministic,
+    )
     old, new = _by_label(before), _by_label(after)
     labels = [label for label in new if label in old]
     meanings = meanings_of(after)

@@ -51,7 +51,7 @@ def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:
     """Return whether replicates differ although they get no seed, and the check has missed that."""
     if not any(r.details.get("gets_no_seed") and r.details.get("reproducible") for r in records):
         return False
-    return replicates_differ(records)
+    return records[0].drawn is None and replicates_differ(records)
 
 
 def _seed_advice(records: Sequence[RunRecord]) -> str:

@@ -103,6 +103,9 @@ def sobol_indices(factors: Sequence[str], values: Floats) -> list[SobolIndices]:
         first, total = estimates[index], estimates[n + index]
         swamping = noise[index] / explained if explained > 0 else math.inf
         is_vague = any(map(_says_nothing, (first, total)))
+        if first.value is None and noise[index] <= 0:  # nothing varies
+            found.append(SobolIndices(name, first, total))
+            continue
         is_noisy = swamping > MAX_NOISE and n_replicates < ENOUGH_FOR_JACKKNIFE
         if n_replicates > 1 and (is_noisy or (is_vague and swamping > MAX_NOISE / 4)):
             # Noise falls as one over the replicates. Aim at half of what is tolerated.

@@ -15,7 +15,14 @@ from quorumlab.sim_core.analysis.units import converted_series
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.series import by_step, read_series, series_names
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.metrics.expressions import FORMS, LENGTH, Expression, parse_expression
+from quorumlab.sim_core.metrics.expressions import (
+    FORMS,
+    LENGTH,
+    Expression,
+    Threshold,
+    parse_expression,
+    parse_threshold,
+)
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
@@ -89,6 +96,9 @@ def with_expressions(
     wanted = [name for name in directed(names) if name not in reported]
     if not wanted:
         return list(records)
+    if thresholds := {text: each for text in wanted if (each := parse_threshold(text))}:
+        others = [thresholds[text].metric if text in thresholds else text for text in wanted]
+        return _with_thresholds(with_expressions(ledger, records, others), thresholds)
     ended = [record for record in records if record.metrics]
     stored = stored_series(ledger, ended)
     expressions = {
@@ -111,6 +121,23 @@ def with_expressions(
             [f"{c} in {counts[c]:,} of {len(ended):,} runs" for c in caveats.get(record.number, ())]
         )
         for record in records
+    ]
+
+
+def _with_thresholds(
+    records: Sequence[RunRecord], thresholds: Mapping[str, Threshold]
+) -> list[RunRecord]:
+    known = metric_names(records)
+    thresholds = {text: each for text, each in thresholds.items() if each.metric in known}
+    return [
+        replace(
+            r,
+            metrics=r.metrics
+            | {t: x.evaluate(r.metrics.get(x.metric)) for t, x in thresholds.items()},
+        )
+        if r.metrics
+        else r
+        for r in records
     ]
 
 
@@ -187,6 +214,8 @@ def expect_named(
     for name in directed(names):
         if not known or name in known:
             continue
+        if (threshold := parse_threshold(name)) is not None:
+            expect_named(ledger, records, [threshold.metric], key)
         stored = stored_series(ledger, records)
         if (expression := parse_expression(name, stored)) is not None:
             expect_known("series", [expression.series], list(stored), key)

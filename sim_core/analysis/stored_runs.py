@@ -9,17 +9,19 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TYPE_CHECKING, Any
 
+from quorumlab.sim_core.analysis.designs import shared_seed_advice
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.units import Scales, Units, common_units, converted
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
-from quorumlab.sim_core.metrics.expressions import LENGTH
+from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.run_row import RunRow, State
 
 if TYPE_CHECKING:
@@ -80,7 +82,11 @@ def run_records(
     meanings = Meanings(declared, named, has_cost=bool(weights), cost_parts=priced, units=shown)
     counts = ledger.row_counts([row.id for row in rows])
     records, known, reused = [], executions or {}, Execution()
+    seeds = experiment.config.get("uncertainty", {}).get("seeds", 1)
+    configs: dict[int, dict[str, Any]] = {}
     for row in rows:
+        if (drawn := row.config.get(DRAWN)) and row.point not in configs:
+            configs[row.point] = {key: part for key, part in row.config.items() if key != DRAWN}
         executed, scales = known.get(row.run_key, reused), units.scales(row)
         records.append(
             RunRecord(
@@ -102,7 +108,7 @@ def run_records(
                 seed=row.seed,
                 horizon=row.horizon,
                 wall_seconds=row.wall_seconds,
-                config=row.config,
+                config=configs.get(row.point, row.config),
                 mlflow_run_id=row.mlflow_run_id,
                 published=row.published,
                 error=row.error,
@@ -110,6 +116,8 @@ def run_records(
                 meanings=meanings,
                 further_steps=row.steps - row.steps_done,
                 scales=scales,
+                draw=row.replicate // seeds if drawn else None,
+                drawn=drawn,
             )
         )
     if conflicts := units.warnings():
@@ -117,10 +125,18 @@ def run_records(
     model = Provenance.of(stored_model(experiment.config["model"]))
     if caveats := model.caveats_of(experiment.config, (row.details for row in rows)):
         records = [record.with_warnings(caveats) for record in records]
-    records = with_expressions(ledger, records, [n for n in (*named, *parts) if n != COST])
+    advice = shared_seed_advice(experiment.config)
+    if advice and not any(row.details.get("uses_no_randomness") for row in rows):
+        records = [record.with_warnings([advice]) for record in records]
+    on_cost = [n for n in named if weights and (t := parse_threshold(n)) and t.metric == COST]
+    records = with_expressions(
+        ledger, records, [n for n in (*named, *parts) if n not in (COST, *on_cost)]
+    )
     if with_series:
         records = with_courses(ledger, records)
-    return _with_infinities([_with_cost(r, weights) for r in records] if weights else records)
+    if weights:
+        records = with_expressions(ledger, [_with_cost(r, weights) for r in records], on_cost)
+    return _with_infinities(records)
 
 
 def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:

@@ -4,82 +4,11 @@ from __future__ import annotations
 
 from typing import Annotated, Any, Literal
 
-from pydantic import BeforeValidator, Field, ValidationError, model_validator
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
+from quorumlab.sim_core.config.factors import Factors, OptionalFactors, bounded, flat_factors
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.schema import Added, Frozen, Positive, Texts
-from quorumlab.sim_core.text.messages import describe_validation, shown
-
-
-class Range(Frozen):
-    """All values between two bounds."""
-
-    low: float
-    """Smallest value."""
-    high: float
-    """Largest value."""
-    log: bool = False
-    """Sample on a logarithmic scale."""
-    integer: bool = False
-    """Sample integers only."""
-
-    @model_validator(mode="after")
-    def _check_bounds(self) -> Range:
-        if not self.low < self.high:
-            raise ValueError(f"low={self.low:g} is not below high={self.high:g}")
-        if self.log and self.low <= 0:
-            raise ValueError(f"a logarithmic range needs low above 0, got low={self.low:g}")
-        if self.integer and not (self.low.is_integer() and self.high.is_integer()):
-            raise ValueError(f"low={self.low:g} and high={self.high:g} are not whole numbers")
-        return self
-
-
-def flat_factors(value: Any) -> Any:
-    """Flatten nested factors into dotted keys.
-
-    >>> flat_factors({"a": {"b": {"low": 0, "high": 1}}, "c.d": [1]})
-    {'a.b': {'low': 0, 'high': 1}, 'c.d': [1]}
-
-    Raises:
-        ValueError: no factors are given.
-    """
-    if not value:
-        raise ValueError(
-            "a design needs factors: {KEY: {low: ..., high: ...}} or {KEY: [value, ...]}"
-        )
-    return dict(_flattened(value, "")) if isinstance(value, dict) else value
-
-
-def _flattened(value: dict[Any, Any], prefix: str) -> list[tuple[str, Any]]:
-    found: list[tuple[str, Any]] = []
-    for name, part in value.items():
-        inner = isinstance(part, dict) and part and not set(part) & set(Range.model_fields)
-        key = f"{prefix}{name}"
-        found += _flattened(part, f"{key}.") if inner else [(key, part)]
-    return found
-
-
-def _factor(value: Any) -> Any:
-    """Validate a factor: a range or a list of distinct values."""
-    if isinstance(value, dict):
-        try:
-            return Range.model_validate(value)
-        except ValidationError as error:
-            reason = describe_validation(error).removeprefix("invalid configuration: ")
-            raise ValueError(reason) from error
-    if isinstance(value, Range):
-        return value
-    if not isinstance(value, list):
-        raise ValueError("a factor is a range {low: ..., high: ...} or a list of values [...]")
-    if not value:
-        raise ValueError("the list of values is empty")
-    duplicates = [part for index, part in enumerate(value) if part in value[:index]]
-    if duplicates:
-        raise ValueError(f"{shown(duplicates[0])} is in the list twice")
-    return value
-
-
-Factor = Annotated[Range | list[Any], BeforeValidator(_factor)]
-Factors = Annotated[dict[str, Factor], BeforeValidator(flat_factors), Field(max_length=50)]
 
 
 class NoDesign(Frozen):
@@ -125,6 +54,8 @@ class SampledDesign(Frozen):
     `morris` and k + 2 in `saltelli`."""
     seed: int | None = Field(None, ge=0, lt=2**31)
     """Seed of the samples. Defaults to `experiment.seed`."""
+    seed_per_point: Added[bool] = False
+    """Give each point random numbers of its own. Otherwise all share those of a replicate."""
     levels: int = Field(4, ge=2, le=1_000, multiple_of=2)
     """Values of each range in `morris`, including both bounds."""
 
@@ -135,9 +66,45 @@ class SampledDesign(Frozen):
         return self
 
 
+class OneAtATimeDesign(Frozen):
+    """The configuration itself, and each factor at its two ends while the others stay."""
+
+    kind: Literal["one_at_a_time"] = "one_at_a_time"
+    factors: Factors
+    """Maps each key to a range, a distribution or a list of values."""
+
+
+class TableDesign(Frozen):
+    """Each row of a table is a point."""
+
+    kind: Literal["table"] = "table"
+    path: str = Field(min_length=1)
+    """A file that `compare` can read. Its columns are keys or names of parameters, and one of labels."""
+    sheet: str | None = None
+    """Sheet of a workbook."""
+
+
 DesignConfig = Annotated[
-    NoDesign | GridDesign | ListDesign | SampledDesign, Field(discriminator="kind")
+    NoDesign | GridDesign | ListDesign | SampledDesign | OneAtATimeDesign | TableDesign,
+    Field(discriminator="kind"),
 ]
+
+
+class TradeOffConfig(Frozen):
+    """A cost, and the effect that it buys."""
+
+    cost: str
+    """The metric that is paid."""
+    effect: str
+    """The metric that is gained. More is better, unless it is declared or written as NAME:lower."""
+    prices: tuple[Annotated[float, Field(ge=0)], ...] = Field((), max_length=1_000)
+    """What a unit of the effect may be worth. Defaults to a range that covers the frontier."""
+
+    @model_validator(mode="after")
+    def _check_two(self) -> TradeOffConfig:
+        if len(directed([self.cost, self.effect])) < 2:
+            raise ValueError("cost and effect are the same metric")
+        return self
 
 
 class ComparisonConfig(Frozen):
@@ -157,6 +124,10 @@ class ComparisonConfig(Frozen):
     nearer distance from 0 or 1 counts, at least 0.2."""
     deterministic: Added[bool] = False
     """Says that the model uses no randomness. Differences are then facts, even with one replicate."""
+    percentiles: Added[tuple[Annotated[float, Field(gt=0, lt=100)], ...]] = Field((), max_length=10)
+    """Percentiles across runs to report for each point, such as [50, 95]."""
+    tradeoff: Added[TradeOffConfig | None] = None
+    """Report the cost of each unit gained. Example: {cost: cost, effect: qalys}."""
 
 
 class UntilConfig(Frozen):
@@ -213,9 +184,9 @@ class OptimiseConfig(Frozen):
     """Objective, search space and budget of `quorumlab optimise`."""
 
     factors: Annotated[
-        dict[str, Factor], BeforeValidator(lambda given: flat_factors(given) if given else {})
+        OptionalFactors, AfterValidator(lambda given: {k: bounded(f) for k, f in given.items()})
     ] = Field(default_factory=dict, max_length=50)
-    """Search space. Maps each key to a range or a list of values, as in a design."""
+    """Search space. Maps each key to a range or a list of values. A distribution gives its 95 % range."""
     metric: str | None = None
     """Metric to optimise. Write NAME:higher or NAME:lower to set the direction."""
     trials: int = Field(50, ge=1, le=100_000)

@@ -17,6 +17,7 @@ from quorumlab.sim_core.config.design import (
     UntilConfig,
 )
 from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, SqliteLedger
+from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.schema import Frozen, ModelSettings, Name, Positive
 from quorumlab.sim_core.text.messages import describe_validation
@@ -94,7 +95,7 @@ class ExperimentSection(Frozen):
     seed: int = Field(1, ge=0, lt=2**63)
     """Root seed. Replicates with the same number use the same seed at every point."""
     replicates: int = Field(5, ge=1, le=100_000)
-    """Runs per point. With `until`, the number of runs added per round."""
+    """Runs per point, or draws of uncertain inputs. With `until`, the number added per round."""
     until: UntilConfig | None = None
     """Stopping rule that adds replicates as needed. Null runs exactly `replicates`."""
     keep_old: bool = False
@@ -169,6 +170,26 @@ class ValidationConfig(Frozen):
     list."""
 
 
+class TimeConfig(Frozen):
+    """What a step means, for axes and sentences."""
+
+    unit: str = Field("step", min_length=1, max_length=40)
+    """Such as `day`."""
+    per_step: Positive = 1.0
+    """Length of a step in that unit."""
+    start: float | None = None
+    """Time of the first values. Defaults to the end of the first step; steps themselves count from 0."""
+
+    def at(self, step: Any) -> Any:
+        """Return the time of a step, or of an array of steps.
+
+        >>> TimeConfig().at(0), TimeConfig(unit="day").at(0)
+        (0.0, 1.0)
+        """
+        usual = 0.0 if self.unit == "step" else self.per_step
+        return (usual if self.start is None else self.start) + step * self.per_step
+
+
 class OutputConfig(Frozen):
     """Files written to the experiment's folder in addition to summary.json and config.yaml."""
 
@@ -176,6 +197,10 @@ class OutputConfig(Frozen):
     """Write `runs.parquet` and `steps.parquet`."""
     plots: bool = True
     """Write plots."""
+    bands: bool | None = None
+    """Show the median and the 50 % and 95 % bands of the runs in curves, and when two curves differ.
+    Defaults to true with uncertain inputs."""
+    time: TimeConfig = TimeConfig()
 
 
 class OrchestratorConfig(Frozen):
@@ -251,6 +276,7 @@ class ExperimentConfig(ModelSettings):
     """Workspace directory, where all output is stored."""
     experiment: ExperimentSection = ExperimentSection()
     design: DesignConfig = NoDesign()
+    uncertainty: UncertaintyConfig = UncertaintyConfig()
     optimise: OptimiseConfig = OptimiseConfig()
     comparison: ComparisonConfig = ComparisonConfig()
     checkpoint: CheckpointConfig = CheckpointConfig()
@@ -267,6 +293,11 @@ class ExperimentConfig(ModelSettings):
     alerts: AlertsConfig = AlertsConfig()
     profiling: ProfilingConfig = ProfilingConfig()
     logging: LoggingConfig = LoggingConfig()
+
+    @property
+    def has_bands(self) -> bool:
+        """Whether curves show the spread of the runs."""
+        return self.uncertainty.is_set if self.output.bands is None else self.output.bands
 
     def model_part(self) -> Any:
         """Return the settings that affect results.

@@ -60,10 +60,12 @@ def named_metrics(config: Mapping[str, Any]) -> dict[str, list[str]]:
     """
     comparison, search = config.get("comparison", {}), config.get("optimise", {})
     until = config.get("experiment", {}).get("until") or {}
+    tradeoff = comparison.get("tradeoff") or {}
     constraints = map(CONSTRAINT.fullmatch, search.get("constraints", ()))
     named = {
         "comparison.metrics": comparison.get("metrics", ()),
         "comparison.cost": comparison.get("cost", ()),
+        "comparison.tradeoff": [tradeoff.get("cost"), tradeoff.get("effect")],
         "experiment.until.metrics": until.get("metrics", ()),
         "experiment.until.best": [until.get("best")],
         "optimise.metric": [search.get("metric")],

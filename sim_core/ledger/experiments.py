@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any
 
@@ -34,6 +34,7 @@ from quorumlab.sim_core.ledger.tables import (
     row_tables,
 )
 from quorumlab.sim_core.ledger.transactions import Database, execute_many
+from quorumlab.sim_core.runs.draws import DRAWN, Drawn
 from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 
@@ -51,6 +52,7 @@ ERASED: dict[str, Any] = {
     "tries": 0,
 }
 """A run's row before anything happens, except its epoch."""
+BEFORE_DRAW = f',"{DRAWN}":'
 PLAN_RUN = """
     INSERT INTO run (run_key, config, model_version, seed, replicate, detail,
         epoch, state, steps, wall_seconds, cpu_seconds, peak_rss_mb, tries)
@@ -71,6 +73,21 @@ def planned_run(spec: RunSpec, settings: dict[str, Any]) -> dict[str, Any]:
         "model_version": spec.model.version(),
         "detail": spec.detail,
     }
+
+
+def _with_draw(settings: str, drawn: Drawn | None) -> str:
+    """Return the text of a run's settings, given that of its point."""
+    return f"{settings[:-1]}{BEFORE_DRAW}{as_json(drawn)}}}" if drawn else settings
+
+
+def _read_settings(text: Any, read_once: Callable[[Any], Any]) -> Any:
+    """Return a run's settings. What the runs of a point share is parsed and stored once."""
+    if isinstance(text, str) and BEFORE_DRAW in text:
+        start, _, end = text.rpartition(BEFORE_DRAW)
+        shared, drawn = read_once(f"{start}}}"), read_json(end[:-1])
+        if isinstance(shared, dict) and isinstance(drawn, dict):
+            return shared | {DRAWN: drawn}
+    return read_once(text)
 
 
 def in_parts(values: Sequence[Any]) -> list[Sequence[Any]]:
@@ -107,7 +124,9 @@ class ExperimentTables(Database):
             for key, spec in configs.items()
         }
         runs = [
-            (s.run_key, *settings[id(s.config)], s.seed, s.replicate, s.detail) for _, s in planned
+            (s.run_key, _with_draw(text, s.drawn), version, s.seed, s.replicate, s.detail)
+            for _, s in planned
+            for text, version in [settings[id(s.config)]]
         ]
         uses = [(experiment.name, point, s.replicate, s.steps, s.run_key) for point, s in planned]
         changing = {k: v for k, v in columns.items() if k not in ("name", "created_at")}
@@ -192,7 +211,7 @@ class ExperimentTables(Database):
             names, rows = list(found.keys()), found.all()
         runs, read_once = [dict(zip(names, row, strict=True)) for row in rows], cache(read_json)
         for run in runs:  # the replicates of a point have the same text
-            run["config"] = read_once(run["config"])
+            run["config"] = _read_settings(run["config"], read_once)
         return checked_runs(name, runs)
 
     def has_steps(self, name: str) -> bool:

@@ -12,6 +12,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, plan_runs, result_relevant
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed
@@ -37,7 +38,7 @@ def why_start_over(
     stored = {label_of(existing, run): run.config for run in runs}
     for label, now in zip(plan.labels, map(result_relevant, plan.configs), strict=True):
         before = stored.get(label, now)
-        keys = {key for key in before | now if before.get(key) != now.get(key)}
+        keys = {key for key in before | now if before.get(key) != now.get(key)} - {DRAWN}
         if keys and (reason := provenance.why_outdated(existing.name, keys)):
             return reason
     if config.experiment.keep_old and (conflicts := _conflicts(existing, plan, config)):
@@ -91,6 +92,10 @@ def _conflicts(existing: Experiment, plan: Plan, config: ExperimentConfig) -> li
         conflicts.append("the code of the model has changed")
     if before.experiment.seed != config.experiment.seed:
         conflicts.append(f"experiment.seed was {before.experiment.seed}")
+    if before.uncertainty.identity() != config.uncertainty.identity():
+        conflicts.append("its uncertain inputs were others")
+    if len({getattr(each.design, "seed_per_point", False) for each in (before, config)}) > 1:
+        conflicts.append("design.seed_per_point differs")
     if before.experiment.until is not None and config.experiment.until is None:
         conflicts.append("it was run with experiment.until")
     fewer = before.experiment.replicates > config.experiment.replicates

@@ -7,7 +7,7 @@ import re
 from collections.abc import Callable, Container
 from dataclasses import dataclass
 from itertools import accumulate
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
@@ -22,7 +22,10 @@ OF_VALUES: dict[str, Callable[[Floats], Any]] = {
     "last": lambda values: values[-1],
 }
 OF_STEPS: dict[str, Callable[[Floats], Any]] = {"argmax": np.argmax, "argmin": np.argmin}
-FUNCTIONS = ("max", "min", "mean", "sum", "std", "first", "last", *OF_STEPS)
+FUNCTIONS = ("max", "min", "mean", "median", "sum", "std", "first", "last", *OF_STEPS)
+PERCENTILE = r"p\d\d?(?:\.\d+)?"
+AT = "at"
+"""The function of `NAME[STEP]`."""
 OPERATORS: dict[str, np.ufunc] = {
     "<=": np.less_equal,
     ">=": np.greater_equal,
@@ -32,12 +35,14 @@ OPERATORS: dict[str, np.ufunc] = {
     ">": np.greater,
 }
 NUMBER = r"[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?"
-CALL = re.compile(rf"({'|'.join(FUNCTIONS)})\((.+)\)", re.DOTALL)
+ANY_FUNCTION = "|".join([*FUNCTIONS, PERCENTILE])
+CALL = re.compile(rf"({ANY_FUNCTION})\((.+)\)", re.DOTALL)
+AT_STEP = re.compile(r"(.+)\[ *(-?\d{1,8}) *\]", re.DOTALL)
 CONDITION = re.compile(rf"(.+?)({'|'.join(OPERATORS)}) *({NUMBER}) *", re.DOTALL)
 WINDOW = re.compile(r"(.+)\[ *(-?\d{1,8})? *: *(-?\d{1,8})? *\] *", re.DOTALL)
 FORMS = (
     f"Write FUNCTION(NAME), FUNCTION(NAME[START:STOP]) or FUNCTION(NAME>NUMBER) with one of "
-    f"{', '.join(FUNCTIONS)}"
+    f"{', '.join(FUNCTIONS)} or p95; NAME[STEP]; or any of these followed by >NUMBER"
 )
 
 
@@ -79,6 +84,12 @@ class Expression:
         if not is_defined.any():
             return None
         length = int(at[-1]) + 1
+        if self.function == AT:
+            step, _ = self._bounds(length, horizon)
+            found = (
+                series[is_defined][-1:] if length <= step < (horizon or 0) else series[at == step]
+            )
+            return float(found[0]) if len(found) and not np.isnan(found[0]) else None
         series, at = series[is_defined], at[is_defined]
         counts = np.ones(len(series))
         if self.window is not None:
@@ -122,6 +133,9 @@ class Expression:
         with np.errstate(over="ignore", invalid="ignore"):  # infinities are values
             if self.function in OF_VALUES:
                 found = float(OF_VALUES[self.function](series))
+            elif self.function == "median" or self.function[0] == "p":
+                level = 50 if self.function == "median" else float(self.function[1:])
+                found = float(np.percentile(np.repeat(series, counts.astype(int)), level))
             elif self.function == "std":
                 found = _standard_deviation(series, counts)
             else:
@@ -161,13 +175,39 @@ def _ends(steps: range) -> tuple[list[int], list[int]]:
     return [steps[0], steps[-1]], [len(steps) - 1, 1]
 
 
+class Threshold(NamedTuple):
+    """Whether a metric of a run passes a number: 1 if it does, and 0 if not."""
+
+    metric: str
+    """A name or an expression."""
+    operator: str
+    number: float
+
+    def evaluate(self, value: float | None) -> float | None:
+        """Return the value for a run, given that of its metric."""
+        if value is None or math.isnan(value):
+            return None
+        return float(OPERATORS[self.operator](value, self.number))
+
+
+def parse_threshold(text: str) -> Threshold | None:
+    """Return the threshold in a text, or None if it is not one.
+
+    >>> parse_threshold("max(ill) > 200"), parse_threshold("sum(ill>200)")
+    (Threshold(metric='max(ill)', operator='>', number=200.0), None)
+    """
+    found = CONDITION.fullmatch(text)
+    return Threshold(found[1].strip(), found[2], float(found[3])) if found else None
+
+
 def is_malformed(text: str) -> bool:
     """Return whether a text starts as an expression does, but cannot be one.
 
     >>> [is_malformed(t) for t in ("max(ill", "max(ill)/2", "max(a)+max(b)", "max(ill)", "P(x>5)")]
     [True, True, True, False, False]
     """
-    if not re.match(rf"\s*({'|'.join(FUNCTIONS)})\(", text):
+    text = threshold.metric if (threshold := parse_threshold(text)) else text
+    if not re.match(rf"\s*({ANY_FUNCTION})\(", text):
         return False
     depths = list(accumulate((sign == "(") - (sign == ")") for sign in text))
     if depths[-1] or text.count("[") != text.count("]"):
@@ -188,7 +228,10 @@ def parse_expression(text: str, known: Container[str] = ()) -> Expression | None
     """
     call = CALL.fullmatch(text.strip())
     if call is None:
-        return None
+        if (found := AT_STEP.fullmatch(text.strip())) is None:
+            return None
+        step = int(found[2])
+        return Expression(AT, found[1].strip(), (step, step + 1 or None))
     function, name = call.groups()
     window = condition = None
 

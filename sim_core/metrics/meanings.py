@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
 
-from quorumlab.sim_core.metrics.expressions import Expression, parse_expression
+from quorumlab.sim_core.metrics.expressions import Expression, parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESERVED, RESOURCES
 
 MAX_SHOWN = 10
@@ -78,6 +78,11 @@ class Meanings:
         for key in (name, name.removeprefix(PREFIX)):
             if key in self._described:
                 return self._described[key]
+        if (threshold := parse_threshold(name)) is not None:
+            better = self.of(threshold.metric).better
+            turned = {Direction.HIGHER: Direction.LOWER, Direction.LOWER: Direction.HIGHER}
+            by_operator = {">": better, "<": turned.get(better, better)}
+            return Metric(by_operator.get(threshold.operator[0], Direction.NEITHER), is_share=True)
         expression = parse_expression(name, self._described)
         return Metric() if expression is None else self._of_expression(expression)
 

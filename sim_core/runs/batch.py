@@ -69,6 +69,7 @@ def simulate_jobs(
     `open_remote` creates an object in another process, for partitioned simulations. `clock` is
     called at the start, after each step and at the end of each segment. It may raise `Interrupted`.
     """
+    jobs = [(spec.resolved(), checkpoint) for spec, checkpoint in jobs]
     shared = SharedSteps([spec for spec, checkpoint in jobs if checkpoint is None])
     advance = partial(_advance, shared=shared, open_remote=open_remote, clock=clock)
     batches = deque(_batches(jobs))

@@ -9,12 +9,14 @@ import hashlib
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from itertools import repeat
 from typing import Annotated, Any
 
-from pydantic import Field
+from pydantic import AfterValidator, Field
 
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import canonical_json, content_hash
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
@@ -25,12 +27,22 @@ from quorumlab.sim_core.model_interface.capabilities import (
     metrics_of,
 )
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
+from quorumlab.sim_core.runs.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
 from quorumlab.sim_core.text.messages import expect_known
 
-Label = Annotated[str, Field(pattern=r"^[A-Za-z0-9][A-Za-z0-9_.-]{0,99}$")]
+MAX_LABEL = 100
+
+
+def _as_label(text: str) -> str:
+    if not text.isprintable() or text != text.strip():
+        raise ValueError("a label is one line of text, without spaces at its ends")
+    return text
+
+
+Label = Annotated[str, Field(min_length=1, max_length=MAX_LABEL), AfterValidator(_as_label)]
 
 
 class Point(Frozen):
@@ -65,17 +77,27 @@ class Plan:
     points: tuple[Point, ...] = ()
 
     @property
+    def examples(self) -> list[ModelSettings]:
+        """The settings of each point with its first draw, if it has draws."""
+        drawn = self.runs[0].spec.drawn if self.runs else None
+        return [with_draw(config, drawn) if drawn else config for config in self.configs]
+
+    @property
     def size(self) -> int:
         """Size of the largest simulation, in agents."""
         return max(Sizing.of(load_model(config.model)).size(config) for config in self.configs)
 
 
 def plan_runs(
-    config: ExperimentConfig, points: Sequence[Point], counts: Sequence[int] | None = None
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    counts: Sequence[int] | None = None,
+    draws: Sequence[Drawn] | None = None,
 ) -> Plan:
     """Return the plan of an experiment; without points, the base is the only one.
 
-    `counts` gives the replicates per point if `experiment.until` has added some.
+    `counts` gives the replicates per point if `experiment.until` has added some. `draws` gives each
+    replicate its values, in place of those of `uncertainty`.
 
     Raises:
         ConfigurationError: a point is invalid, two points are the same, there are too many, or the
@@ -87,6 +109,8 @@ def plan_runs(
     expect_storable(load_model(config.model))
     expect_metrics(config, "comparison.metrics", config.comparison.metrics)
     expect_metrics(config, "comparison.cost", config.comparison.cost)
+    if (tradeoff := config.comparison.tradeoff) is not None:
+        expect_metrics(config, "comparison.tradeoff", [tradeoff.cost, tradeoff.effect])
     if section.until is not None:
         expect_metrics(config, "experiment.until.metrics", section.until.metrics)
         if section.until.best is not None:
@@ -103,6 +127,14 @@ def plan_runs(
             )
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
     rule = dump_for_key(section, include={"until", "replicates"})
+    counts = counts or [section.first_replicates * config.uncertainty.seeds] * len(configs)
+    if config.uncertainty.is_set:
+        _check_uncertainty(config)
+        rule["uncertainty"] = config.uncertainty.identity()
+    if draws is None and (draws := draws_of(config.uncertainty, section.seed, max(counts))):
+        check_draws(draws, configs, labels, "uncertainty")
+    if _has_seed_per_point(config):
+        rule["seed_per_point"] = True
     key = experiment_key(configs, section.seed, rule)
     names = PointNames.of(load_model(config.model))
     return Plan(
@@ -114,9 +146,7 @@ def plan_runs(
             [part.model_dump(mode="json", exclude=set(names.derived_keys)) for part in configs],
             names,
         ),
-        runs=_planned_runs(
-            config, configs, labels, counts or [section.first_replicates] * len(configs)
-        ),
+        runs=_planned_runs(config, configs, labels, counts, draws or ()),
         points=tuple(points),
     )
 
@@ -126,14 +156,19 @@ def _planned_runs(
     configs: Sequence[ModelSettings],
     labels: Sequence[str],
     counts: Sequence[int],
+    draws: Sequence[Drawn],
 ) -> tuple[PlannedRun, ...]:
     """Return the runs of all points, by point and replicate."""
     runs: list[PlannedRun] = []
     seen: dict[str, int] = {}
+    texts = list(map(canonical_json, draws))
     for index, (part, count) in enumerate(zip(configs, counts, strict=True)):
         every = config.checkpoint.every or part.simulation.steps
         every = Checkpointing.of(load_model(part.model)).checkpoint_every(part, every)
-        for replicate, key in enumerate(run_keys(part, config.experiment.seed, range(count))):
+        seed = config.experiment.seed
+        if _has_seed_per_point(config):
+            seed = int(content_hash(["seed of a point", seed, index])[:15], 16)
+        for replicate, key in enumerate(run_keys(part, seed, range(count), texts)):
             if seen.setdefault(key, index) != index:
                 raise ConfigurationError(
                     f"points {labels[seen[key]]!r} and {labels[index]!r} are the same configuration"
@@ -141,7 +176,7 @@ def _planned_runs(
             spec = RunSpec(
                 run_key=key,
                 config=part,
-                seed=config.experiment.seed,
+                seed=seed,
                 replicate=replicate,
                 detail=config.ledger.detail,
                 checkpoint_every=every,
@@ -150,9 +185,29 @@ def _planned_runs(
                 memory_mb=config.limits.memory_mb,
                 partitions=config.executor.partitions,
                 point=labels[index],
+                drawn=draws[replicate] if draws else None,
             )
             runs.append(PlannedRun(index, spec))
     return tuple(runs)
+
+
+def _has_seed_per_point(config: ExperimentConfig) -> bool:
+    return isinstance(config.design, SampledDesign) and config.design.seed_per_point
+
+
+def _check_uncertainty(config: ExperimentConfig) -> None:
+    settings, until = config.uncertainty, config.experiment.until
+    if settings.table and not settings.content:
+        raise ConfigurationError(
+            "uncertainty.table: a table is read by quorumlab run and forms only"
+        )
+    if until is not None and (until.best or settings.seeds > 1):
+        raise ConfigurationError(
+            "experiment.until: with uncertain inputs, it takes only a target width, and "
+            "uncertainty.seeds=1. The chance of being best needs every draw at every point"
+        )
+    if config.optimise.factors and settings.seeds > 1:
+        raise ConfigurationError("uncertainty.seeds: a search takes one run per draw. Leave it out")
 
 
 def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None:
@@ -171,7 +226,7 @@ def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None
 def check_run_limit(n_points: int, config: ExperimentConfig) -> None:
     """Check the maximum possible number of runs against `limits.max_runs`."""
     until, limit = config.experiment.until, config.limits.max_runs
-    replicates = until.maximum if until else config.experiment.replicates
+    replicates = until.maximum if until else config.experiment.replicates * config.uncertainty.seeds
     if n_points * replicates > limit:
         most = " at most (experiment.until.maximum)" if until else ""
         raise ConfigurationError(
@@ -189,22 +244,32 @@ def result_relevant(config: ModelSettings) -> dict[str, Any]:
     return load_model(config.model).identity(config)
 
 
-def run_keys(config: ModelSettings, seed: int, replicates: range) -> list[str]:
+def run_keys(
+    config: ModelSettings, seed: int, replicates: range, draws: Sequence[str] = ()
+) -> list[str]:
     """Return the keys of a configuration's runs by replicate: 64 hexadecimal digits each.
+
+    `draws` has the canonical JSON of what each of them has drawn, if anything.
 
     Raises:
         DataError: a data file is missing.
     """
-    version = load_model(config.model).version()
-    content = {"config": result_relevant(config), "seed": seed, "model": version, "replicate": 0}
+    version, mark = load_model(config.model).version(), "\0 the draw"
+    settings = result_relevant(config) | ({DRAWN: mark} if draws else {})
+    content = {"config": settings, "seed": seed, "model": version, "replicate": 0}
     before, key, after = canonical_json(content).rpartition('"replicate":0')
-    texts = (f"{before}{key[:-1]}{replicate:d}{after}" for replicate in replicates)
+    first, _, second = before.partition(canonical_json(mark)) if draws else (before, "", "")
+    texts = (
+        f"{first}{drawn}{second}{key[:-1]}{replicate:d}{after}"
+        for replicate, drawn in zip(replicates, draws or repeat(""), strict=False)
+    )
     return [hashlib.sha256(text.encode()).hexdigest() for text in texts]
 
 
-def run_key(config: ModelSettings, seed: int, replicate: int) -> str:
+def run_key(config: ModelSettings, seed: int, replicate: int, drawn: Drawn | None = None) -> str:
     """Return the key of one run, see `run_keys`."""
-    return run_keys(config, seed, range(replicate, replicate + 1))[0]
+    draws = [canonical_json(drawn)] if drawn else []
+    return run_keys(config, seed, range(replicate, replicate + 1), draws)[0]
 
 
 def experiment_key(

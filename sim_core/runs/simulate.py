@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from quorumlab.sim_core.config.experiment import ProfileKind
@@ -26,6 +26,7 @@ from quorumlab.sim_core.model_interface.simulation import (
 )
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.checkpoints import Checkpoint, decode, encode
+from quorumlab.sim_core.runs.draws import DRAWN, Drawn, with_draw
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 from quorumlab.sim_core.runs.series import encode_values, storable_results, storable_series
 from quorumlab.sim_core.runs.series_chain import Span, series_blocks
@@ -53,6 +54,19 @@ class RunSpec:
     is_checked: bool = False
     """See `SeedCheck`."""
     times_checkpoints: bool = False
+    drawn: Drawn | None = None
+    """Values of uncertain inputs. They are kept apart until the run starts, so runs share `config`."""
+
+    def resolved(self) -> RunSpec:
+        """Return the run with its drawn values among its settings."""
+        if not self.drawn:
+            return self
+        return replace(self, config=with_draw(self.config, self.drawn), drawn=None)
+
+    @property
+    def identity(self) -> dict[str, Any]:
+        """The settings that the ledger stores, and that the run key hashes."""
+        return self.model.identity(self.config) | ({DRAWN: self.drawn} if self.drawn else {})
 
     @property
     def model(self) -> Model:
@@ -146,6 +160,7 @@ def simulate_replicates(
         RunTooLarge: the process exceeds `spec.memory_mb` after a segment other than the last.
     """
     mark, cpu_mark = clock(), time.process_time()
+    specs = [run.resolved() for run in specs]
     spec, n_runs = specs[0], len(specs)
     deadline = mark + spec.max_seconds * n_runs
     starts = [

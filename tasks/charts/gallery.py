@@ -13,7 +13,7 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.factors import PointResult
-from quorumlab.sim_core.analysis.comparison.report import Report
+from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
 from quorumlab.sim_core.analysis.curves import CARRIED, point_curves, series_behind
 from quorumlab.sim_core.analysis.frames import StepsOf
@@ -21,6 +21,7 @@ from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.running_sums import Curve
+from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings
@@ -30,12 +31,21 @@ from quorumlab.tasks.charts.theme import (
     GREY,
     MAX_DRAWN,
     ORANGE,
+    Colours,
     Picture,
     heading,
     metric_label,
     render_chart,
     series,
     with_intervals,
+)
+from quorumlab.tasks.charts.tradeoffs import chances_by_price, plane
+from quorumlab.tasks.charts.uncertainty import (
+    band_curves,
+    difference_curves,
+    shares_of_variance,
+    tornado_chart,
+    value_of_information,
 )
 
 KINDS = {
@@ -50,6 +60,7 @@ MAX_X_VALUES = 300
 WIDTH, HEIGHT = 400, 220
 MAX_METRICS = 4
 MAX_CURVES = 8
+STEPS = TimeConfig()
 Gallery = dict[str, list[Picture]]
 """Pictures by the title of their section."""
 Section = tuple[str, Mapping[str, alt.TopLevelMixin]]
@@ -61,9 +72,10 @@ def gallery(
     records: Sequence[RunRecord],
     report: Report | None,
     steps_of: StepsOf,
+    time: TimeConfig = STEPS,
 ) -> Gallery:
     """Render the charts of an experiment. Charts of differences need a `report`."""
-    return render(sections(points, records, report, steps_of))
+    return render(sections(points, records, report, steps_of, time))
 
 
 def render(parts: Iterable[Section]) -> Gallery:
@@ -80,6 +92,7 @@ def sections(
     records: Sequence[RunRecord],
     report: Report | None,
     steps_of: StepsOf,
+    time: TimeConfig = STEPS,
 ) -> Iterator[Section]:
     """Yield the charts of an experiment."""
     finished = [record for record in records if record.state == "finished"]
@@ -88,9 +101,16 @@ def sections(
     shown = meanings.main(drawn)
     if not shown:
         return
-    if report and report.rankings:
+    colours = Colours(point.label for point in points)
+    if report and report.tornados:
+        first, *rest = report.tornados[:MAX_METRICS]
+        yield "Ranking", {"tornado": tornado_chart(first)}
+        yield "Factors", {f"tornado_{n}": tornado_chart(each) for n, each in enumerate(rest, 2)}
+    elif report and report.rankings:
         yield "Ranking", {"ranking": standings(report.rankings[0])}
-    yield "Results", {"intervals": intervals(finished, shown)}
+    yield "Results", {"intervals": intervals(finished, shown, colours)}
+    if report:
+        yield from _beyond_verdicts(report, meanings, colours)
     metrics = (
         dict.fromkeys(c.metric for c in (*report.findings, *report.comparisons)) if report else {}
     )
@@ -102,8 +122,12 @@ def sections(
                 differences[f"effects_{metric}"] = chart
         yield f"Differences from {report.baseline}", differences
     ranked = [metric for metric in metrics or shown if metric in drawn]
-    found = filter(None, (over_factors(finished, metric, points) for metric in ranked))
+    over = () if report and (report.tornados or report.uncertainty) else ranked
+    found = filter(None, (over_factors(finished, metric, points) for metric in over))
     yield "Factors", dict(ChainMap(*islice(found, MAX_METRICS)))
+    if report and report.bands:
+        yield "Over steps", dict(_band_charts(report, meanings, colours))
+        return
     clearest = _labels_to_plot(points, report)
 
     def choose(names: Sequence[str]) -> list[str]:
@@ -116,10 +140,40 @@ def sections(
 
     runs = [record for record in finished if record.label in clearest]
     curves = {
-        f"curve_{metric}": step_curves(own, metric, meanings, len(points))
+        f"curve_{metric}": step_curves(own, metric, meanings, len(points), colours, time)
         for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN).items()
     }
     yield "Over steps", {name: chart for name, chart in curves.items() if chart}
+
+
+def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:
+    if (found := report.tradeoff) is not None:
+        charts = {"tradeoff": plane(found, meanings, colours)}
+        if found.chances:
+            charts["chance_by_price"] = chances_by_price(found, meanings, colours)
+        yield "Trade-off", charts
+    if report.uncertainty is not None:
+        influences, charts = report.uncertainty.influences, {}
+        for metric in list(dict.fromkeys(each.metric for each in influences))[:MAX_METRICS]:
+            own = [each for each in influences if each.metric == metric]
+            charts[f"inputs_{metric}"] = shares_of_variance(own, colours)
+        for worth in [each for each in report.uncertainty.information if each.perfect][
+            :MAX_METRICS
+        ]:
+            charts[f"information_{worth.metric}"] = value_of_information(
+                worth, meanings.of(worth.metric)
+            )
+        yield "Which input matters?", charts
+
+
+def _band_charts(
+    report: Report, meanings: Meanings, colours: Colours
+) -> Iterator[tuple[str, alt.TopLevelMixin]]:
+    for bands in report.bands:
+        meaning = meanings.of(bands.metric)
+        yield f"curve_{bands.metric}", band_curves(bands, meaning, colours)
+        if bands.differences:
+            yield f"difference_{bands.metric}", difference_curves(bands, meaning, colours)
 
 
 def _can_draw(record: RunRecord, metric: str) -> bool:
@@ -138,7 +192,12 @@ def _labels_to_plot(points: Sequence[PointResult], report: Report | None) -> lis
 
 
 def step_curves(
-    curves: Mapping[str, Curve], metric: str, meanings: Meanings, n_points: int
+    curves: Mapping[str, Curve],
+    metric: str,
+    meanings: Meanings,
+    n_points: int,
+    colours: Colours,
+    time: TimeConfig = STEPS,
 ) -> alt.TopLevelMixin | None:
     """Plot a metric over steps, one curve per point. Return None if there is too little data.
 
@@ -161,8 +220,9 @@ def step_curves(
         return None
     labels = list(dict.fromkeys(means["label"]))
     up = label.axis + (" so far" if label.is_count else "")
-    across = alt.X("step:Q", title="step").scale(nice=False).axis(grid=False)
-    base = alt.Chart(means).encode(across, **series("label:N", labels))
+    across = alt.X("step:Q", title=time.unit).scale(nice=False, zero=False).axis(grid=False)
+    base = alt.Chart(means.assign(step=time.at(means["step"])))
+    base = base.encode(across, **colours.series("label:N", labels))
     band = base.mark_area(opacity=min(0.18, 0.6 / len(labels)), stroke=None)
     band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
     line = base.mark_line().encode(alt.Y("mean:Q"))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Sequence
-from itertools import cycle
 
 import altair as alt
 import numpy as np
@@ -15,6 +14,8 @@ from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, 
 from quorumlab.sim_core.analysis.comparison.formatting import digits_of
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
+from quorumlab.sim_core.analysis.events import are_events
+from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 from quorumlab.tasks.charts.theme import (
@@ -23,9 +24,9 @@ from quorumlab.tasks.charts.theme import (
     GREY,
     INK,
     ORANGE,
-    PALETTE,
     PAPER,
     VERMILLION,
+    Colours,
     drawable,
     heading,
     mean_table,
@@ -56,6 +57,7 @@ VERDICTS = {
     Verdict.LOWER: (BLUE, "triangle-left", BLUE),
     Verdict.NO_DIFFERENCE: (GREY, "square", PAPER),
     Verdict.TOO_FEW: (ORANGE, "diamond", PAPER),
+    Verdict.UNCERTAIN: (ORANGE, "diamond", PAPER),
     Verdict.INCOMPLETE: (ORANGE, "diamond", PAPER),
     Verdict.UNTESTED: (GREY, "diamond", PAPER),
     Verdict.EQUAL: (GREY, "square", GREY),
@@ -69,22 +71,33 @@ def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
     return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
 
 
-def intervals(runs: Sequence[RunRecord], metrics: Sequence[str]) -> alt.TopLevelMixin:
+def intervals(
+    runs: Sequence[RunRecord], metrics: Sequence[str], colours: Colours
+) -> alt.TopLevelMixin:
     """Return mean, interval and single values of each point's runs, a panel for each metric."""
     every = list(dict.fromkeys(run.label for run in runs))
     labels, meanings = every[:MAX_POINTS], meanings_of(runs)
-    runs = [run for run in runs if run.label in labels]
+    has_draws = all(run.drawn for run in runs)
+    runs = per_draw([run for run in runs if run.label in labels])
     titles = [metric_label(metric, meanings.of(metric)).axis for metric in metrics]
     parts = []
     for metric, title in zip(metrics, titles, strict=True):
         values = values_of(runs, metric)
         dots = values.groupby("label").head(MAX_DOTS)
-        both = pd.concat([mean_table(values, meanings.of(metric), ["label"]), dots])
+        means = mean_table(values, meanings.of(metric), ["label"])
+        if has_draws and not are_events(values["value"]):
+            ends = (
+                values.groupby("label")["value"]
+                .quantile(np.array([0.025, 0.975]))
+                .unstack()
+                .loc[means["label"]]
+            )
+            means["low"], means["high"] = ends.to_numpy().T
+        both = pd.concat([means, dots])
         parts.append(both.assign(title=title if titles.count(title) == 1 else metric))
     table = pd.concat(parts).dropna(subset=["mean", "value"], how="all")
     row = alt.Y("label:N", sort=labels, title=None).axis(grid=False, ticks=False, domain=False)
-    colours = dict(zip(labels, cycle(PALETTE), strict=False))
-    table["colour"] = table["label"].map(colours)
+    table["colour"] = table["label"].map(colours.__getitem__)
     base = alt.Chart().encode(row, alt.Color("colour:N", scale=None))
     across = alt.X("mean:Q", title=None).scale(zero=False, nice=False, padding=8).axis(tickCount=3)
     layers = [
@@ -93,8 +106,9 @@ def intervals(runs: Sequence[RunRecord], metrics: Sequence[str]) -> alt.TopLevel
         base.mark_circle(size=70, opacity=1, yOffset=-3).encode(across),
     ]
     panel = alt.layer(*layers, data=table).properties(width=165, height=ROW * len(labels))
-    single = "single runs" if len(dots) == len(runs) else f"the first {MAX_DOTS} runs"
-    note = f"mean with 95 % interval; small dots: {single}"
+    kind, what = ("range", "draws") if has_draws else ("interval", "runs")
+    single = f"single {what}" if len(dots) == len(runs) else f"the first {MAX_DOTS} {what}"
+    note = f"mean with 95 % {kind}; small dots: {single}"
     note += f"; the first {len(labels)} of {len(every)} points" if len(labels) < len(every) else ""
     chart: alt.FacetChart = (
         panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=5)
@@ -115,7 +129,7 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
     """
     columns = ["point", "difference", "low", "high", "band", "text", "colour", "shape", "fill"]
     rows = [
-        (c.point, found.difference, found.ci_low, found.ci_high, c.smallest_effect or 0.0, short_verdict(c), *VERDICTS[c.verdict])
+        (c.point, found.difference, *(c.spread or (found.ci_low, found.ci_high))[:2], c.smallest_effect or 0.0, short_verdict(c), *VERDICTS[c.verdict])
         for c in most_significant(comparisons, MAX_POINTS)
         if (found := c.found).difference is not None
     ]  # fmt: skip
@@ -144,7 +158,10 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
         marker,
         base.mark_text(align="left", dx=8).encode(alt.XValue(270), text="text:N"),  # type: ignore[no-untyped-call]
     ]
-    name = alt.Title(metric.title, subtitle=["shaded: too small to matter"])
+    name = alt.Title(
+        metric.title,
+        subtitle=[f"95 % {'range' if first.spread else 'interval'}; shaded: too small to matter"],
+    )
     return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
 
 
@@ -152,7 +169,7 @@ def standings(ranking: Ranking) -> alt.TopLevelMixin:
     """Return how far each point is behind the best mean, and which points could be the best."""
     shown = ranking.standings[:MAX_RANKS]
     table = pd.DataFrame(shown).assign(
-        text=[f"{mean}  {status}" for _, _, mean, _, status in ranking_rows(ranking)[:MAX_RANKS]],
+        text=[f"{mean}: {status}" for _, _, mean, _, status in ranking_rows(ranking)[:MAX_RANKS]],
         colour=[GREEN if standing.can_be_best else GREY for standing in shown],
         fill=[GREEN if standing.can_be_best else PAPER for standing in shown],
     )
@@ -167,7 +184,8 @@ def standings(ranking: Ranking) -> alt.TopLevelMixin:
         base.mark_point(size=80, opacity=1).encode(across, colour, alt.Fill("fill:N", scale=None)),
         base.mark_text(align="left", dx=8).encode(alt.XValue(340), text="text:N"),  # type: ignore[no-untyped-call]
     ]
-    note = "differences with unadjusted intervals; on the right, the means"
+    kind = "unadjusted intervals" if shown[0].chance_best is None else "their ranges"
+    note = f"differences with {kind}; on the right, the means"
     if len(shown) < len(ranking.standings):
         note += f"; the first {len(shown)} of {len(ranking.standings):,} points"
     name = f"Ranking: {metric_label(ranking.metric, ranking.meaning).title}"

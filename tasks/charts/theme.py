@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from html import escape
-from itertools import cycle, islice
 from pathlib import Path
 from typing import Any
 
@@ -67,11 +66,30 @@ CONFIG: dict[str, Any] = {
 }  # fmt: skip
 
 
-def series(shorthand: str, names: Sequence[str], title: str | None = None) -> dict[str, Any]:
+class Colours:
+    """Gives each point the same colour and line style in every chart."""
+
+    def __init__(self, labels: Iterable[str]) -> None:
+        """`labels` are all points, in their order."""
+        self._places = {label: place for place, label in enumerate(dict.fromkeys(labels))}
+
+    def __getitem__(self, label: str) -> str:
+        return PALETTE[self._places[label] % len(PALETTE)]
+
+    def series(self, shorthand: str, labels: Sequence[str]) -> dict[str, Any]:
+        """Return encodings for curves of some of the points."""
+        return series(shorthand, labels, places=[self._places[label] for label in labels])
+
+
+def series(
+    shorthand: str, names: Sequence[str], title: str | None = None, places: Sequence[int] = ()
+) -> dict[str, Any]:
     """Return encodings that give each name its colour and line style, with one legend."""
     columns = max(1, 60 // (max(map(len, names)) + 5))
     legend = alt.Legend(title=title, columns=columns) if len(names) > 1 else None
-    colours, dashes = zip(*islice(zip(cycle(PALETTE), cycle(DASHES)), len(names)), strict=True)
+    places = places or range(len(names))
+    colours = [PALETTE[place % len(PALETTE)] for place in places]
+    dashes = [DASHES[place % len(DASHES)] for place in places]
     return {
         "color": alt.Color(shorthand, legend=legend).scale(domain=names, range=colours),
         "strokeDash": alt.StrokeDash(shorthand, legend=legend).scale(domain=names, range=dashes),
@@ -106,8 +124,9 @@ def mean_table(values: pd.DataFrame, metric: Metric, by: Sequence[str]) -> pd.Da
     numbers = drawable(values["value"])
     groups = numbers.groupby([values[name] for name in by], sort=False)
     table = groups.agg(mean="mean", sd="std", n="count").reset_index()
+    is_binary = are_events(numbers) and (metric.is_share or numbers.nunique() > 1)
     return with_intervals(
-        table, metric, is_binary=are_events(numbers), is_never_negative=values["value"].min() >= 0
+        table, metric, is_binary=is_binary, is_never_negative=values["value"].min() >= 0
     )
 
 

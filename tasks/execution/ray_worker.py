@@ -107,7 +107,7 @@ def expect_the_same(jobs: Sequence[Job], planned_by: str, me: WorkerId) -> None:
     """
     for spec in {id(spec.config): spec for spec, _ in jobs}.values():
         try:
-            is_same = run_key(spec.config, spec.seed, spec.replicate) == spec.run_key
+            is_same = run_key(spec.config, spec.seed, spec.replicate, spec.drawn) == spec.run_key
         except UserError as error:
             raise RayNodeDiffers(node=me.node, reason=error) from error
         if not is_same:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.analysis.comparison.report import Question
+from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.regression import compare_versions
 from quorumlab.sim_core.analysis.results import collect_results, shared_units
@@ -17,8 +17,7 @@ def compare_with_old(session: Session, outcome: Outcome, old: str) -> None:
     after, asked = outcome.findings.records, Question.of(session.config)
     units, named = shared_units(session.ledger, [session.name, old]), meanings_of(after).named
     before = collect_results(session.ledger, old, metrics=named, units=units).records
-    question = Question(metrics=asked.metrics, alpha=asked.alpha, smallest=asked.smallest)
-    found = compare_versions(before, after, question)
+    found = compare_versions(before, after, asked)
     ranked = sorted(found.comparisons, key=lambda each: not each.is_finding)
     lines = [*(each.sentence for each in ranked[:MAX_SENTENCES]), *found.lost, *units.warnings()]
     if len(ranked) > MAX_SENTENCES:

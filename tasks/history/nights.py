@@ -7,14 +7,13 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 from enum import StrEnum
 from itertools import count
 from typing import Any
 
 from pydantic import BaseModel, Field
 
-from quorumlab.sim_core.analysis.comparison.report import Question
+from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.regression import compare_versions
 from quorumlab.sim_core.analysis.results import collect_results, run_warnings, shared_units
@@ -132,7 +131,7 @@ def judge_night(
         before = collect_results(ledger, reference, metrics=shown, units=units).records
         found: dict[str, Any] = {"reference": reference}
         if _runs(before) != _runs(after):
-            question = replace(Question.of(config), race=None)
+            question = Question.of(config)
             regression = compare_versions(before, after, question)
             worse = regression.worse
             ranked = sorted(regression.comparisons, key=lambda each: not each.is_finding)

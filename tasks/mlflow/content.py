@@ -40,6 +40,7 @@ FEW_POINTS, FEWER_ROWS = 10, 33
 MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
 MAX_SENTENCES = 20
+RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
 MAX_NOTE = 4_000
 """Characters of a description, which leaves users some room in it."""
 
@@ -154,12 +155,17 @@ def _replicate(
         name=f"{point.name} / {record.replicate}",
         kind="replicate",
         records=[record],
-        params={**point.params, "replicate": str(record.replicate)},
+        params={**point.params, **_drawn(record), "replicate": str(record.replicate)},
         metrics={key: value for m, key in keys.items() if (value := results.get(m)) is not None},
         tags={**point.tags, "quorumlab.run_key": record.run_id},
         curves=curves,
         parent=point.subject,
     )
+
+
+def _drawn(record: RunRecord) -> dict[str, str]:
+    drawn = record.drawn or {}
+    return {key: str(drawn[name]) for name, key in mlflow_keys(drawn).items()}
 
 
 def _common(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
@@ -170,6 +176,7 @@ def _params(runs: Mapping[int, RunRecord]) -> dict[int, dict[str, str]]:
     """Return all settings of each point, so that points of different experiments can be compared."""
     settings = {
         index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
+        | dict.fromkeys(run.drawn or (), "drawn")
         for index, run in runs.items()
     }
     keys = mlflow_keys(key for each in settings.values() for key in each)
@@ -209,7 +216,9 @@ def _origin(experiment: Experiment, source: Source) -> dict[str, str]:
 
 def metric_keys(findings: ExperimentResults) -> dict[str, str]:
     """Return MLflow's key of each metric, the main ones first."""
-    return mlflow_keys([*findings.main_metrics, *metric_names(findings.records)], list(BOUNDS))
+    return mlflow_keys(
+        [*findings.main_metrics, *metric_names(findings.records)], [*BOUNDS, *RANGES]
+    )
 
 
 def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
@@ -220,7 +229,7 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
     """
     return {
         f"{key}{ending}": value
-        for ending, part in {"": "mean", **BOUNDS}.items()
+        for ending, part in {"": "mean", **BOUNDS, **RANGES}.items()
         for name, key in keys.items()
         if (value := getattr(intervals[name], part)) is not None
     }

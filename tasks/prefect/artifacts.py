@@ -15,9 +15,9 @@ from prefect.artifacts import (
     update_progress_artifact,
 )
 
-from quorumlab.sim_core.analysis.comparison.formatting import probability
-from quorumlab.sim_core.analysis.comparison.report import Report
-from quorumlab.sim_core.analysis.intervals import mean_cell
+from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.formatting import percent, probability
+from quorumlab.sim_core.analysis.intervals import mean_cell, means_title
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.errors import PrefectUnseen
 from quorumlab.sim_core.text.escaping import for_markdown
@@ -76,14 +76,15 @@ def show_results(name: str, findings: ExperimentResults, comparison: Report | No
     create_table_artifact(
         _as_markdown(result_rows(findings)),
         key="results",
-        description=f"{name}: means with 95 % intervals",
+        description=f"{name}: {means_title(findings.points)}",
     )
-    if comparison is not None:
+    if comparison is not None and comparison.comparisons:
         create_table_artifact(
             _as_markdown(verdict_rows(comparison)),
             key="verdicts",
-            description=f"{name}: points compared with {comparison.baseline}",
+            description=f"{name}: points compared with {for_markdown(comparison.baseline)}",
         )
+    if comparison is not None:
         answer = answer_in_markdown(comparison)
         create_markdown_artifact(answer, key="best", description=f"{name}: the answer")
     if warnings := findings.warnings:
@@ -92,7 +93,7 @@ def show_results(name: str, findings: ExperimentResults, comparison: Report | No
             text, key="warnings", description=f"{name}: doubts about the results"
         )
     lines = [
-        f"- `{r.run_id[:12]}` ({r.label}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
+        f"- `{r.run_id[:12]}` ({for_markdown(r.label)}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
         for r in findings.records
         if r.state != "finished"
     ]
@@ -135,7 +136,11 @@ def verdict_rows(comparison: Report) -> list[dict[str, str]]:
             "point": c.point,
             "metric": c.metric,
             "difference": c.amount,
-            "p (Holm)": "always" if c.is_fact else probability(c.p_adjusted),
+            **(
+                {"p (Holm)": "none needed" if c.is_fact else probability(c.p_adjusted)}
+                if comparison.uncertainty is None
+                else {"draws that agree": percent(c.chance or 0.0)}
+            ),
             "in words": c.sentence,
             "variance saved": c.saved,
         }

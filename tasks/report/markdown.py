@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
-from quorumlab.sim_core.analysis.comparison.report import Report
+from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.text.escaping import for_markdown
 
 

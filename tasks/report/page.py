@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import hashlib
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache, cached_property
 from importlib.metadata import version
@@ -15,21 +15,23 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.differences import POWER
 from quorumlab.sim_core.analysis.comparison.explanations import (
-    FIGURES,
+    PERCENTILE_HEADS,
     RANKING_HEADS,
     comparison_tables,
     explanations,
+    figures_of,
+    percentile_rows,
     ranking_rows,
     short_verdict,
     size_of,
 )
 from quorumlab.sim_core.analysis.comparison.factors import PointResult, factors_of, point_results
+from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
-from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN, Verdict, most_significant
 from quorumlab.sim_core.analysis.frames import StepsOf
-from quorumlab.sim_core.analysis.intervals import Interval, in_words, shown_metrics
+from quorumlab.sim_core.analysis.intervals import Interval, in_words, means_title, shown_metrics
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.run_warnings import run_warnings
 from quorumlab.sim_core.folders.workspace import write_whole
@@ -139,9 +141,14 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
         if report
         else {},
         pictures=pictures,
-        tables=comparisons_of(report)
-        if report
-        else [means_of(subject.points, meanings_of(subject.records))],
+        tables=[
+            *(
+                comparisons_of(report)
+                if report
+                else [means_of(subject.points, meanings_of(subject.records))]
+            ),
+            *(further_tables(subject.report) if subject.report else ()),
+        ],
         explanations=[*(explanations(report) if report else ()), *subject.notes],
         gaps=_gaps(subject),
         min_mean=MIN_MEAN,
@@ -178,12 +185,12 @@ def ranking_table(ranking: Ranking) -> ReportTable:
 
 def comparisons_of(report: Report) -> list[ReportTable]:
     """Return the comparison tables."""
-    tables = []
+    tables, figures = [], figures_of(report)
     for part in comparison_tables(report):
         rows = [
             Row(
                 getattr(c, part.first),
-                [size_of(c), *(figure(c) for figure in FIGURES.values()), short_verdict(c)],
+                [size_of(c), *(figure(c) for figure in figures.values()), short_verdict(c)],
                 MARKS[c.verdict][1] if c.is_finding else "",
             )
             for c in most_significant(part.rows, MAX_ROWS)
@@ -192,7 +199,7 @@ def comparisons_of(report: Report) -> list[ReportTable]:
         tables.append(
             ReportTable(
                 f"{part.subject} against {report.baseline}",
-                (part.first, "n", *FIGURES, "verdict"),
+                (part.first, "n", *figures, "verdict"),
                 rows,
                 few if len(rows) < len(part.rows) else "",
             )
@@ -200,11 +207,40 @@ def comparisons_of(report: Report) -> list[ReportTable]:
     return tables
 
 
+def further_tables(report: Report) -> Iterator[ReportTable]:
+    """Yield the tables of percentiles, and of a trade-off with prices."""
+    if rows := percentile_rows(report):
+        few = (
+            f"the first {MAX_ROWS} of {len(rows):,}; use --json for all" if rows[MAX_ROWS:] else ""
+        )
+        cells = [Row(name, rest) for name, *rest in rows[:MAX_ROWS]]
+        yield ReportTable("Percentiles across runs", PERCENTILE_HEADS, cells, few)
+    if (found := report.tradeoff) is not None and found.is_priced:
+        cells = [
+            Row(
+                o.label,
+                [
+                    plain(found.means(o)[0]),
+                    f"{found.means(o)[1]:,.5g}",
+                    plain(o.cost_per_unit),
+                    f"dominated by {o.dominated_by}"
+                    if o.dominated_by
+                    else "on the frontier"
+                    if o.is_on_frontier
+                    else "best at no price",
+                ],
+            )
+            for o in found.options[:MAX_ROWS]
+        ]
+        heads = ("point", *found.metrics, "cost per unit", "verdict")
+        yield ReportTable("{} against {}".format(*found.metrics), heads, cells)
+
+
 def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
     """Return a table of means, for a report without comparisons."""
     metrics = shown_metrics([point.intervals for point in points], meanings)
     rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
-    title = "Means with 95 % confidence intervals"
+    title = means_title([point.intervals for point in points])
     return _table_of_points(title, [*map(meanings.heading, metrics)], rows, points, "runs.parquet")
 
 

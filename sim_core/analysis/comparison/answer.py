@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -11,9 +12,10 @@ from typing import NamedTuple
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.effects import Effect
+from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, some
+from quorumlab.sim_core.analysis.comparison.further import on_curves, on_inputs, on_ranges
 from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking
-from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import (
     EXPLAINED,
     Comparison,
@@ -72,23 +74,36 @@ class Answer:
 def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     """Return the answer, with at most `limit` differences from the baseline."""
     step = " at the last step" if report.is_last_step else ""
+    further = list(map(Statement, [*on_curves(report), *on_inputs(report)]))
     if report.means:
-        means = (_mean(metric, found) for metric, found in report.means.items())
+        means = [_mean(metric, found) for metric, found in report.means.items()]
         legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
-        return Answer(f"{report.baseline}{step}", tuple(means), (legend,))
-    rest = report.beside_rankings.comparisons
-    findings = most_significant([c for c in rest if c.is_finding], limit)
+        notes = tuple(on_ranges(report)) or (legend,)
+        return Answer(f"{report.baseline}{step}", (*means, *further), notes)
+    rest = () if report.tornados else report.beside_rankings.comparisons
+    findings = most_significant([c for c in rest if _is_told(c)], limit)
     leading, more = _leading_rankings(report)
-    statements = [*map(_of_ranking, leading), *more, *_other_metrics(report, findings)]
+    tradeoff = list(map(Statement, report.tradeoff.sentences)) if report.tradeoff else []
+    is_priced = report.tradeoff is not None and report.tradeoff.is_priced
+    statements = [Statement(each.sentence) for each in report.tornados[:limit]]
+    statements += tradeoff if is_priced else []
+    statements += [*map(_of_ranking, leading), *more, *([] if is_priced else tradeoff)]
+    statements += [] if report.tornados else _other_metrics(report, findings)
     for ranking in report.rankings[:1]:
         prefix = f"{ranking.metric}: " if len(report.rankings) > 1 else ""
         statements += [s._replace(claim=prefix + s.claim) for s in _of_effects(ranking.effects)]
     statements += map(_of_comparison, _by_metric(findings, report))
-    if n_more := sum(c.is_finding for c in rest) - len(findings):
+    if n_more := sum(map(_is_told, rest)) - len(findings):
         statements.append(Statement(f"and {n_more:,} more {'difference' + 's' * (n_more > 1)}"))
     statements += _without_finding(rest, has_rankings=bool(leading))
+    statements += further
     heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
+    heading = "Which factor matters?" if report.tornados else heading
     return Answer(heading, tuple(_said_once(statements)), tuple(_notes(report, rest)))
+
+
+def _is_told(comparison: Comparison) -> bool:
+    return comparison.is_finding or comparison.verdict == Verdict.UNCERTAIN
 
 
 def _mean(metric: str, found: Interval) -> Statement:
@@ -96,6 +111,9 @@ def _mean(metric: str, found: Interval) -> Statement:
         return Statement(f"{metric} has no value")
     if found.n == 1:
         return Statement(f"{metric} is {in_words(found)} in its only run, which gives no interval")
+    if found.range_low != found.range_high:
+        mean, _, ends = in_words(found).partition(" (")
+        return Statement(f"{metric} is {mean} on average (95 % range {ends or mean + ')'}")
     if found.ci_low == found.ci_high:
         return Statement(f"{metric} is {found.mean:,.6g} in all {found.n:,} runs")
     return Statement(f"{metric} is {in_words(found)} on average, in {found.n:,} runs")
@@ -103,6 +121,8 @@ def _mean(metric: str, found: Interval) -> Statement:
 
 def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
     """Return the few rankings that get a sentence, and lines that name the other metrics."""
+    if report.uncertainty is not None and report.n_points < MIN_POINTS:
+        return [], []  # the comparison of the two says the same
     if len(report.rankings) <= MAX_RANKINGS:
         return list(report.rankings), []
     first, *rest = report.rankings
@@ -123,7 +143,7 @@ def _of_ranking(ranking: Ranking) -> Statement:
 
 def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[Statement]:
     """Keep a reader from stopping at one metric, if the next sentences are not about the others."""
-    if report.rankings:
+    if _leading_rankings(report)[0]:
         ranked = report.best
         names = [c.metric for c in report.comparisons if c.is_finding and c.metric not in ranked]
         text = "the points also differ in {}, so another may suit you better"
@@ -154,14 +174,14 @@ def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Compar
 
 def _of_comparison(c: Comparison) -> Statement:
     caution = "" if c.verdict in EXPLAINED else c.caution
-    if not c.is_finding:
-        return Statement(c.claim, caution)
-    return Statement(c.claim, caution, f"{c.point} is {c.verdict}", c.verdict)
+    return Statement(
+        c.claim, caution, c.lead if _is_told(c) else "", c.verdict if c.is_finding else None
+    )
 
 
 def _without_finding(comparisons: Sequence[Comparison], *, has_rankings: bool) -> list[Statement]:
     """Describe the comparisons that found no difference, or count them if there are many."""
-    rest = [c for c in comparisons if not c.is_finding]
+    rest = [c for c in comparisons if not _is_told(c)]
     is_all = bool(rest) and len(rest) == len(comparisons)
     lines = _nothing_found(rest) if is_all and not has_rankings else []
     named = [c for c in rest if c.verdict != Verdict.UNTESTED]
@@ -183,11 +203,12 @@ def _without_finding(comparisons: Sequence[Comparison], *, has_rankings: bool) -
 
 def _nothing_found(comparisons: Sequence[Comparison]) -> list[Statement]:
     """Say that no test found a difference, or why there was no test."""
-    if any(c.crossing for c in comparisons):
+    if any(c.crossing or c.spread for c in comparisons):
         return []
     if any(c.found.p is not None for c in comparisons):
+        metrics = some(list(dict.fromkeys(c.metric for c in comparisons)))
         is_open = any(c.verdict in (Verdict.INCOMPLETE, Verdict.UNTESTED) for c in comparisons)
-        return [] if is_open else [Statement("no significant difference")]
+        return [] if is_open else [Statement(f"no significant difference in {metrics}")]
     if all(c.verdict == Verdict.EQUAL for c in comparisons):
         return []
     reasons = dict.fromkeys(map(_why_untested, comparisons))
@@ -198,26 +219,32 @@ def _why_untested(comparison: Comparison) -> str:
     if comparison.verdict == Verdict.UNDEFINED:
         return "values are missing"
     if comparison.found.test == Method.NONE:
-        return "each point needs at least two replicates with a value"
+        return (
+            "each point needs at least two replicates with a value, unless you pass --deterministic"
+        )
     return "all replicates of each point are identical"
 
 
 def _said_once(statements: Iterable[Statement]) -> Iterator[Statement]:
     """Yield the statements, with a short reference in place of a caution that was given before."""
-    given: set[str] = set()
+    given: list[str] = []
     for statement in statements:
-        if statement.caution and any(text.endswith(statement.caution) for text in given):
-            yield statement._replace(claim=f"{statement.claim} (same caution)", caution="")
+        caution = statement.caution
+        if caution and any(text.endswith(caution) for text in given):
+            gist = re.split(r"\. |, |; ", caution)[0]
+            reference = "same caution" if given[-1] == caution else f"caution as above: {gist}"
+            yield statement._replace(claim=f"{statement.claim} ({reference})", caution="")
         else:
-            given.update(filter(None, [statement.caution]))
             yield statement
+        given.append(caution)
 
 
 def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
     crossings = [*(r.crossing for r in report.rankings), *(c.crossing for c in shown)]
     for expression in list(dict.fromkeys(c.expression for c in crossings if c))[:MAX_OTHERS]:
         yield f"To judge by {expression} instead, run compare with --metric {shlex.quote(expression)}"
-    if any(c.found.ci_low is not None for c in shown):
+    yield from on_ranges(report)
+    if any(c.found.ci_low is not None and c.spread is None for c in shown):
         pairs = f", from {report.pairs}" if report.beside_rankings.saved else ""
         yield (
             f"± is the {percent(1 - report.alpha)} margin of error{pairs}. "
@@ -225,7 +252,7 @@ def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
         )
     if line := few_runs(report):
         yield line
-    if not report.rankings and report.n_points >= MIN_POINTS:
+    if not report.rankings and not report.tornados and report.n_points >= MIN_POINTS:
         yield "To find the best point, run compare with --metric NAME:higher or :lower."
     if report.hint and shown:
         yield report.hint
@@ -235,6 +262,6 @@ def few_runs(report: Report) -> str:
     """Return what no verdict can see, while the runs are so few that it matters."""
     judged = (c for c in report.comparisons if c.found.p is not None or c.is_fact)
     sizes = [min(c.found.n, c.found.n_baseline) for c in judged if c.found.test not in EXACT]
-    if report.is_exact or not sizes or min(sizes) > FEW_RUNS:
+    if report.is_exact or report.tornados or not sizes or min(sizes) > FEW_RUNS:
         return ""
     return f"Rare outcomes may not show yet: {unseen_outcome(min(sizes), report.alpha)}."

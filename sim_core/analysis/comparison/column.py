@@ -19,7 +19,7 @@ from quorumlab.sim_core.analysis.comparison.over_steps import (
 from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, as_values
 from quorumlab.sim_core.analysis.comparison.tails import Tails
 from quorumlab.sim_core.analysis.events import Values, is_constant
-from quorumlab.sim_core.metrics.meanings import Metric
+from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
 RUNS_FOR_A_FACT = 3
 """Two runs of a random model agree by chance too often."""
@@ -45,6 +45,11 @@ class Column:
     """The metrics that are compared too."""
     n_folds: int | None = None
     expects_all_seeds: bool = False
+
+    @property
+    def sign(self) -> int:
+        """1 if higher is better, and -1 otherwise."""
+        return 1 if self.meaning.better == Direction.HIGHER else -1
 
     @cached_property
     def values(self) -> dict[str, Values]:

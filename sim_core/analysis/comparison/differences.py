@@ -35,6 +35,8 @@ class Method(StrEnum):
     """Every difference is the same: only its sign can be tested."""
     EQUAL = "equal"
     """Every difference is 0. If the values vary, p is 1."""
+    RANGE = "range over draws"
+    """With uncertain inputs, a p-value would only measure the number of draws."""
     NONE = "none"
     """Fewer than two values."""
 

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from statistics import median
 
 from quorumlab.sim_core.analysis.comparison.differences import EXACT
+from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import (
     percent,
     plain,
@@ -15,7 +16,6 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
     with_interval,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
-from quorumlab.sim_core.analysis.comparison.report import Report
 from quorumlab.sim_core.analysis.comparison.verdicts import (
     EXPLAINED,
     MIN_MEAN,
@@ -23,6 +23,8 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
     Verdict,
     round_up,
 )
+from quorumlab.sim_core.analysis.intervals import with_range
+from quorumlab.sim_core.analysis.uncertainty.ranges import runs_for_percentile
 
 MAX_NEEDED = 10_000
 """Larger replicate estimates are shown as `>10k`."""
@@ -58,6 +60,8 @@ def size_of(comparison: Comparison) -> str:
     found = comparison.found
     if not found.is_paired:
         return f"{found.n} and {found.n_baseline}"
+    if comparison.spread is not None:
+        return f"{found.n:,} draws"
     return "1 pair" if found.n == 1 else f"{found.n} pairs"
 
 
@@ -78,6 +82,35 @@ FIGURES: dict[str, Callable[[Comparison], str]] = {
 """Cell formatters by column heading, from left to right."""
 
 
+OVER_DRAWS: dict[str, Callable[[Comparison], str]] = {
+    **{name: FIGURES[name] for name in ("baseline", "mean", "difference")},
+    "lower in": lambda c: percent(c.spread.chance_lower) if c.spread else "-",
+    "higher in": lambda c: percent(c.spread.chance_higher) if c.spread else "-",
+}
+PERCENTILE_HEADS = ("metric", "point", "percentile", "value", "95 % interval")
+
+
+def figures_of(report: Report) -> dict[str, Callable[[Comparison], str]]:
+    """Return the cell formatters of a report's tables."""
+    return OVER_DRAWS if any(c.spread for c in report.comparisons) else FIGURES
+
+
+def percentile_rows(report: Report) -> list[tuple[str, ...]]:
+    """Return the cells of the table of percentiles."""
+    return [
+        (
+            each.metric,
+            each.point,
+            "median" if each.percentile == 50 else f"{each.percentile:g}",
+            plain(each.value),
+            f"needs {runs_for_percentile(each.percentile, report.alpha):,} runs"
+            if each.ci_low is None or each.ci_high is None
+            else f"{plain(each.ci_low)} to {plain(each.ci_high)}",
+        )
+        for each in report.percentiles
+    ]
+
+
 def short_verdict(comparison: Comparison) -> str:
     """Return a verdict that is short enough for a table cell."""
     verdict = comparison.verdict
@@ -85,11 +118,11 @@ def short_verdict(comparison: Comparison) -> str:
         return inconclusive(comparison.replicates_needed)
     if verdict == Verdict.TOO_FEW:
         return "inconclusive"
-    if verdict in EXPLAINED:
+    if verdict in (*EXPLAINED, Verdict.UNCERTAIN):
         return str(verdict)
     text = f"{verdict}, small" if comparison.is_finding and comparison.is_small else str(verdict)
     if comparison.is_fact:
-        text = f"{verdict}, always"
+        text = f"{verdict} in every run"
     if verdict == Verdict.NO_DIFFERENCE:
         text = f"within ±{plain(comparison.smallest_effect)}"
     return f"{text} (caution)" if comparison.caution else text
@@ -109,6 +142,11 @@ def inconclusive(n: int) -> str:
 
 def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
     """Return the legend of the tables. Narrow tables have no `d` and `saved` columns."""
+    if report.uncertainty is not None and report.comparisons:
+        return [
+            f"( ): the central {percent(1 - report.alpha)} of the draws.",
+            f"lower in, higher in: share of the draws. A verdict needs {percent(1 - report.alpha)} of those that differ.",
+        ]
     if not report.n_tests:
         return []
     least = plain(report.smallest.relative * MIN_MEAN)
@@ -152,5 +190,7 @@ def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
         ranking.standings, ranking.means, ranking.statuses, strict=True
     ):
         behind = with_interval(standing.behind, standing.low, standing.high) if rows else ""
+        if rows and standing.chance_best is not None:
+            behind = with_range(standing.behind or 0.0, standing.low or 0.0, standing.high or 0.0)
         rows.append((standing.label, f"{standing.n:,}", mean, behind, status))
     return rows

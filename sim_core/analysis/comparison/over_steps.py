@@ -15,7 +15,7 @@ from quorumlab.sim_core.analysis.courses import Course
 Courses = Mapping[str, Mapping[Key, Course]]
 """By point and run."""
 LEVEL = 0.01
-"""Of the tests of peaks and means. They are not part of the family, and only give advice."""
+"""Of the tests of peaks and means, where there is no verdict for them to contradict."""
 RELEVANT = 0.05
 """Share of the larger mean by which peaks or means must differ."""
 LENGTH_LEVEL = 0.2
@@ -56,7 +56,7 @@ def crossing(metric: str, courses: Courses, last: Evidence, shown: int) -> Cross
         evidence = Evidence.of(points, last.labels, LEVEL, is_binary=False)
         found = evidence.found
         mean, other = found.mean or 0.0, found.baseline_mean or 0.0
-        is_tested = found.p is not None and found.p < LEVEL
+        is_tested = found.p is not None and found.p < (last.alpha if shown else LEVEL)
         is_exact = found.test == Method.COPIES or (
             found.test == Method.NONE and not last.found.difference
         )

@@ -50,6 +50,14 @@ class Standing(NamedTuple):
     """Its mean difference from the leader, on the seeds that they share."""
     low: float | None
     high: float | None
+    chance_best: float | None = None
+    """With uncertain inputs: the share of draws in which it is the best. `low` and `high` are then a range."""
+
+    @property
+    def status(self) -> str:
+        """What is known of the point by itself. `Ranking.statuses` also names a sole winner."""
+        text = "could be best" if self.can_be_best else "ruled out"
+        return f"{text}; {self.n_missing} missing" if self.n_missing else text
 
 
 @dataclass(frozen=True)
@@ -85,6 +93,8 @@ class Ranking:
         stays = "best" if len(self.best) == 1 else "could be best"
         leaves = "dropped" if self.is_selection else "ruled out"
         texts = [stays if standing.can_be_best else leaves for standing in self.standings]
+        if self.standings[0].chance_best is not None:
+            texts = [f"best in {percent(s.chance_best or 0.0)}" for s in self.standings]
         texts[0] += " (caution)" if self.caution else ""
         pairs = zip(texts, self.standings, strict=True)
         return [f"{text}; {s.n_missing} missing" if s.n_missing else text for text, s in pairs]
@@ -148,7 +158,7 @@ def rank_points(
             )
         )
         crossings.append(column.crossing(evidence, -field.sign) if label != order[0] else None)
-    cautions = [column.caution, *_missing(column)]
+    cautions = [column.caution, *missing_values(column)]
     if race and selected is None and (early := _dropped_early(field, order[0], race)):
         cautions.append(early)
     cautions.append(_doubt(field, order, [label for label in order if label not in possible]))
@@ -169,7 +179,7 @@ class _Field:
 
     def __init__(self, column: Column, decided: Decided) -> None:
         self.column, self.decided = column, decided
-        self.sign = 1 if column.meaning.better == Direction.HIGHER else -1
+        self.sign = column.sign
         values = column.values
         self.hopeless = {x for x in column.finite if (self.sign * values[x] == -math.inf).any()}
         self.unknown = {
@@ -244,10 +254,10 @@ def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], str]:
     if len(best) == 1:
         sure = "" if column.are_facts(*order) else f", with {percent(1 - column.alpha)} confidence"
         return best, f" and is the best in this metric{sure}"
+    if column.are_facts(*best) and len({column.finite[x][0] for x in best}) == 1:
+        return best, f" with {some(best[1:])}"
     if len(best) < len(order):
         return best, f"; {some(best[1:])} could also be the best"
-    if column.are_facts(*order):
-        return best, ""
     if all(len(values) < 2 for values in column.finite.values()):
         return best, ", but nothing could be tested: each point needs at least two replicates"
     if not (column.is_binary or column.has_chance) and all(
@@ -285,7 +295,8 @@ def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str]
         return None
     best = [label for label in order if label in remaining and label not in field.winners]
     rivals = f"; {some(best[1:])} could also be the best" if best[1:] else ""
-    if len(remaining) > len(best) == 1:
+    are_copies = all(is_constant(field.column.finite[label]) for label in best)
+    if len(remaining) > len(best) == 1 or (rivals and are_copies):
         return None
     if waiting:
         late = some(waiting)
@@ -327,7 +338,8 @@ def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> str:
     return ""
 
 
-def _missing(column: Column) -> Iterator[str]:
+def missing_values(column: Column) -> Iterator[str]:
+    """Yield cautions about the points that lack values."""
     gaps = [label for label, values in column.values.items() if not np.isfinite(values).all()]
     for label in gaps[:MAX_DOUBTED]:
         values = column.values[label]

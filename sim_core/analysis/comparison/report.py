@@ -1,11 +1,9 @@
-"""All comparisons of some points with a baseline, corrected together."""
+"""Compare all points with a baseline: the one place where a `Report` is made."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict, dataclass, field, replace
-from functools import cached_property
-from typing import Any
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 
@@ -18,217 +16,49 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
 )
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import (
-    POWER,
     holm,
 )
 from quorumlab.sim_core.analysis.comparison.effects import factor_effects
 from quorumlab.sim_core.analysis.comparison.factors import Factor, baseline_hint, factors_of_runs
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
+from quorumlab.sim_core.analysis.comparison.over_draws import Draws, Uncertainty, ranking_over_draws
 from quorumlab.sim_core.analysis.comparison.pairing import (
     Key,
-    LeftOut,
+    as_values,
     left_out,
     outcomes_of,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking, rank_points
+from quorumlab.sim_core.analysis.comparison.tornado import tornados
+from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff, tradeoff_of
 from quorumlab.sim_core.analysis.comparison.verdicts import (
     EXPLAINED,
     FINDINGS,
-    MIN_MEAN,
     Comparison,
-    SmallestEffect,
     Verdict,
     needed,
     verdict_of,
 )
 from quorumlab.sim_core.analysis.courses import Course
-from quorumlab.sim_core.analysis.intervals import Interval, interval, is_binary_metric
+from quorumlab.sim_core.analysis.intervals import (
+    is_binary_metric,
+    point_intervals,
+)
+from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.run_warnings import are_copies, run_warnings
-from quorumlab.sim_core.analysis.selection import Race
-from quorumlab.sim_core.analysis.stopping import race_of
-from quorumlab.sim_core.compat import bootstrap
+from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, percentile_of
 from quorumlab.sim_core.compat.labels import current_label
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.metrics.meanings import Direction, directed
+from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.text.messages import expect_known
 
-ALPHA = 0.05
-"""Default family-wise error rate."""
-FEW_POINTS = 4
-"""With more points, a ranking replaces the sentences against a baseline that nobody chose."""
 COPIES = (
     "all replicates of each point are identical. If the model uses no randomness, set "
     "comparison.deterministic=true, or pass --deterministic"
 )
 TOO_FEW_FOR_A_FACT = "two replicates can agree by chance, so run more"
-
-
-@dataclass(frozen=True)
-class Question:
-    """Options of a comparison."""
-
-    baseline: str | None = None
-    """Label of a point. Defaults to the first."""
-    metrics: tuple[str, ...] = ()
-    """Defaults to the main metrics. NAME:higher or NAME:lower sets the better direction."""
-    alpha: float = ALPHA
-    """Family-wise error rate."""
-    smallest: SmallestEffect = field(default_factory=SmallestEffect)
-    race: Race | None = None
-    """The selection that decided on the number of each point's replicates."""
-    n_folds: int | None = None
-    """Number of folds, if the runs are those of a cross-validation."""
-    expects_all_seeds: bool = False
-    """Whether a seed that only one of two points has suggests a lost run."""
-    is_deterministic: bool = False
-    """Whether the user says that the model uses no randomness."""
-
-    @classmethod
-    def of(cls, config: ExperimentConfig) -> Question:
-        """Return the question in an experiment's settings."""
-        settings = config.comparison
-        return cls(
-            baseline=settings.baseline,
-            metrics=settings.metrics,
-            alpha=settings.alpha,
-            smallest=SmallestEffect(settings.smallest_effect),
-            race=race_of(config.experiment.until, config.experiment.replicates),
-            is_deterministic=settings.deterministic,
-        )
-
-
-@dataclass(frozen=True)
-class Report:
-    """The results of a family of comparisons."""
-
-    baseline: str
-    alpha: float
-    smallest: SmallestEffect
-    comparisons: tuple[Comparison, ...]
-    """By point, then by metric."""
-    left_out: tuple[LeftOut, ...]
-    hint: str = ""
-    """Advice on choosing another baseline, if several factors vary."""
-    rankings: tuple[Ranking, ...] = ()
-    """One for each metric that has a direction, if there are three or more points."""
-    warnings: tuple[str, ...] = ()
-    """What the model's runs say against trusting the results."""
-    is_baseline_chosen: bool = False
-    is_reproducible: bool = True
-    """False if the model gave different results for the same seed."""
-    is_exact: bool = False
-    """Whether the model uses no randomness."""
-    is_last_step: bool = False
-    """Whether any metric is the last value of a series."""
-    means: Mapping[str, Interval] = field(default_factory=dict)
-    """By metric, if there is only one point."""
-
-    @property
-    def n_points(self) -> int:
-        """Number of points, with the baseline."""
-        return 1 + len({c.point for c in self.comparisons})
-
-    @property
-    def best(self) -> dict[str, list[str]]:
-        """By metric, the points that could be the best, best mean first."""
-        return {ranking.metric: ranking.best for ranking in self.rankings}
-
-    @property
-    def beside_rankings(self) -> Report:
-        """The report with only the comparisons that are worth showing after its rankings."""
-        if self.is_baseline_chosen or self.n_points <= FEW_POINTS:
-            return self
-        ranked = self.best
-        return replace(
-            self, comparisons=tuple(c for c in self.comparisons if c.metric not in ranked)
-        )
-
-    @property
-    def pairs(self) -> str:
-        """What the paired runs are known to share."""
-        return f"pairs with the same {'random numbers' if self.is_reproducible else 'replicate number'}"
-
-    @property
-    def n_tests(self) -> int:
-        """Number of tests in the Holm correction."""
-        return sum(c.p_adjusted is not None for c in self.comparisons)
-
-    @property
-    def findings(self) -> list[Comparison]:
-        """Facts and significant comparisons, smallest p-value first."""
-        shown = [c for c in self.comparisons if c.is_finding]
-        return sorted(shown, key=lambda c: round(c.p_adjusted or 0.0, 4))
-
-    @property
-    def saved(self) -> list[float]:
-        """Share of variance that pairing removed, for each paired comparison."""
-        shares = (c.found.variance_saved for c in self.comparisons)
-        return [share for share in shares if share is not None]
-
-    def to_json(self) -> dict[str, Any]:
-        """Return the report as JSON-compatible values."""
-        return {
-            "baseline": self.baseline,
-            "alpha": self.alpha,
-            "correction": "holm",
-            "family": self.n_tests,
-            "power": POWER,
-            "smallest_effect": {
-                "relative": self.smallest.relative,
-                "smallest_mean_within_one": MIN_MEAN,
-                "relative_of": dict(self.smallest.shares),
-                "absolute_of": dict(self.smallest.absolute),
-            },
-            "left_out": [asdict(gap) for gap in self.left_out],
-            "comparisons": self.rows(),
-            "best": self.best,
-            "rankings": [
-                {
-                    "metric": ranking.metric,
-                    "sentence": ranking.sentence,
-                    "caution": ranking.caution or None,
-                    "points": [standing._asdict() for standing in ranking.standings],
-                    "effects": [
-                        asdict(e) | {"means": dict(e.means), "caution": e.caution or None}
-                        for e in ranking.effects
-                    ],
-                }
-                for ranking in self.rankings
-            ],
-            "warnings": list(self.warnings),
-            "means": {metric: asdict(found) for metric, found in self.means.items()},
-        }
-
-    def rows(self) -> list[dict[str, Any]]:
-        """Return a flat row per comparison."""
-        return [
-            {
-                "point": c.point,
-                "baseline": c.baseline,
-                "metric": c.metric,
-                "verdict": str(c.verdict),
-                "sentence": c.sentence,
-                **{k: str(v) if k == "test" else v for k, v in vars(c.found).items()},
-                "p_holm": c.p_adjusted,
-                "smallest_effect": c.smallest_effect,
-                "replicates_needed": c.replicates_needed,
-                "n_undefined": c.n_undefined,
-                "caution": c.caution or None,
-                **resampled,
-            }
-            for c, resampled in zip(self.comparisons, self._resampled, strict=True)
-        ]
-
-    @cached_property
-    def _resampled(self) -> list[Mapping[str, float | None]]:
-        is_small = len(self.comparisons) <= bootstrap.MAX_COMPARISONS
-        return [
-            bootstrap.bootstrap_fields(s.values, s.baseline, self.alpha, is_paired=s.is_paired)
-            if is_small and s is not None
-            else bootstrap.UNDEFINED
-            for s in (c.sample for c in self.comparisons)
-        ]
 
 
 def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Question) -> Report:
@@ -239,19 +69,35 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     """
     baseline = current_label(question.baseline or labels[0], labels)
     expect_known("point", [baseline], labels)
+    runs, records = records, per_draw(records)
+    draws = Draws(runs) if question.over_draws and all(run.drawn for run in runs) else None
     columns = list(_columns(records, labels, question))
     places = [(label, column) for label in labels if label != baseline for column in columns]
     found = [column.evidence(label, baseline) for label, column in places]
-    adjusted = holm([evidence.found.p for evidence in found])
+    are_drawn = [draws is not None and e.found.is_paired and e.found.n > 1 for e in found]
+    adjusted = holm(
+        [None if drawn else e.found.p for e, drawn in zip(found, are_drawn, strict=True)]
+    )
     n_tests = sum(p is not None for p in adjusted)
     factors = factors_of_runs(labels, records)
     comparisons = tuple(
-        _judged(column, evidence, p, n_tests, question)
-        for (_, column), evidence, p in zip(places, found, adjusted, strict=True)
+        draws.comparison(column, evidence, _smallest(column, evidence, question))
+        if draws and is_drawn
+        else _judged(column, evidence, p, n_tests, question)
+        for (_, column), evidence, p, is_drawn in zip(
+            places, found, adjusted, are_drawn, strict=True
+        )
     )
     paired = {c.point for c in comparisons if c.found.is_paired and question.race is None}
-    rankings = (_ranking(column, comparisons, factors, question) for column in columns)
-    alone = columns if len(labels) == 1 else ()
+    directions = [column for column in columns if column.meaning.better != Direction.NEITHER]
+    rankings = (
+        ranking_over_draws(column) if draws else _ranking(column, comparisons, factors, question)
+        for column in ([] if question.one_at_a_time else directions)
+    )
+    alone = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
+    settings = {record.label: record.point for record in records}
+    keys = question.one_at_a_time
+    swings = [tornado for c in columns if keys for tornado in tornados(c, settings, keys)]
     return Report(
         baseline=baseline,
         alpha=question.alpha,
@@ -265,11 +111,47 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         is_reproducible=all(r.details.get("reproducible") is not False for r in records),
         is_exact=any(column.is_exact for column in columns),
         is_last_step=any(column.is_last_step for column in columns),
-        means={
-            column.metric: interval(column.values[baseline].tolist(), is_binary=column.is_binary)
-            for column in alone
-        },
+        means={c.metric: alone[c.metric] for c in columns if c.metric in alone},
+        uncertainty=_with_own_chance(draws.summary(columns, baseline), question) if draws else None,
+        tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
+        percentiles=tuple(_percentiles(runs, columns, question)),
+        tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
     )
+
+
+def _with_own_chance(found: Uncertainty, question: Question) -> Uncertainty:
+    return replace(found, has_own_chance=False) if question.is_deterministic else found
+
+
+def _tradeoff(
+    columns: Sequence[Column], directions: Sequence[Column], question: Question, *, has_draws: bool
+) -> TradeOff | None:
+    if question.tradeoff is not None:
+        by_name = {column.metric: column for column in columns}
+        names = directed([question.tradeoff.cost, question.tradeoff.effect])
+        cost, effect = (by_name[name] for name in names)
+        return tradeoff_of(cost, effect, has_draws=has_draws, prices=question.tradeoff.prices)
+    if len(directions) != 2 or question.one_at_a_time:
+        return None
+    return tradeoff_of(*directions, has_draws=has_draws, prices=None)
+
+
+def _percentiles(
+    runs: Sequence[RunRecord], columns: Sequence[Column], question: Question
+) -> Iterator[Percentile]:
+    """Yield the percentiles of single runs. Only one run of each draw counts, so they are independent."""
+    if not question.percentiles:
+        return
+    first = {
+        (r.label, r.replicate if r.draw is None else r.draw, r.seed): r for r in reversed(runs)
+    }
+    for column in (column for column in columns if not column.is_binary):
+        for label, own in outcomes_of(first.values(), list(column.points), column.metric).items():
+            values = as_values(own.values())
+            values = values[np.isfinite(values)]
+            for level in question.percentiles if len(values) else ():
+                found = percentile_of(values, level, question.alpha)
+                yield Percentile(label, column.metric, level, len(values), *found)
 
 
 def _columns(
@@ -279,11 +161,17 @@ def _columns(
     asked = directed(question.metrics)
     raced = directed([question.race.metric] if question.race and known else [])
     expect_known("metric", [*asked, *question.smallest.absolute, *question.smallest.shares], known)
-    has_chance, metrics = replicates_differ(records), list(asked or raced or meanings.main(known))
+    metrics, differ = list(asked or raced or meanings.main(known)), replicates_differ(records)
+    # Results that differ for one seed, such as timings, do not show that the seed has an effect.
+    has_chance = differ and all(r.details.get("reproducible") is not False for r in records)
     is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(records)
+    priced = _priced(question.tradeoff, meanings)
+    expect_known("metric", priced, known, "comparison.tradeoff")
+    metrics += [metric for metric in priced if metric not in metrics]
     for metric in metrics:
         meaning = meanings.of(metric)
-        meaning = meaning._replace(better=asked.get(metric) or raced.get(metric) or meaning.better)
+        better = asked.get(metric) or raced.get(metric) or priced.get(metric)
+        meaning = meaning._replace(better=better or meaning.better)
         points = outcomes_of(records, labels, metric)
         differs = len({value for own in points.values() for value in own.values()}) > 1
         is_binary = is_binary_metric(records, metric) and not (differs and are_copies(records))
@@ -307,16 +195,33 @@ def _columns(
         )
 
 
+def _priced(tradeoff: TradeOffConfig | None, meanings: Meanings) -> dict[str, Direction]:
+    """Return the cost and the effect of a trade-off with their directions."""
+    named = directed([tradeoff.cost, tradeoff.effect] if tradeoff else [])
+    found = {}
+    for (name, given), usual in zip(
+        named.items(), (Direction.LOWER, Direction.HIGHER), strict=False
+    ):
+        declared = meanings.of(name).better
+        found[name] = given or (usual if declared == Direction.NEITHER else declared)
+    return found
+
+
+def _smallest(column: Column, evidence: Evidence, question: Question) -> float | None:
+    part = evidence.sample
+    return question.smallest.of(
+        column.metric,
+        evidence.found.baseline_mean,
+        is_share=column.meaning.is_share or column.is_binary,
+        is_bounded=all(((v >= 0) & (v <= 1)).all() for v in (part.values, part.baseline)),
+    )
+
+
 def _judged(
     column: Column, evidence: Evidence, p: float | None, n_tests: int, question: Question
 ) -> Comparison:
     found, part, meaning = evidence.found, evidence.sample, column.meaning
-    least = question.smallest.of(
-        column.metric,
-        found.baseline_mean,
-        is_share=meaning.is_share or column.is_binary,
-        is_bounded=all(((v >= 0) & (v <= 1)).all() for v in (part.values, part.baseline)),
-    )
+    least = _smallest(column, evidence, question)
     is_fact = column.are_facts(*evidence.labels)
     verdict = verdict_of(found, p, least, meaning.better, question.alpha, is_fact=is_fact)
     cautions = [missing_runs(evidence), column.caution]
@@ -356,7 +261,7 @@ def _ranking(
     better, race = column.meaning.better, question.race
     if race and race.metric not in (column.metric, f"{column.metric}:{better}"):
         race = None
-    if better == Direction.NEITHER or (len(column.points) < MIN_POINTS and race is None):
+    if len(column.points) < MIN_POINTS and race is None:
         return None
 
     def has_infinity(c: Comparison) -> bool:  # a point that is infinitely bad needs no test

@@ -25,6 +25,9 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
 )
 from quorumlab.sim_core.analysis.comparison.over_steps import Crossing
 from quorumlab.sim_core.analysis.comparison.pairing import Sample
+from quorumlab.sim_core.analysis.events import are_events
+from quorumlab.sim_core.analysis.intervals import with_range
+from quorumlab.sim_core.analysis.uncertainty.ranges import Spread
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
 
@@ -45,6 +48,8 @@ class Verdict(StrEnum):
     """The runs with a value give a verdict, but the others, or those that end early, could overturn it."""
     UNTESTED = "not tested"
     """The points differ, but all replicates of each are identical in every metric."""
+    UNCERTAIN = "uncertain"
+    """With uncertain inputs: some draws favour the point, and some its baseline."""
     UNDEFINED = "undefined"
     """The metric has no values to compare."""
 
@@ -119,6 +124,9 @@ class Comparison:
     """Words for the step that the values are of."""
     crossing: Crossing | None = None
     """What the curves show, and their last step does not."""
+    spread: Spread | None = None
+    """With uncertain inputs, how the difference varies over the draws."""
+    alpha: float = 0.05
 
     @property
     def is_finding(self) -> bool:
@@ -128,11 +136,13 @@ class Comparison:
     @property
     def is_fact(self) -> bool:
         """Whether the difference is the same in every run, so that it needs no test."""
-        return self.is_finding and self.found.p is None
+        return self.is_finding and self.found.p is None and self.spread is None
 
     @property
     def amount(self) -> str:
-        """The difference ± its margin of error."""
+        """The difference ± its margin of error, or with its range over the draws."""
+        if self.spread is not None:
+            return with_range(self.found.difference or 0.0, *self.spread[:2])
         return self._amount(1)
 
     def _amount(self, scale: int) -> str:
@@ -153,11 +163,55 @@ class Comparison:
     def claim(self) -> str:
         """The sentence without its caution."""
         but = f". But {self.crossing.in_words()}" if self.crossing else ""
+        if self.spread is not None and self.verdict in (*FINDINGS, Verdict.UNCERTAIN):
+            if self.sample is not None and are_events([*self.sample.values, *self.sample.baseline]):
+                own, other = (
+                    percent(x or 0.0) for x in (self.found.mean, self.found.baseline_mean)
+                )
+                return (
+                    f"{self.lead} in {self.metric}: {own} of draws, vs {other} with {self.baseline}"
+                )
+            return f"{self.lead} than {self.baseline} {self._over_draws(self.spread)}{but}"
         if self.is_finding:
             subject = "" if self.meaning.phrase else f" in {self.metric}"
             return f"{self.point} is {self.verdict}{subject}{self.when}: {self._finding()}{but}"
         subject = f"{self.point} against {self.baseline}: {self.metric}{self.when}"
         return f"{subject} {self._predicate()}{but}"
+
+    @property
+    def lead(self) -> str:
+        """The start of the sentence of a finding, or of a result over draws."""
+        return f"{self.point} is {direction_of(self.found.difference or 0.0, self.meaning.better)}"
+
+    @property
+    def chance(self) -> float | None:
+        """The share of the draws in which the difference has the sign of its mean."""
+        if self.spread is None:
+            return None
+        is_higher = (self.found.difference or 0.0) > 0
+        return self.spread.chance_higher if is_higher else self.spread.chance_lower
+
+    def _over_draws(self, spread: Spread) -> str:
+        difference, ties = (
+            self.found.difference or 0.0,
+            1 - spread.chance_lower - spread.chance_higher,
+        )
+        chance = "every draw" if self.chance == 1 else f"{percent(self.chance or 0.0)} of draws"
+        chance += f", and equal in {percent(ties)}" if ties > 0.005 else ""
+        scale, unit = (100, " percentage points") if self.meaning.is_share else (1, "")
+        size = plain(scale * abs(difference)) + (f" {self.meaning.unit}".rstrip() or unit)
+        how, other = ("higher", "lower") if difference > 0 else ("lower", "higher")
+        sign = scale if difference > 0 else -scale
+        least, most = sorted(sign * end + 0.0 for end in spread[:2])
+        subject = f"in {chance}: {self.metric}{self.when} is {size} {how}"
+        if math.isclose(least, most) and math.isclose(most, sign * difference):
+            return subject
+        texts = [plain(abs(least)), plain(abs(most))]
+        texts = apart([abs(least), abs(most)]) if texts[0] == texts[1] else texts
+        ends = f"{texts[0]} to {texts[1]}"
+        if least < 0:
+            ends = f"from {texts[0]} {other} to {texts[1]} {how if most >= 0 else other}"
+        return f"{subject} on average ({percent(1 - self.alpha)} range {ends})"
 
     def _finding(self) -> str:
         phrase = self.meaning.phrase or "{}"
@@ -195,6 +249,11 @@ class Comparison:
         units = f"{found.n} pairs" if found.is_paired else "values"
         if self.verdict == Verdict.UNDEFINED:
             return f"cannot be compared: {self.caution or 'one of them has no finished run'}"
+        if self.spread is not None:
+            return {
+                Verdict.EQUAL: "is equal in every draw",
+                Verdict.INCOMPLETE: f"is inconclusive, because {self.caution}",
+            }.get(self.verdict, f"shows no relevant difference: {self.amount}")
         if self.verdict == Verdict.INCOMPLETE:
             has_all = (
                 self.sample is not None
@@ -249,6 +308,8 @@ class Comparison:
     @property
     def is_small(self) -> bool:
         """Whether the interval rules out every relevant difference."""
+        if self.spread is not None:
+            return max(map(abs, self.spread[:2])) < (self.smallest_effect or 0.0)
         return excludes(self.found, self.smallest_effect)
 
     @property
@@ -264,6 +325,8 @@ def by_p_value(comparison: Comparison) -> tuple[float, float]:
     p, adjusted = comparison.found.p, comparison.p_adjusted
     if comparison.is_fact:
         return 0.0, 0.0
+    if comparison.chance is not None:
+        return 1 - comparison.chance, 0.0
     return 2.0 if adjusted is None else adjusted, 2.0 if p is None else p
 
 
@@ -293,15 +356,16 @@ def verdict_of(
     if found.test == Method.EQUAL:
         return Verdict.EQUAL
     if is_fact:
-        return _direction(found.difference, better) if found.difference else Verdict.EQUAL
+        return direction_of(found.difference, better) if found.difference else Verdict.EQUAL
     if found.test == Method.COPIES:
         return Verdict.UNTESTED
     if p_adjusted is not None and p_adjusted < alpha:
-        return _direction(found.difference, better)
+        return direction_of(found.difference, better)
     return Verdict.NO_DIFFERENCE if excludes(found, smallest) else Verdict.TOO_FEW
 
 
-def _direction(difference: float, better: Direction) -> Verdict:
+def direction_of(difference: float, better: Direction) -> Verdict:
+    """Return the word for the sign of a difference."""
     if better == Direction.NEITHER:
         return Verdict.HIGHER if difference > 0 else Verdict.LOWER
     is_higher_better = better == Direction.HIGHER

@@ -6,10 +6,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.comparison.report import Question, Report, compare
+from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, SmallestEffect, Verdict
-from quorumlab.sim_core.analysis.intervals import Interval, in_words, interval
+from quorumlab.sim_core.analysis.intervals import Interval, in_words, interval, is_binary_metric
 from quorumlab.sim_core.analysis.optimisation.trials import (
     Aim,
     Trial,
@@ -64,7 +65,10 @@ def optimisation_of(
     ]
     fresh = {
         label: {
-            m: interval([r.metrics.get(m) for r in fresh_runs if r.label == label])
+            m: interval(
+                [r.metrics.get(m) for r in fresh_runs if r.label == label],
+                is_binary=is_binary_metric(records, m),
+            )
             for m in aim.metrics
         }
         for label in fresh_labels(best, start)

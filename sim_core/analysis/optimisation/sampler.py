@@ -16,9 +16,10 @@ from typing import Any, Literal
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.designs import DIGITS, draw_unit_cube, value_at
+from quorumlab.sim_core.analysis.designs import draw_unit_cube
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Row, Trial
-from quorumlab.sim_core.config.design import Factor, Range, SampledDesign
+from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.config.factors import DIGITS, Bounded, Range, values_at
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 
@@ -31,7 +32,7 @@ MAX_DRAWN = 100_000
 class Space:
     """The search space defined by a set of factors."""
 
-    def __init__(self, factors: Mapping[str, Factor]) -> None:
+    def __init__(self, factors: Mapping[str, Bounded]) -> None:
         self.factors = dict(factors)
         self.keys = tuple(self.factors)
 
@@ -54,7 +55,11 @@ class Space:
         """Yield the first `n` rows of the design of this kind. They may repeat."""
         design = SampledDesign(kind=kind, factors=self.factors, samples=min(n, MAX_DRAWN))
         for units in draw_unit_cube(design, seed).tolist():
-            yield tuple(map(value_at, self.factors.values(), units))
+            yield self._row_at(units)
+
+    def _row_at(self, units: Sequence[float]) -> Row:
+        pairs = zip(self.factors.values(), units, strict=True)
+        return tuple(values_at(factor, [unit])[0] for factor, unit in pairs)
 
     def sample_new(self, is_new: Callable[[Row], bool], n: int, seed: int) -> list[Row]:
         """Return `n` random untried rows, or fewer if no more can be found."""
@@ -70,7 +75,7 @@ class Space:
             if len(found) >= n:
                 break
             units = rng.random(len(self.keys)).tolist()
-            row = tuple(map(value_at, self.factors.values(), units))
+            row = self._row_at(units)
             if is_new(row):
                 found.setdefault(identity(row), row)
         return list(found.values())
@@ -86,14 +91,14 @@ def identity(row: Sequence[Any]) -> str:
     return json.dumps(parts, sort_keys=True)
 
 
-def _values(factor: Factor) -> Sequence[Any]:
+def _values(factor: Bounded) -> Sequence[Any]:
     """Return all values of a discrete factor, or an empty tuple for a continuous one."""
     if isinstance(factor, list):
         return factor
     return range(int(factor.low), int(factor.high) + 1) if factor.integer else ()
 
 
-def _value(factor: Factor, param: Any) -> Any:
+def _value(factor: Bounded, param: Any) -> Any:
     if isinstance(factor, list):
         return factor[param]
     if factor.integer:
@@ -101,7 +106,7 @@ def _value(factor: Factor, param: Any) -> Any:
     return min(max(float(f"{param:.{DIGITS}g}"), factor.low), factor.high)
 
 
-def _to_param(factor: Factor, value: Any) -> Any:
+def _to_param(factor: Bounded, value: Any) -> Any:
     """Return Optuna's parameter for a value; None where the factor does not allow it."""
     if isinstance(factor, list):
         same = identity((value,))
@@ -202,7 +207,7 @@ def _study(optuna: Any, aim: Aim, trials: Sequence[Trial], space: Space, sampler
 
 
 def _distributions(optuna: Any, space: Space) -> dict[str, Any]:
-    def distribution(factor: Factor) -> Any:
+    def distribution(factor: Bounded) -> Any:
         if not isinstance(factor, Range):
             return optuna.distributions.CategoricalDistribution(list(range(len(factor))))
         if factor.integer:

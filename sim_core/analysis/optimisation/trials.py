@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.intervals import Interval, interval
+from quorumlab.sim_core.analysis.intervals import Interval, interval, is_binary_metric
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import CONSTRAINT
@@ -147,7 +147,10 @@ def trial_of(
             reason = f"{metric} is infinite in {infinite} of {replicates} runs"
     if reason is not None:
         return Trial(number, label, row, {}, None, reason=reason)
-    means = {metric: interval([m[metric] for m in results]) for metric in aim.metrics}
+    means = {
+        metric: interval([m[metric] for m in results], is_binary=is_binary_metric(records, metric))
+        for metric in aim.metrics
+    }
     excess = tuple(c.excess(means[c.metric].mean or 0.0) for c in aim.constraints)
     return Trial(number, label, row, means, means[aim.metric].mean, excess)
 

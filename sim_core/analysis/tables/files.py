@@ -60,7 +60,7 @@ def _name_columns(names: Sequence[str]) -> dict[str, list[str]]:
     """Return what varies in the names: their words, and each number.
 
     A number is called after the word before it if that means a run or a seed. Otherwise, a number
-    counts the runs if it is the only one and the words vary too.
+    counts the runs if it is the only one, starts at 0 or 1, and the words vary too.
 
     >>> _name_columns(["old_1.csv", "new_2.csv"])
     {'file name': ['old', 'new'], 'file number': ['1', '2']}
@@ -72,13 +72,19 @@ def _name_columns(names: Sequence[str]) -> dict[str, list[str]]:
         pieces = [
             ["".join(each[:-2]), *each[-2:]] if each[1:] else [*each, "", ""] for each in pieces
         ]
-    words = [re.sub(r"[\W_]+", "_", "_".join(each[::2])).strip("_") for each in pieces]
-    found = {NAME: words} if len(set(words)) > 1 else {}
     places = [k for k in range(1, len(pieces[0]), 2) if len({each[k] for each in pieces}) > 1]
+    kept = ("".join("_" if k in places else part for k, part in enumerate(each)) for each in pieces)
+    words = [re.sub(r"[\W_]*_[\W_]*|/", "_", text).strip("_") for text in kept]
+    found = {NAME: words} if len(set(words)) > 1 else {}
     for place in places:
         word = "".join(re.findall(r"([a-z]+)[\W_]*$", pieces[0][place - 1].lower()))
         if not named(f"{layouts.SEEDS}|{layouts.RUNS}", [word]) or word in found:
-            is_count = len(places) == 1 and NAME in found
-            word = NUMBER if is_count else f"{PART}_{(place + 1) // 2}"
+            numbers = {float(each[place] or 0) for each in pieces}
+            counts = numbers <= set(range(len(numbers) + 2))
+            word = (
+                NUMBER
+                if len(places) == 1 and NAME in found and counts
+                else f"{PART}_{(place + 1) // 2}"
+            )
         found[word] = [each[place] for each in pieces]
     return found

@@ -33,6 +33,8 @@ from quorumlab.sim_core.text.messages import expect_known, listed
 
 SEPARATOR_NAMES = {"\t": "tabs", ";": "semicolons", "|": "bars", " ": "spaces"}
 WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
+WRAPPED = re.compile(r'"[^",]*,(?:[^"]|"")*";*')
+"""A spreadsheet has read a line of CSV as one cell, and saved it in quotes."""
 HEAD_CHARACTERS = 200_000
 MAX_DEPTH = 50
 TOO_DEEP = f"it is nested more than {MAX_DEPTH} deep. Save a list with an object for each run"
@@ -80,6 +82,9 @@ def _decoded(content: bytes) -> tuple[str, list[str]]:
 def _delimited(text: str, keys: Sequence[str]) -> Cells:
     # A cell may hold a list with a value for each agent.
     csv.field_size_limit(max(csv.field_size_limit(), len(text)))
+    head = [line for line in text[:HEAD_CHARACTERS].splitlines()[:SAMPLE] if line]
+    if 2 * sum(bool(WRAPPED.fullmatch(line)) for line in head) > len(head):
+        text = "\n".join(row[0] if row else "" for row in _rows(text, ";"))
     if declared := re.match(r'"?sep=(.)"?[^\w\r\n]*(?=[\r\n])', text, re.IGNORECASE):
         separator, text = declared[1], text[declared.end() :]
     else:

@@ -30,6 +30,9 @@ BEINGS = (
 )
 MEMBERS = rf"(.*_)?({BEINGS})_?(id|no|nr|number|name|src|dst|index)|who|module|unique_id"
 """What a run has many of. Their rows are not independent."""
+STATISTICS = (
+    r"min(imum)?|max(imum)?|mean|median|avg|sd|std|count|sem?|(p|q|percentile_?)[\d.]+|[\d.]+%|ci.*"
+)
 SPREADS = r"(.*[_.(:])?(sd|std|stdev|stddev)([_.):].*)?"
 IDENTIFIERS = (
     rf"{SEEDS}|{BLOCKS}|{RUNS}|{MEMBERS}|file|(.*[_.])?u?u?id|unnamed:_[\d.]+|index|#|no\.?|iteration"
@@ -82,7 +85,7 @@ LAYOUTS = (
         "quorumlab's runs",
         marks=("run_id", "label", "replicate", "ledger_head"),
         run="run_id",
-        ignored=rf"steps|ledger_head|ledger_rows|error|{'|'.join(RESOURCES)}",
+        ignored=rf"steps|draw|model_seed|ledger_head|ledger_rows|error|{'|'.join(RESOURCES)}",
         point="label",
         settings_between=("label", "replicate"),
     ),

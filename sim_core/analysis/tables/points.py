@@ -14,7 +14,7 @@ from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.messages import listed
 
-LONG_COUNT = 5
+LONG_COUNT, MAX_GUESSES = 5, 3
 IDS = ("id", "uid", "uuid")
 NO_POINTS = rf"{layouts.SEEDS}|{layouts.RUNS}|{FILE}|date|timestamp|(start|end)_time"
 
@@ -50,16 +50,15 @@ def points_of(
         ],
     ]
     found = _without_aliases(shape, next(filter(None, choices), []))
+    enough = [
+        name for name in found if runs and not shape.is_key(runs) and shape.is_key([name, *runs])
+    ]
+    found = enough if len(enough) == 1 else found
     is_grid = set(found) <= set(numbers) and not named(layouts.COUNTERS, found)
     # What the names of files say competes with each other, and with what varies inside the files.
     parts = named(f"{PART}.*|{folded(NAME)}", labels) if cells.n_files > 1 else []
     is_inside = any(shape.varies(name, [FILE]) for name in found) if parts else False
-    if (
-        found
-        and (len(found) == 1 or is_grid)
-        and len(named(f"{PART}.*", found)) < 2
-        and not is_inside
-    ):
+    if found and (len(found) == 1 or is_grid) and len(parts) < 2 and not is_inside:
         return found
     if not found and cells.names[0] in names and not cells.frame[cells.names[0]].any():
         raise UserError(
@@ -73,9 +72,15 @@ def points_of(
     if is_numbered and not (found or numbers or texts or swept):
         return constant
     seeds = request.seeds or named(layouts.SEEDS, runs)
-    guesses = [*filter(None, [_without_aliases(shape, [*found, *numbers] or swept[:1])])]
+    likely = _without_aliases(shape, [*found, *numbers] or swept[:1])
+    singles = [[name] for name in likely if name in texts and len(likely) > 1]
+    guesses = [*singles[:MAX_GUESSES], *filter(None, [likely])]
     if parts:
-        guesses = [*([name] for name in parts), *([found] if is_inside else [])]
+        guesses = [
+            *([name] for name in parts),
+            *([found] if is_inside else []),
+            *([parts] if parts[1:] else []),
+        ]
     lines = [
         f"--point is missing. Pass the columns that identify a variant, from: {listed(cells.names)}.",
         *(

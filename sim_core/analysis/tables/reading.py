@@ -6,12 +6,12 @@ Rows that belong together, such as steps or customers, must never count as indep
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.tables import layouts
-from quorumlab.sim_core.analysis.tables.cells import Cells
+from quorumlab.sim_core.analysis.tables.cells import SAMPLE, Cells
 from quorumlab.sim_core.analysis.tables.layouts import named
 from quorumlab.sim_core.analysis.tables.request import ROW, Request
 from quorumlab.sim_core.analysis.tables.roles import Roles
@@ -50,13 +50,16 @@ def reading_of(cells: Cells, roles: Roles, request: Request) -> Reading:
     table = _Table(cells, roles, request)
     if request.runs == (ROW,) and not cells.find(ROW):
         return Reading()
+    table.expect_single_runs()
     keys = [*roles.points, *roles.runs]
     has_run = roles.runs and (roles.has_run_number or table.shape.n_groups(roles.runs) > 1)
-    if request.step or (has_run and np.median(table.shape.sizes(keys)) > 1):
-        return table.with_several_rows()
-    if has_run and not table.shape.is_key(keys) and table.step(keys):
-        return table.with_several_rows()
-    return table.with_one_row(is_numbered=bool(has_run))
+    has_several = np.median(table.shape.sizes(keys)) > 1 or table.step(keys)
+    if request.step or (has_run and has_several):
+        found = table.with_several_rows()
+    else:
+        found = table.with_one_row(is_numbered=bool(has_run))
+    warnings = table.expect_no_other_setting(found.runs or ()) if found.runs != [] else []
+    return replace(found, warnings=[*found.warnings, *warnings])
 
 
 class _Table:
@@ -68,6 +71,46 @@ class _Table:
         asked = {cells.find(metric) for metric in request.metrics}
         self.free = [n for n in cells.names if n not in (*roles.points, *roles.runs, *asked)]
         self.results = [n for n in cells.numeric if n in asked] or roles.metrics
+
+    def expect_single_runs(self) -> None:
+        """Refuse a table whose rows are the minimum, mean and so on of something.
+
+        Raises:
+            UserError: a column names such statistics.
+        """
+        for name in (
+            n for n in self.cells.names if n not in (*self.roles.points, *self.cells.numeric)
+        ):
+            words = self.cells.frame[name].head(SAMPLE).unique().tolist()
+            found = named(layouts.STATISTICS, words)
+            if len(found) > 1 and 2 * len(found) > len(words) and named("mean|median|avg", found):
+                raise UserError(
+                    f"the rows are statistics ({listed(found)}), not runs. Verdicts need a table "
+                    f"with the single runs. If each row is one, pass --run {ROW}"
+                )
+
+    def expect_no_other_setting(self, runs: Sequence[str] = ()) -> list[str]:
+        """Return a warning if the runs of a point differ in what looks like a setting.
+
+        Raises:
+            UserError: they do, and the user has not named the points.
+        """
+        shape, points = self.shape, self.roles.points
+        names = [] if self.roles.declared else [n for n in self.roles.metrics if n in self.free]
+        fixed = [n for n in names if not runs or not shape.varies(n, [*points, *runs])]
+        rows = (
+            self.cells.frame.drop_duplicates([*points, *runs])
+            if runs and fixed
+            else self.cells.frame
+        )
+        of_runs = Structure(rows, self.cells.decimal)
+        if not (found := [name for name in fixed if of_runs.is_planned(name, points)]):
+            return []
+        what = f"runs of one point differ in {listed(found)}, which may be a setting"
+        if self.request.points:
+            return [f"{what}. If it is, add it to --point"]
+        choices = {"if it is": self._command(found), "if it is a result": self._command()}
+        raise _unclear(what, choices, subject="what one point is")
 
     def step(self, keys: Sequence[str]) -> str | None:
         """Return the column that evidently counts the steps of a run."""
@@ -227,8 +270,10 @@ class _Table:
         return self.request.with_options([*self.roles.points, *settings], seeds, runs, step)
 
 
-def _unclear(what: str, choices: Mapping[str, str], more: str = "") -> UserError:
+def _unclear(
+    what: str, choices: Mapping[str, str], more: str = "", subject: str = "what one run is"
+) -> UserError:
     lines = [f"{condition}:\n    {command}" for condition, command in choices.items()]
     return UserError(
-        "\n  ".join(filter(None, [f"it is not clear what one run is: {what}.", *lines, more]))
+        "\n  ".join(filter(None, [f"it is not clear {subject}: {what}.", *lines, more]))
     )

@@ -31,13 +31,14 @@ from quorumlab.sim_core.analysis.tables.steps import Reduced, clash, reduce_rows
 from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.analysis.tables.wide import long_form
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.metrics.expressions import parse_threshold
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, Metric
 from quorumlab.sim_core.metrics.names import PREFIX as NAMED_TWICE
 from quorumlab.sim_core.text.messages import listed
 
 OUTLIER_FACTOR, MIN_RUNS_FOR_OUTLIER = 10, 5
 """An outlier is this many times as far from the median as any other run of its point."""
-MAX_ROWS_NAMED = 6
+MAX_ROWS_NAMED, MAX_VALUES_NAMED = 6, 3
 MIN_RUNS_FOR_STRAY = 3
 UNSET, ALL = "None", "all runs"
 NOT_SIMULATED = RunRecord(
@@ -90,7 +91,12 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         raise UserError(
             f"the table has no numeric column to compare among: {listed(cells.names)}. Name one with --metric"
         )
-    reduced = reduce_rows(cells, roles, reading, metrics)
+    passes = {m: t for m in metrics if not cells.find(m) and (t := parse_threshold(m))}
+    needed = dict.fromkeys(passes[m].metric if m in passes else m for m in metrics)
+    reduced = reduce_rows(cells, roles, reading, list(needed))
+    for name, threshold in passes.items():
+        found = map(threshold.evaluate, reduced.values[threshold.metric])
+        reduced.values[name] = [math.nan if value is None else value for value in found]
     has_chance = _replicates_differ(reduced.rows, roles.points, results)
     runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
     notes = [f"{reduced.notes[0]}; {_design(runs)}"]
@@ -99,8 +105,14 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     if not request.points:
         notes.append(f"assumed {roles.options}")
     if presumed and not request.metrics:
-        notes.append(f"taken for settings: {listed(presumed)}. To compare one, pass --metric")
-    if reading.bookkeeping and reading.runs is None and not roles.seeds and len({run.label for run in runs}) > 1:
+        shown = [_with_values(reduced.rows, name) for name in presumed]
+        notes.append(f"taken for settings: {listed(shown)}. To compare one, pass --metric")
+    if (
+        reading.bookkeeping
+        and reading.runs is None
+        and not roles.seeds
+        and len({run.label for run in runs}) > 1
+    ):
         name = reading.bookkeeping[0]
         notes.append(
             f"if runs with the same {name} share their random numbers, pass --seed {shlex.quote(name)}"
@@ -109,6 +121,7 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     n_folds = reduced.rows[folds[0]].nunique() if folds else 0
     warnings = [
         *reading.warnings,
+        *reduced.warnings,
         *_unused_columns(cells, reduced.rows, roles, reading, request),
         *_doubtful_values(runs, metrics),
     ]
@@ -156,6 +169,12 @@ def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], l
         fixed = [name for name in fixed if not shape.varies(name)]
         fixed = fixed if len(fixed) < len(names) else []
     return [name for name in names if name not in fixed], [*roles.presumed, *fixed]
+
+
+def _with_values(rows: pd.DataFrame, name: str) -> str:
+    """Return the name of a column, with its values if it has a few."""
+    values = rows[name].unique().tolist()
+    return f"{name} ({' or '.join(values)})" if 1 < len(values) <= MAX_VALUES_NAMED else name
 
 
 def _replicates_differ(rows: pd.DataFrame, points: Sequence[str], results: Sequence[str]) -> bool:

@@ -30,6 +30,7 @@ class Reduced(NamedTuple):
     courses: dict[str, list[Course | None]]
     notes: list[str]
     """The first says what a run is."""
+    warnings: Sequence[str] = ()
 
 
 def reduce_rows(cells: Cells, roles: Roles, reading: Reading, metrics: Sequence[str]) -> Reduced:
@@ -113,7 +114,13 @@ def _of_several_rows(
         values[metric] = np.array(found, dtype=np.float64).tolist()
         if expression.carries_forward(int(ends.min()) + 1, horizon):
             notes.append(f"in {metric}, runs that stopped early keep their last value")
-    return Reduced(frame.iloc[last], values, courses, list(dict.fromkeys(notes)))
+    n_early, warnings = int((ends < ends.max()).sum()), []
+    if courses and 0 < 2 * n_early <= len(ends):
+        warnings.append(
+            f"{n_early:,} of {len(ends):,} runs end before {step} {ends.max():g}, the first at "
+            f"{ends.min():g}. They count with their own last values"
+        )
+    return Reduced(frame.iloc[last], values, courses, list(dict.fromkeys(notes)), warnings)
 
 
 def _steps_of(frame: pd.DataFrame, step: str, decimal: str | None) -> Values:

@@ -17,7 +17,7 @@ from quorumlab.sim_core.analysis.tables.numbers import number_in
 
 Codes = NDArray[np.intp]
 MOST = 0.6
-MANY_MEMBERS = 10
+MANY_MEMBERS, MIN_REPEATS, MAX_LEVELS = 10, 3, 8
 MIN_FOR_ORDER = 8
 EVIDENT = 1e-4
 """Level of the tests that tell rows which belong together from independent ones."""
@@ -78,8 +78,24 @@ class Structure:
         marks = np.random.default_rng(0).integers(2**40, size=self.n_groups([name]))
         sums = np.zeros(self.n_groups(groups), dtype=np.int64)
         np.add.at(sums, self.codes(groups), marks[self.codes([name])])
-        ((_, n_alike),) = Counter(sums.tolist()).most_common(1)
-        return n_alike >= max(2, MOST * len(sums))
+        ((usual, n_alike),) = Counter(sums.tolist()).most_common(1)
+        levels = np.unique(self.codes([name])[sums[self.codes(groups)] == usual])
+        return n_alike >= max(2, MOST * len(sums)) and len(levels) > MOST * self.n_groups([name])
+
+    def is_planned(self, name: str, points: Sequence[str]) -> bool:
+        """Return whether numbers that vary within points look chosen, and not measured.
+
+        They do if a few of them are often repeated: in stretches of rows, or with gaps between them.
+        """
+        sizes, n_pairs = self.sizes([*points, name]), self.n_groups([*points, name])
+        if n_pairs < 2 * MOST * self.n_groups(points) or np.median(sizes) < MIN_REPEATS:
+            return False
+        levels = np.unique(self.numbers(name))
+        is_blocked = self.n_blocks([*points, name]) == n_pairs and sizes.min() >= MIN_REPEATS
+        has_gaps = len(levels) <= MAX_LEVELS and bool((np.diff(levels) != 1).all())
+        is_event = set(levels.tolist()) <= {0, 1}
+        is_even = self.sizes([name]).min() >= max(MIN_REPEATS, self.sizes([name]).max() / 4)
+        return self.is_laid_out(name) or (not is_event and is_blocked) or (has_gaps and is_even)
 
     def is_laid_out(self, name: str) -> bool:
         """Return whether a column repeats its values as a loop would: in blocks, or in turn."""

@@ -84,6 +84,8 @@ def test_all_commands_of_a_page_work(
         shutil.copy(data_file("samples/zeek_conn.log.labeled"), program.folder / "conn.log")
     if "ledger=postgresql" in words:
         program.environment["QUORUMLAB_LEDGER_URL"] = request.getfixturevalue("postgres").create()
+    if "flu.py:Flu" in words:
+        shutil.copytree(ROOT / "docs/examples/flu", program.folder, dirs_exist_ok=True)
     if page.name in WITH_PLUGINS:
         prepare_plugin_package(program)
     assert_output_is_shown(page, follow_page(program, page))

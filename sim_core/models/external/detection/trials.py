@@ -7,7 +7,7 @@ import time
 from collections.abc import Mapping
 from typing import Any
 
-from quorumlab.sim_core.config.design import flat_factors
+from quorumlab.sim_core.config.factors import flat_factors
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache

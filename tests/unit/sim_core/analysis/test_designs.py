@@ -47,7 +47,7 @@ def test_latin_hypercube_has_one_value_in_each_stratum():
     ("kind", "factors", "message"),
     [
         ("random", None, "needs factors"),
-        ("random", {"a": 3}, "a range .* or a list"),
+        ("random", {"a": 3}, "a range .*, a list"),
         ("random", {"a": [1, 1]}, "twice"),
         ("sobol", {"a": {"low": 2, "high": 1}}, "low=2"),
         ("sobol", {"a": {"low": 0, "high": 1, "log": True}}, "above 0"),

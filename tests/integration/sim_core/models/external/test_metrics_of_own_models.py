@@ -54,10 +54,10 @@ def run(model, name, *overrides):
 
 def test_declared_metrics_change_the_wording_and_no_run():
     plain = run("shop", "a", "parameters.speed=1,2", "comparison.metrics=[cost:lower]")
-    assert "speed-2 is worse: cost is" in plain
+    assert "speed-2 is worse in cost" in plain
     declared = "metrics.wait={better: lower, unit: min, phrase: 'customers wait {} minutes'}"
     worded = run("shop", "a", "parameters.speed=1,2", declared, "metrics.cost=lower")
-    for part in ("(10 reused)", "wait (min)", "is better: customers wait 25", "is worse: cost"):
+    for part in ("(10 reused)", "wait (min)", "is better: customers wait 25", "is worse in cost"):
         assert part in worded
     assert "traffic" not in worded
 

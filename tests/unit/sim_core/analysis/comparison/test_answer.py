@@ -83,9 +83,9 @@ def test_no_two_statements_contradict_each_other_or_the_stored_runs(first):
                 assert np.nanmin(stored[point]) == np.nanmax(stored[point]), seed
         for ranking in report.rankings:
             expect_consistent(ranking, verdicts, report.baseline, means, seed)
-            assert not (len(ranking.best) < len(labels) and "no significant difference" in texts), (
-                seed
-            )
+            assert not (
+                len(ranking.best) < len(labels) and "no significant difference" in str(texts)
+            ), seed
 
 
 def expect_consistent(ranking, verdicts, baseline, means, seed):
@@ -172,6 +172,11 @@ def test_copies_are_facts_only_for_a_model_without_randomness(n, details, questi
         for r in range(n)
     ]
     assert compare(runs, "ab", question).rows()[0]["verdict"] == verdict
+
+
+def test_timing_does_not_make_copies_a_fact():
+    report = compare(*policies(5, reproducible=False), Question(metrics=("cost:lower",)))
+    assert report.rows()[1]["verdict"] == "not tested"
 
 
 @pytest.mark.parametrize("value", [0.0, 1.0])

@@ -161,7 +161,7 @@ def test_names_of_files_give_points_and_runs(pattern):
 def test_two_bare_numbers_in_the_names_of_files_get_a_question():
     for (gate, run), rows in VANS.groupby(["gate", "replication"]):
         saved(rows[["van_id", "delay"]], f"all/out_{int(gate == 'two')}_{run}.csv")
-    first, _ = choices("all").values()
+    first, *_ = choices("all").values()
     assert compared(*first)[0]["comparisons"][0]["p"] == welch(PER_RUN, "two", "one")
 
 
@@ -247,3 +247,62 @@ def test_thirty_pairs_that_agree_get_no_caution():
         None,
     )
     assert "can miss" not in out
+
+
+def planned(n=6):
+    """Return runs in which `b` is lower at each load, but has more runs at the high one."""
+    rows = [
+        (p, load)
+        for p, sizes in (("a", (3, 1)), ("b", (1, 3)))
+        for load, k in zip((1, 9), sizes, strict=True)
+        for _ in range(k * n)
+    ]
+    frame = pd.DataFrame(rows, columns=["policy", "load"]).assign(run=range(8 * n))
+    return frame.assign(
+        wait=frame["load"] * np.where(frame["policy"] == "b", 0.8, 1) + RNG.normal(0, 0.05, 8 * n)
+    )
+
+
+@pytest.mark.parametrize("frame", [planned(), planned().sample(frac=1, random_state=0)])
+def test_numeric_setting_is_not_pooled(frame):
+    command = choices(saved(frame))["if it is"]
+    rows = compared(*command, "--baseline=a,9")[0]["comparisons"]
+    assert {row["point"]: row["verdict"] for row in rows}["b,9"] == "lower"
+
+
+def test_result_that_is_nearly_always_zero_is_no_setting():
+    frame = pd.DataFrame(
+        {
+            "replication": [1, 2, 3] * 4,
+            "unseen": [0] * 11 + [1],
+            "scenario": np.repeat([1, 2, 3, 4], 3),
+        }
+    )
+    assert "4 points with 3 runs each" in compared(saved(frame.assign(wait=RNG.random(12))))[1]
+
+
+def test_column_that_tells_the_runs_of_a_seed_apart_names_the_points():
+    frame = PER_RUN.reset_index().assign(machine=list("xxxyxxyy"))
+    assert compared(saved(frame))[0]["comparisons"][0]["p"] == welch(PER_RUN, "two", "one")
+
+
+def test_statistics_are_no_runs():
+    rows = [(s, f"m{k}", k + 1, k + 1.1) for s in ("min", "mean", "max") for k in range(4)]
+    done = call(
+        "compare", saved(pd.DataFrame(rows, columns=["", "output", "low demand", "high demand"]))
+    )
+    assert "the rows are statistics (min, mean, max), not runs" in done.err
+
+
+def test_setting_in_the_names_of_files_is_no_run_number():
+    for policy in "ab":
+        for load in (10, 20, 30):
+            saved(pd.DataFrame({"wait": [RNG.random()]}), f"all/{policy}_load{load}.csv")
+    assert any("file name,file_part_1" in command for command in choices("all").values())
+
+
+def test_lines_that_a_spreadsheet_has_put_in_quotes_are_read():
+    lines = (FILES / "ends_at_zero.csv").read_text().splitlines()
+    wrapped = ('"' + line.replace('"', "", 2).replace('"', '""') + '"' for line in lines)
+    Path("wrapped.csv").write_text("\n".join(wrapped))
+    assert "+40.0 ± 2.3" in compared("wrapped.csv", "--metric=max(count tadpoles)")[1]

@@ -1,0 +1,186 @@
+"""Read the tables that a configuration names: scenarios, and draws of uncertain inputs."""
+
+from __future__ import annotations
+
+import json
+import math
+import re
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from quorumlab.flows.config.project_files import leaves
+from quorumlab.flows.config.search_path import groups
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.design import TableDesign
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.runs.draws import part_at
+from quorumlab.sim_core.text.messages import expect_known, listed, shown
+from quorumlab.tasks.read_table import read_table
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+    from quorumlab.sim_core.analysis.tables.cells import Cells
+
+POSTERIOR = "posterior.csv"
+LABELS = ("label", "scenario", "name", "point")
+ROW_NUMBERS = re.compile(r"Unnamed: 0|draw")
+KEEP = object()
+"""Stands for an empty cell, which leaves the configuration's value."""
+
+
+def with_table_of_draws(
+    config: ExperimentConfig, points: Sequence[Mapping[str, Any]]
+) -> ExperimentConfig:
+    """Return a configuration with the content of `uncertainty.table`, given the settings of its points.
+
+    Raises:
+        UserError: it cannot be read, a column is no key, or a cell is empty.
+    """
+    settings, place = config.uncertainty, "uncertainty.table"
+    if settings.table is None:
+        return config
+    cells, known = (
+        _read(_table_of_draws(settings.table, config.workspace), place),
+        _keys(config, points),
+    )
+    names = [n for n in cells.names if n in known or not ROW_NUMBERS.fullmatch(n)]
+    columns = {}
+    for name, key in _keys_of(names, known, f"{place}={settings.table}").items():
+        values = _values(cells, name, known.get(key), settings.table)
+        if KEEP in values:
+            row = cells.frame.index[values.index(KEEP)]
+            raise ConfigurationError(
+                f"{settings.table}: column {name!r} has no value in data row {row}. Fill it in, or remove the row"
+            )
+        columns[key] = values
+    if both := sorted(columns.keys() & settings.factors.keys()):
+        raise ConfigurationError(
+            f"uncertainty: {listed(both)} is both in factors and in {settings.table}. Remove one"
+        )
+    content = json.dumps(columns, separators=(",", ":"))
+    return config.with_settings({"uncertainty": settings.model_dump() | {"content": content}})
+
+
+def _table_of_draws(name: str, workspace: Path) -> Path:
+    file = project_folder() / Path(name).expanduser()
+    folder = Workspace(workspace.expanduser().absolute()).experiment(name)
+    if file.is_file():
+        return file
+    if "/" not in name and (folder / POSTERIOR).is_file():
+        return folder / POSTERIOR
+    raise ConfigurationError(
+        f"uncertainty.table: there is no file {file}, and no finished calibration {shown(name)} in the workspace"
+    )
+
+
+def scenarios_of(
+    design: TableDesign, config: ExperimentConfig
+) -> tuple[list[str], list[tuple[Any, ...]], list[str]]:
+    """Return the keys of a table of scenarios, its rows, and their labels if it has any.
+
+    Raises:
+        UserError: it cannot be read, a column is no key, or a label is missing or repeated.
+    """
+    file = project_folder() / Path(design.path).expanduser()
+    cells, known = _read(file, "design.path", design.sheet), _keys(config, [{}])
+    known |= {group: "" for group in groups() if group in type(config).settings.model_fields}
+    unknown = [name for name in cells.names if not _matches(name, known)]
+    named = [name for name in unknown if name.lower() in LABELS]
+    first = [name for name in unknown if name == cells.names[0] and name not in cells.numeric]
+    label = next(iter([*named, *first]), None)
+    names = [
+        name
+        for name in cells.names
+        if name != label and not (name in unknown and ROW_NUMBERS.fullmatch(name))
+    ]
+    keys = _keys_of(names, known, f"design.path={design.path}")
+    columns = [_values(cells, name, known.get(key), design.path) for name, key in keys.items()]
+    labels = [] if label is None else [" ".join(text.split()) for text in cells.frame[label]]
+    for row, text in zip(cells.frame.index, labels, strict=False):
+        if not text or labels.count(text) > 1:
+            what = f"the label {shown(text)} of another row" if text else "no label"
+            raise ConfigurationError(f"{design.path}: data row {row} has {what}. Give it its own")
+    return list(keys.values()), list(zip(*columns, strict=True)), labels
+
+
+def _read(file: Path, place: str, sheet: str | None = None) -> Cells:
+    try:
+        return read_table(str(file), (), file.parent, sheet)
+    except UserError as error:
+        raise ConfigurationError(f"{place}: {error}") from error
+
+
+def _keys(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
+    """Return the keys of a model's settings, with their values at the first point that has them."""
+    base = config.model_part().model_dump(mode="json")
+    found: dict[str, Any] = {}
+    for point in points:
+        values = base | dict(point)
+        for key, value in leaves(values):
+            found.setdefault(key, value)
+            while "." in key:  # a list can be given whole
+                key = key.rpartition(".")[0]
+                if isinstance(whole := part_at(values, key), list):
+                    found.setdefault(key, whole)
+    return found
+
+
+def _matches(name: str, known: Mapping[str, Any]) -> list[str]:
+    """Return the keys that a column may mean. A parameter comes before a setting of the same name."""
+    if exact := [key for key in (f"parameters.{name}", name) if key in known][:1]:
+        return exact
+    has_parameters = any(key.startswith("parameters.") for key in known)
+    keys = (key for key in known if key.startswith("parameters.") or not has_parameters)
+    return [key for key in keys if key.endswith(f".{name}")]
+
+
+def _keys_of(names: Sequence[str], known: Mapping[str, Any], place: str) -> dict[str, str]:
+    keys: dict[str, str] = {}
+    own = [key.removeprefix("parameters.") for key in known if key.startswith("parameters.")]
+    for name in names:
+        if not (found := _matches(name, known)):
+            expect_known("key", [name], own or list(known), f"{place}, column {shown(name)}")
+        if len(found) > 1 or found[0] in keys.values():
+            raise ConfigurationError(
+                f"{place}: column {shown(name)} could be {listed(found)}, or repeats another. Write one full key"
+            )
+        keys[name] = found[0]
+    if not keys:
+        raise ConfigurationError(f"{place}: it has no column with a key or the name of a parameter")
+    return keys
+
+
+def _values(cells: Cells, name: str, default: Any, source: str) -> list[Any]:
+    """Return the cells of a column as values of the kind of the key's default."""
+    from quorumlab.sim_core.analysis.tables.numbers import TRUTH, numbers_of
+
+    column: pd.Series[str] = cells.frame[name]
+    is_number = isinstance(default, int | float) or (default is None and name in cells.numeric)
+    try:
+        if isinstance(default, list):
+            return [json.loads(cell) if cell else KEEP for cell in column]
+        if not is_number:
+            return [cell or KEEP for cell in column]
+        numbers = numbers_of(column, cells.decimal).tolist()
+    except (UserError, ValueError) as error:
+        reason = str(error).partition(". Correct or")[0]
+        raise ConfigurationError(f"{source}, column {shown(name)}: {reason}. Correct it") from error
+    values: list[Any] = []
+    for row, cell, number in zip(column.index, column, numbers, strict=True):
+        if cell and not math.isfinite(number):
+            raise ConfigurationError(
+                f"{source}: column {name!r} has {shown(cell)} in data row {row}. Give it a number"
+            )
+        if not cell:
+            values.append(KEEP)
+        elif isinstance(default, bool) or cell.lower() in TRUTH:
+            values.append(bool(number))
+        elif number.is_integer() and not isinstance(default, float):
+            values.append(int(cell) if cell.isdecimal() else int(number))
+        else:
+            values.append(number)
+    return values

@@ -1,0 +1,252 @@
+"""The question of a comparison, and its results."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import asdict, dataclass, field, replace
+from functools import cached_property
+from typing import Any
+
+from quorumlab.sim_core.analysis.bands import Bands
+from quorumlab.sim_core.analysis.comparison.differences import (
+    POWER,
+)
+from quorumlab.sim_core.analysis.comparison.over_draws import Uncertainty
+from quorumlab.sim_core.analysis.comparison.pairing import (
+    LeftOut,
+)
+from quorumlab.sim_core.analysis.comparison.ranking import Ranking
+from quorumlab.sim_core.analysis.comparison.tornado import Tornado
+from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
+from quorumlab.sim_core.analysis.comparison.verdicts import (
+    MIN_MEAN,
+    Comparison,
+    SmallestEffect,
+    by_p_value,
+)
+from quorumlab.sim_core.analysis.intervals import (
+    Interval,
+)
+from quorumlab.sim_core.analysis.selection import Race
+from quorumlab.sim_core.analysis.stopping import race_of
+from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, Spread
+from quorumlab.sim_core.compat import bootstrap
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.design import OneAtATimeDesign, TradeOffConfig
+
+ALPHA = 0.05
+"""Default family-wise error rate."""
+FEW_POINTS = 4
+"""With more points, a ranking replaces the sentences against a baseline that nobody chose."""
+
+
+@dataclass(frozen=True)
+class Question:
+    """Options of a comparison."""
+
+    baseline: str | None = None
+    """Label of a point. Defaults to the first."""
+    metrics: tuple[str, ...] = ()
+    """Defaults to the main metrics. NAME:higher or NAME:lower sets the better direction."""
+    alpha: float = ALPHA
+    """Family-wise error rate."""
+    smallest: SmallestEffect = field(default_factory=SmallestEffect)
+    race: Race | None = None
+    """The selection that decided on the number of each point's replicates."""
+    n_folds: int | None = None
+    """Number of folds, if the runs are those of a cross-validation."""
+    expects_all_seeds: bool = False
+    """Whether a seed that only one of two points has suggests a lost run."""
+    is_deterministic: bool = False
+    """Whether the user says that the model uses no randomness."""
+    over_draws: bool = False
+    """Whether to answer with ranges and chances over the draws of uncertain inputs."""
+    percentiles: tuple[float, ...] = ()
+    tradeoff: TradeOffConfig | None = None
+    one_at_a_time: tuple[str, ...] = ()
+    """The factors of such a design."""
+
+    @classmethod
+    def of(cls, config: ExperimentConfig) -> Question:
+        """Return the question in an experiment's settings."""
+        settings, design = config.comparison, config.design
+        return cls(
+            baseline=settings.baseline,
+            metrics=settings.metrics,
+            alpha=settings.alpha,
+            smallest=SmallestEffect(settings.smallest_effect),
+            race=race_of(config.experiment.until, config.experiment.replicates),
+            is_deterministic=settings.deterministic,
+            over_draws=config.uncertainty.is_set,
+            percentiles=settings.percentiles,
+            tradeoff=settings.tradeoff,
+            one_at_a_time=tuple(design.factors) if isinstance(design, OneAtATimeDesign) else (),
+        )
+
+
+@dataclass(frozen=True)
+class Report:
+    """The results of a family of comparisons."""
+
+    baseline: str
+    alpha: float
+    smallest: SmallestEffect
+    comparisons: tuple[Comparison, ...]
+    """By point, then by metric."""
+    left_out: tuple[LeftOut, ...]
+    hint: str = ""
+    """Advice on choosing another baseline, if several factors vary."""
+    rankings: tuple[Ranking, ...] = ()
+    """One for each metric that has a direction, if there are three or more points."""
+    warnings: tuple[str, ...] = ()
+    """What the model's runs say against trusting the results."""
+    is_baseline_chosen: bool = False
+    is_reproducible: bool = True
+    """False if the model gave different results for the same seed."""
+    shared: str = ""
+    """The columns of a table that pair its runs, unless they are seeds."""
+    is_exact: bool = False
+    """Whether the model uses no randomness."""
+    is_last_step: bool = False
+    """Whether any metric is the last value of a series."""
+    means: Mapping[str, Interval] = field(default_factory=dict)
+    """By metric, if there is only one point."""
+    uncertainty: Uncertainty | None = None
+    tradeoff: TradeOff | None = None
+    percentiles: tuple[Percentile, ...] = ()
+    tornados: tuple[Tornado, ...] = ()
+    bands: tuple[Bands, ...] = ()
+    """See `stored_bands.with_bands`."""
+
+    @property
+    def n_points(self) -> int:
+        """Number of points, with the baseline."""
+        return 1 + len({c.point for c in self.comparisons})
+
+    @property
+    def best(self) -> dict[str, list[str]]:
+        """By metric, the points that could be the best, best mean first."""
+        return {ranking.metric: ranking.best for ranking in self.rankings}
+
+    @property
+    def beside_rankings(self) -> Report:
+        """The report with only the comparisons that are worth showing after its rankings."""
+        if self.is_baseline_chosen or self.n_points <= FEW_POINTS:
+            return self
+        ranked = self.best
+        return replace(
+            self, comparisons=tuple(c for c in self.comparisons if c.metric not in ranked)
+        )
+
+    @property
+    def pairs(self) -> str:
+        """What the paired runs are known to share."""
+        usual = "random numbers" if self.is_reproducible else "replicate number"
+        return f"pairs with the same {self.shared or usual}"
+
+    @property
+    def n_tests(self) -> int:
+        """Number of tests in the Holm correction."""
+        return sum(c.p_adjusted is not None for c in self.comparisons)
+
+    @property
+    def findings(self) -> list[Comparison]:
+        """Facts and significant comparisons, smallest p-value first."""
+        shown = [c for c in self.comparisons if c.is_finding]
+        return sorted(shown, key=lambda c: round(by_p_value(c)[0], 4))
+
+    @property
+    def saved(self) -> list[float]:
+        """Share of variance that pairing removed, for each paired comparison."""
+        shares = (c.found.variance_saved for c in self.comparisons)
+        return [share for share in shares if share is not None]
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the report as JSON-compatible values."""
+        return {
+            "baseline": self.baseline,
+            "alpha": self.alpha,
+            "correction": "holm",
+            "family": self.n_tests,
+            "power": POWER,
+            "smallest_effect": {
+                "relative": self.smallest.relative,
+                "smallest_mean_within_one": MIN_MEAN,
+                "relative_of": dict(self.smallest.shares),
+                "absolute_of": dict(self.smallest.absolute),
+            },
+            "left_out": [asdict(gap) for gap in self.left_out],
+            "comparisons": self.rows(),
+            "best": self.best,
+            "rankings": [
+                {
+                    "metric": ranking.metric,
+                    "sentence": ranking.sentence,
+                    "caution": ranking.caution or None,
+                    "points": [standing._asdict() for standing in ranking.standings],
+                    "effects": [
+                        asdict(e) | {"means": dict(e.means), "caution": e.caution or None}
+                        for e in ranking.effects
+                    ],
+                }
+                for ranking in self.rankings
+            ],
+            "warnings": list(self.warnings),
+            "means": {metric: asdict(found) for metric, found in self.means.items()},
+            **self._further_json(),
+        }
+
+    def _further_json(self) -> dict[str, Any]:
+        found = self.uncertainty
+        return {
+            "uncertainty": found
+            and {
+                "draws": found.n_draws,
+                "seeds": found.seeds,
+                "shares_of_variance": [each._asdict() for each in found.influences],
+                "value_of_information": [each._asdict() for each in found.information],
+            },
+            "tradeoff": self.tradeoff and self.tradeoff.to_json(),
+            "percentiles": [each._asdict() for each in self.percentiles],
+            "tornados": [
+                each._asdict() | {"swings": [swing._asdict() for swing in each.swings]}
+                for each in self.tornados
+            ],
+            "differing_steps": [
+                {"metric": bands.metric, "point": label, "side": side, "first": first, "last": last}
+                for bands in self.bands
+                for label in bands.differences
+                for side, first, last in bands.spans(label)
+            ],
+        }
+
+    def rows(self) -> list[dict[str, Any]]:
+        """Return a flat row per comparison."""
+        return [
+            {
+                "point": c.point,
+                "baseline": c.baseline,
+                "metric": c.metric,
+                "verdict": str(c.verdict),
+                "sentence": c.sentence,
+                **{k: str(v) if k == "test" else v for k, v in vars(c.found).items()},
+                "p_holm": c.p_adjusted,
+                "smallest_effect": c.smallest_effect,
+                "replicates_needed": c.replicates_needed,
+                "n_undefined": c.n_undefined,
+                "caution": c.caution or None,
+                **(c.spread._asdict() if c.spread else dict.fromkeys(Spread._fields)),
+                **resampled,
+            }
+            for c, resampled in zip(self.comparisons, self._resampled, strict=True)
+        ]
+
+    @cached_property
+    def _resampled(self) -> list[Mapping[str, float | None]]:
+        is_small = len(self.comparisons) <= bootstrap.MAX_COMPARISONS
+        return [
+            bootstrap.bootstrap_fields(s.values, s.baseline, self.alpha, is_paired=s.is_paired)
+            if is_small and s is not None and self.uncertainty is None
+            else bootstrap.UNDEFINED
+            for s in (c.sample for c in self.comparisons)
+        ]

@@ -1,0 +1,103 @@
+"""Sentences on what goes beyond the verdicts: curves, inputs and the meaning of ranges."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping
+
+from quorumlab.sim_core.analysis.bands import Bands
+from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
+from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
+
+MAX_CURVES, MAX_SPANS, MAX_INPUTS = 3, 3, 3
+NOTABLE = 0.05
+"""An input is named from this share on."""
+FEW_DRAWS = 1_000
+
+
+def on_curves(report: Report) -> Iterator[str]:
+    """Yield when the curves of the first series differ from the baseline's."""
+    for bands in report.bands[:1]:
+        for label in list(bands.differences)[:MAX_CURVES]:
+            spans = list(bands.spans(label))
+            subject = f"on average, {bands.metric} with {label}"
+            if not spans:
+                yield f"{subject} differs clearly from {bands.baseline} at no {bands.time.unit}"
+                continue
+            words = [
+                f"{side} {_when(bands, first, last)}" for side, first, last in spans[:MAX_SPANS]
+            ]
+            words[0] = words[0].replace(" ", f" than with {bands.baseline} ", 1)
+            more = (
+                f", and differs in {len(spans) - MAX_SPANS} more spans" if spans[MAX_SPANS:] else ""
+            )
+            yield f"{subject} is {', and '.join(words)}{more}"
+
+
+def _when(bands: Bands, first: int, last: int) -> str:
+    start, end = (f"{bands.time.unit} {bands.time.at(step):g}" for step in (first, last))
+    return f"at {start}" if first == last else f"from {start} to {end}"
+
+
+def on_inputs(report: Report) -> Iterator[str]:
+    """Yield which inputs matter for the first open question, and what knowing them would be worth."""
+    if (found := report.uncertainty) is None:
+        return
+    worth = next((each for each in found.information if each.perfect > 0), None)
+    leaders = {ranking.metric: ranking.standings[0].label for ranking in report.rankings}
+    influences = sorted(
+        found.influences,
+        key=lambda i: (worth is None or i.metric != worth.metric, leaders.get(i.metric) != i.point),
+    )
+    for each in [i for i in influences if max(i.shares.values()) >= NOTABLE][:1]:
+        between = f"the difference in {each.metric} between {each.point} and {each.baseline}"
+        named = _named(
+            {key: percent(share) for key, share in each.shares.items() if share >= NOTABLE}
+        )
+        yield f"{between if each.baseline else each.metric} varies most with {named}"
+    is_priced = report.tradeoff is not None and report.tradeoff.is_priced
+    if worth is not None and not is_priced:
+        known = (
+            "all inputs" if found.seeds > 1 or not found.has_own_chance else "all inputs and chance"
+        )
+        key, value = next(iter(worth.by_input.items()), ("", 0.0))
+        alone = (
+            f"; knowing {_short(key)} alone, by {plain(value)}"
+            if value > NOTABLE * worth.perfect
+            else ""
+        )
+        yield f"knowing {known} before you choose would improve {worth.metric} by {plain(worth.perfect)} on average{alone}"
+
+
+def _named(shares: Mapping[str, str]) -> str:
+    first, *rest = [(_short(key), text) for key, text in shares.items()][:MAX_INPUTS]
+    return ", ".join([f"{first[0]} ({first[1]} of its variance)", *(f"{k} ({t})" for k, t in rest)])
+
+
+def _short(key: str) -> str:
+    return key.removeprefix("parameters.")
+
+
+def on_ranges(report: Report) -> Iterator[str]:
+    """Yield what ranges and chances mean, and how exact they are."""
+    if (found := report.uncertainty) is None:
+        return
+    text = f"Ranges and chances are over {found.n_draws:,} draws of the uncertain inputs"
+    spreads = [(c, c.spread) for c in report.comparisons if c.spread and c.spread.sd_chance]
+    if found.seeds > 1:
+        yield f"{text}, each the mean of {found.seeds} seeds."
+        for c, spread in spreads[:1]:
+            yield (
+                f"In single runs, the difference in {c.metric} of {c.point} varies by "
+                f"{plain(spread.sd_inputs)} through the inputs, and by {plain(spread.sd_chance)} "
+                "through chance (standard deviations)."
+            )
+    elif found.has_own_chance:
+        yield f"{text}, and include the model's own chance. To tell the two apart, set uncertainty.seeds=5."
+    else:
+        yield f"{text}."
+    if found.n_draws < FEW_DRAWS:
+        error = f"Chances may be off by {min(50, round(98 / math.sqrt(found.n_draws)))} percentage points"
+        few = ", and ranges are too narrow" if found.n_draws < 2 * FEWEST_DRAWS else ""
+        yield f"{error}{few}. For more draws, raise experiment.replicates."

@@ -1,0 +1,232 @@
+"""Comparisons under uncertain inputs. The answer is a range and a chance, not a p-value."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.cautions import MANY_MISSING, Evidence, missing_runs
+from quorumlab.sim_core.analysis.comparison.column import Column
+from quorumlab.sim_core.analysis.comparison.differences import Method
+from quorumlab.sim_core.analysis.comparison.formatting import percent
+from quorumlab.sim_core.analysis.comparison.pairing import Key, mean_of, outcomes_of
+from quorumlab.sim_core.analysis.comparison.ranking import Ranking, Standing, missing_values
+from quorumlab.sim_core.analysis.comparison.verdicts import (
+    FINDINGS,
+    Comparison,
+    Verdict,
+    direction_of,
+)
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.per_draw import has_several_seeds
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.uncertainty.inputs import (
+    FEWEST_DRAWS,
+    Influence,
+    Information,
+    Inputs,
+)
+from quorumlab.sim_core.analysis.uncertainty.ranges import (
+    Spread,
+    are_best,
+    central_range,
+    chances_of_best,
+    spread_of,
+    two_sources,
+)
+from quorumlab.sim_core.metrics.meanings import Direction
+
+FEWEST_FOR_A_VERDICT = 6
+"""Fewer draws all agree too often by luck."""
+MAX_INFLUENCES, MAX_NAMED = 60, 3
+
+
+@dataclass(frozen=True)
+class Uncertainty:
+    """What the draws say beyond the single comparisons."""
+
+    n_draws: int
+    seeds: int
+    has_own_chance: bool
+    """Whether the model may be random."""
+    influences: tuple[Influence, ...]
+    information: tuple[Information, ...]
+
+
+class Draws:
+    """The runs of an experiment with uncertain inputs. Columns have one value for each draw."""
+
+    def __init__(self, records: Sequence[RunRecord]) -> None:
+        """`records` are all runs, with each seed of a draw."""
+        self._records, self._has_seeds = records, has_several_seeds(records)
+        self._drawn = {(r.seed, r.draw or 0): r.drawn or {} for r in records}
+        self._draw_of = {(r.seed, r.replicate): r.draw for r in records} if self._has_seeds else {}
+        self._inputs: dict[tuple[Key, ...], Inputs] = {}
+
+    def comparison(self, column: Column, evidence: Evidence, least: float | None) -> Comparison:
+        """Return the comparison of two points that have the same draws."""
+        part, alpha = evidence.sample, column.alpha
+        spread = spread_of(part.values, part.baseline, alpha)
+        if sources := self._sources(column.metric, evidence.labels):
+            spread = spread._replace(sd_inputs=sources[0], sd_chance=sources[1])
+        found = replace(evidence.found, test=Method.RANGE, p=None)
+        verdict = _verdict(spread, found.difference or 0.0, found.n, least, column)
+        if found.n <= (1 - MANY_MISSING) * len(part.all_values):
+            verdict = Verdict.INCOMPLETE
+        shown = (
+            int(np.sign(found.difference or 0.0))
+            if verdict in (*FINDINGS, Verdict.UNCERTAIN)
+            else 0
+        )
+        return Comparison(
+            *evidence.labels,
+            column.metric,
+            found,
+            part.n_undefined,
+            p_adjusted=None,
+            smallest_effect=least,
+            replicates_needed=None,
+            verdict=verdict,
+            meaning=column.meaning,
+            caution="; ".join(filter(None, [missing_runs(evidence), column.caution])),
+            sample=part,
+            when=column.when,
+            crossing=column.crossing(evidence, shown),
+            spread=spread,
+            alpha=alpha,
+        )
+
+    def _sources(self, metric: str, labels: Sequence[str]) -> tuple[float, float] | None:
+        if not self._has_seeds:
+            return None
+        own, other = outcomes_of(self._records, labels, metric).values()
+        gaps: dict[int | None, list[float]] = {}
+        for key, value in own.items():
+            if (
+                value is not None
+                and (base := other.get(key)) is not None
+                and math.isfinite(value - base)
+            ):
+                gaps.setdefault(self._draw_of[key], []).append(value - base)
+        return two_sources([np.array(runs) for runs in gaps.values()])
+
+    def summary(self, columns: Sequence[Column], baseline: str) -> Uncertainty:
+        """Return which inputs matter for the differences from the baseline, and for the choice."""
+        influences: list[Influence] = []
+        for column in columns:
+            others = (
+                [x for x in column.finite if x != baseline] if baseline in column.finite else []
+            )
+            pairs = [[label, baseline] for label in others]
+            for labels in pairs if len(column.points) > 1 else [list(column.finite)]:
+                keys, values = complete_draws([column], labels)
+                if len(keys) >= FEWEST_DRAWS and len(influences) < MAX_INFLUENCES:
+                    gaps = values[0, 0] - values[0, 1] if pairs else values[0, 0]
+                    if shares := self._inputs_of(keys).shares(gaps):
+                        influences.append(
+                            Influence(column.metric, labels[0], baseline if pairs else None, shares)
+                        )
+        return Uncertainty(
+            n_draws=len(self._drawn),
+            seeds=max(1, len(self._draw_of) // len(self._drawn)),
+            has_own_chance=not any(r.details.get("uses_no_randomness") for r in self._records),
+            influences=tuple(influences),
+            information=tuple(self._information(columns)),
+        )
+
+    def _information(self, columns: Sequence[Column]) -> Iterator[Information]:
+        for column in columns:
+            if column.meaning.better != Direction.NEITHER and len(column.finite) > 1:
+                keys, values = complete_draws([column], list(column.finite))
+                if len(keys) >= FEWEST_DRAWS:
+                    yield self._inputs_of(keys).information(column.metric, column.sign * values[0])
+
+    def _inputs_of(self, keys: Sequence[Key]) -> Inputs:
+        if (known := tuple(keys)) not in self._inputs:
+            draws: list[Mapping[str, Any]] = [self._drawn[key] for key in keys]
+            self._inputs = {known: Inputs(draws)}
+        return self._inputs[known]
+
+
+def complete_draws(columns: Sequence[Column], labels: Sequence[str]) -> tuple[list[Key], Values]:
+    """Return the draws that have every value, and these values `[metrics, points, draws]`."""
+    keys = list(columns[0].points[labels[0]]) if labels else []
+    rows = [[[column.points[x].get(key) for key in keys] for x in labels] for column in columns]
+    values = np.array(rows, dtype=np.float64).reshape(len(columns), len(labels), len(keys))
+    is_whole = np.isfinite(values).all(axis=(0, 1))
+    return [key for key, keep in zip(keys, np.ravel(is_whole), strict=True) if keep], values[
+        ..., is_whole
+    ]
+
+
+def _verdict(
+    spread: Spread, difference: float, n: int, least: float | None, column: Column
+) -> Verdict:
+    lower, higher = spread.chance_lower, spread.chance_higher
+    if not lower + higher:
+        return Verdict.EQUAL
+    agreeing = higher if difference > 0 else lower
+    is_clear = agreeing >= max((1 - column.alpha) * (lower + higher) - 1e-12, 0.5)
+    if is_clear and round(agreeing * n) >= FEWEST_FOR_A_VERDICT:
+        return direction_of(difference, column.meaning.better)
+    is_small = max(map(abs, spread[:2])) < (least or 0.0) and abs(difference) < (least or 0.0)
+    return Verdict.NO_DIFFERENCE if is_small and n >= FEWEST_DRAWS else Verdict.UNCERTAIN
+
+
+def ranking_over_draws(column: Column) -> Ranking | None:
+    """Return the points by their means, each with its chance of being best."""
+    labels = list(column.finite)
+    keys, values = complete_draws([column], labels)
+    if len(labels) < 2 or not keys:
+        return None
+    scores = column.sign * values[0]
+    chances, is_best = chances_of_best(scores), are_best(scores)
+    is_alone = is_best.sum(axis=0) == 1
+    order = np.argsort([-mean_of(row) for row in scores], kind="stable").tolist()
+    standings, crossings = [], []
+    for index in order:
+        label, gaps = labels[index], values[0, index] - values[0, order[0]]
+        is_leader, finite = index == order[0], column.finite[label]
+        low, high = (None, None) if is_leader else central_range(gaps, column.alpha)
+        can_be_best = (
+            is_leader or not gaps.any() or (is_best[index] & is_alone).mean() >= column.alpha
+        )
+        n_missing = len(column.points[label]) - len(finite)
+        standings.append(
+            Standing(
+                label,
+                len(finite),
+                n_missing,
+                mean_of(finite),
+                bool(can_be_best),
+                mean_of(gaps),
+                low,
+                high,
+                float(chances[index]),
+            )
+        )
+        if not is_leader and column.is_last_step:
+            crossings.append(
+                column.crossing(column.evidence(label, labels[order[0]]), -column.sign)
+            )
+    rivals = sorted(
+        (s for s in standings[1:] if s.chance_best), key=lambda s: -(s.chance_best or 0)
+    )
+    named = [f"{s.label} in {percent(s.chance_best or 0.0)}" for s in rivals[:MAX_NAMED]]
+    share = f"{percent(standings[0].chance_best or 0.0)} of draws" if rivals else "every draw"
+    claim = f" and is the best in {share}" + (f"; {', '.join(named)}" if named else "")
+    if (ties := 1 - is_alone.mean()) > 0.005:
+        claim += f". That counts the ties, {percent(ties)} of draws, in equal parts"
+    return Ranking(
+        column.metric,
+        column.meaning,
+        tuple(standings),
+        claim,
+        "; ".join(filter(None, [column.caution, *missing_values(column)])),
+        when=column.when,
+        crossing=max(filter(None, crossings), key=lambda c: column.sign * c.mean, default=None),
+    )

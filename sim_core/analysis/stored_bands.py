@@ -1,0 +1,102 @@
+"""Read the curves of an experiment's runs from the ledger, and add their bands to its comparison."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import replace
+from itertools import groupby
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.bands import Bands, bands_of
+from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
+from quorumlab.sim_core.analysis.curves import series_behind
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.analysis.series import length_of, series_of, stored_series
+from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.ledger.store import Ledger
+
+MAX_SERIES, MAX_POINTS, MAX_STEPS, FEWEST_STEPS = 3, 8, 1_000, 50
+MAX_VALUES = 5_000_000
+"""Of one series in memory. Beyond that, only every few steps are used; all runs always are."""
+MAX_SIZE = 1e150
+
+
+def with_bands(
+    report: Report, ledger: Ledger, records: Sequence[RunRecord], time: TimeConfig
+) -> Report:
+    """Return a report with the bands of its first series, at its baseline and the clearest points."""
+    ranked = (c.point for c in sorted(report.comparisons, key=by_p_value))
+    labels = set(list(dict.fromkeys([report.baseline, *ranked]))[:MAX_POINTS])
+    runs = [record for record in records if record.state == "finished" and record.label in labels]
+    stored, has_cost = stored_series(ledger, runs[:MAX_POINTS]), meanings_of(records).has_cost
+    metrics = [*(c.metric for c in report.comparisons), *report.means]
+    behind = dict.fromkeys(series_behind(m, stored, has_cost=has_cost) for m in metrics)
+    found = (
+        read_bands(ledger, runs, name, report.baseline, report.alpha, time)
+        for name in behind
+        if name
+    )
+    bands: list[Bands] = []
+    for each in filter(None, found):
+        bands.append(each)
+        if len(bands) == MAX_SERIES:
+            break
+    return replace(report, bands=tuple(sorted(bands, key=_is_total)))
+
+
+def _is_total(bands: Bands) -> bool:
+    """Return whether the curves never fall. When such curves differ is of less interest."""
+    return not any((np.diff(values) < 0).any() for values in bands.percentiles.values())
+
+
+def read_bands(
+    ledger: Ledger,
+    runs: Sequence[RunRecord],
+    name: str,
+    baseline: str,
+    alpha: float,
+    time: TimeConfig,
+) -> Bands | None:
+    """Return the bands of a series of finished runs, or None if it has only one step.
+
+    Runs that stopped early keep their final value, and counts are cumulative. The seeds of one draw
+    count as one pair.
+    """
+    key, is_count = (
+        stored_series(ledger, runs[:MAX_POINTS])[name],
+        meanings_of(runs).of(name).is_count,
+    )
+    most = min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs)))
+    n_steps = max(run.horizon for run in runs)
+    if n_steps == 1:  # a function's lists may have any length
+        n_steps = max(len(own.get(key, ())) for _, own in series_of(ledger, runs, [key]))
+    if n_steps < 2:
+        return None
+    steps = np.unique(np.linspace(0, n_steps - 1, min(n_steps, most)).round().astype(int))
+    points: dict[str, dict[tuple[int, int], Values]] = {}
+    draws: dict[str, dict[tuple[int, int], list[Values]]] = {}
+    for label, own in groupby(runs, lambda run: run.label):  # one experiment at a time
+        for run, series in series_of(ledger, list(own), [key]):
+            values = series.get(key, np.empty(0))
+            values = np.nancumsum(values) if is_count else values
+            curve = _carried(values, length_of(run, series), run.horizon, n_steps)[steps]
+            points.setdefault(label, {})[run.seed, run.replicate] = curve
+            number = run.replicate if run.draw is None else run.draw
+            draws.setdefault(label, {}).setdefault((run.seed, number), []).append(curve)
+    means = {
+        x: {k: c[0] if len(c) == 1 else np.mean(c, axis=0) for k, c in own.items()}
+        for x, own in draws.items()
+    }
+    return bands_of(name, steps.astype(np.float64), points, means, baseline, alpha, time)
+
+
+def _carried(values: Values, length: int, horizon: int, n_steps: int) -> Values:
+    """Return a value for each step. After an early stop, the final one stays until the horizon."""
+    curve = np.full(n_steps, np.nan)
+    curve[: len(values)] = np.where(np.abs(values) < MAX_SIZE, values, np.nan)[:n_steps]
+    if len(known := curve[~np.isnan(curve)]):
+        curve[length : horizon if horizon > 1 else n_steps] = known[-1]
+    return curve

@@ -1,0 +1,79 @@
+"""Points between two aims: which are dominated, and what each further gain costs."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from itertools import pairwise
+from typing import NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.uncertainty.ranges import chances_of_best
+
+N_PRICES = 101
+
+
+class Option(NamedTuple):
+    """A point with its means. Less `cost` and more `gain` is better."""
+
+    label: str
+    cost: float
+    gain: float
+    dominated_by: str | None = None
+    """A point that is at least as good in both, and better in one."""
+    is_on_frontier: bool = False
+    """Whether it is the best at some price. A point that is not dominated may still never be."""
+    cost_per_unit: float | None = None
+    """The further cost of each unit gained over the point before it on the frontier."""
+
+
+def options_of(means: Mapping[str, tuple[float, float]]) -> list[Option]:
+    """Return points by their cost, given the mean cost and gain of each.
+
+    >>> found = options_of({"a": (0, 0), "b": (9, 1), "c": (10, 2), "d": (12, 1)})
+    >>> [(o.dominated_by, o.is_on_frontier, o.cost_per_unit) for o in found]
+    [(None, True, None), (None, False, None), (None, True, 5.0), ('c', False, None)]
+    """
+    ordered = sorted(means, key=lambda label: (means[label][0], -means[label][1]))
+    winners: dict[str, str] = {}
+    hull: list[str] = []
+
+    def price(before: str, after: str) -> float:
+        return (means[after][0] - means[before][0]) / (means[after][1] - means[before][1])
+
+    for label in ordered:
+        if hull and means[label][1] <= means[hull[-1]][1]:
+            if means[label] != means[hull[-1]]:
+                winners[label] = hull[-1]
+            continue
+        while len(hull) > 1 and price(hull[-2], hull[-1]) > price(hull[-1], label):
+            hull.pop()
+        hull.append(label)
+    prices = {means[b]: price(a, b) for a, b in pairwise(hull)}
+    best = {means[label] for label in hull}  # points with equal means share their place
+    return [
+        Option(x, *means[x], winners.get(x), means[x] in best, prices.get(means[x]))
+        for x in ordered
+    ]
+
+
+def usual_prices(options: Sequence[Option], costs: Values, gains: Values) -> Values:
+    """Return prices from 0 to well beyond the last step of the frontier."""
+    steps = [option.cost_per_unit for option in options if option.cost_per_unit]
+    typical = float(costs.std(axis=0).mean()) / (float(gains.std(axis=0).mean()) or 1.0)
+    top = float(f"{2 * max(steps, default=typical):.1g}")
+    return np.linspace(0, top or 1.0, N_PRICES)
+
+
+def by_price(costs: Values, gains: Values, prices: Values) -> tuple[Values, Values]:
+    """Return each point's chance of being best `[points, prices]`, and the value of information `[prices]`.
+
+    `costs` and `gains` are `[points, draws]`. The best point has the highest price x gain - cost.
+    """
+    chances, values = [], []
+    for price in prices:
+        benefit = price * gains - costs
+        chances.append(chances_of_best(benefit))
+        values.append(max(0.0, benefit.max(axis=0).mean() - benefit.mean(axis=1).max()))
+    return np.array(chances).T, np.array(values)

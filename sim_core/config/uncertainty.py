@@ -1,0 +1,50 @@
+"""Settings for uncertain inputs."""
+
+from __future__ import annotations
+
+import json
+from typing import Any
+
+from pydantic import Field, model_validator
+
+from quorumlab.sim_core.config.factors import OptionalFactors
+from quorumlab.sim_core.schema import Frozen, dump_for_key
+
+MAX_TABLE_CHARACTERS = 50_000_000
+
+
+class UncertaintyConfig(Frozen):
+    """Inputs that nobody knows exactly. Each replicate draws them anew, alike at every point."""
+
+    factors: OptionalFactors = Field(default_factory=dict, max_length=200)
+    """Maps each key to a distribution, a range or a list of equally likely values."""
+    table: str | None = None
+    """A file with a draw in each row, or the name of a calibration. Its columns are keys or names of
+    parameters."""
+    seeds: int = Field(1, ge=1, le=1_000)
+    """Runs per draw. With several, chance is told apart from the inputs."""
+    content: str = Field(
+        "", max_length=MAX_TABLE_CHARACTERS, repr=False, json_schema_extra={"readOnly": True}
+    )
+    """The values of the table by key, as JSON. Filled in automatically."""
+
+    @model_validator(mode="after")
+    def _check_seeds(self) -> UncertaintyConfig:
+        if self.seeds > 1 and not self.is_set:
+            raise ValueError(
+                "seeds needs factors or a table. Without draws, use experiment.replicates"
+            )
+        return self
+
+    @property
+    def is_set(self) -> bool:
+        """Whether anything is drawn."""
+        return bool(self.factors or self.table)
+
+    def columns(self) -> dict[str, list[Any]]:
+        """Return the values of the table by key."""
+        return dict(json.loads(self.content or "{}"))
+
+    def identity(self) -> dict[str, Any]:
+        """Return what decides the draws. The name of the table does not."""
+        return dump_for_key(self, exclude={"table"})

@@ -1,0 +1,144 @@
+"""The values that replicates draw for uncertain inputs. They are the same at every point."""
+
+from __future__ import annotations
+
+import hashlib
+from collections.abc import Mapping, Sequence
+from functools import lru_cache
+from typing import Any
+
+import numpy as np
+from pydantic import JsonValue
+
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.config.factors import values_at
+from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.schema import ModelSettings, copied
+from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
+
+Drawn = Mapping[str, Any]
+"""The values of one draw, by their dotted keys."""
+DRAWN = "uncertainty"
+"""Key of a run's draw among its stored settings. It is the last one."""
+ABSENT = object()
+
+
+def draws_of(settings: UncertaintyConfig, seed: int, n_replicates: int) -> Sequence[Drawn]:
+    """Return the draw of each replicate; none without uncertain inputs. More replicates extend them."""
+    if not settings.is_set:
+        return ()
+    return _draws(settings.model_dump_json(), seed, n_replicates)
+
+
+@lru_cache(maxsize=1)  # a command plans several times
+def _draws(settings_json: str, seed: int, n_replicates: int) -> Sequence[Drawn]:
+    settings = UncertaintyConfig.model_validate_json(settings_json)
+    n = -(-n_replicates // settings.seeds)
+    columns = {
+        key: values_at(factor, stream_of(seed, key).random(n).tolist())
+        for key, factor in settings.factors.items()
+    }
+    if table := settings.columns():
+        rows = _row_order(len(next(iter(table.values()))), n, seed)
+        columns |= {key: [values[row] for row in rows] for key, values in table.items()}
+    draws = [dict(zip(columns, row, strict=True)) for row in zip(*columns.values(), strict=True)]
+    return tuple(draws[replicate // settings.seeds] for replicate in range(n_replicates))
+
+
+def stream_of(seed: int, purpose: str) -> np.random.Generator:
+    """Return a generator for one purpose. A new input then leaves the draws of the others alone."""
+    digest = hashlib.sha256(f"draws:{seed}:{purpose}".encode()).digest()
+    return np.random.default_rng(int.from_bytes(digest[:16], "little"))
+
+
+def _row_order(n_rows: int, n: int, seed: int) -> list[int]:
+    """Return `n` numbers of rows. Each is used before any is repeated."""
+    stream = stream_of(seed, "rows of the table")
+    rounds = [np.argsort(stream.random(n_rows)) for _ in range(max(1, -(-n // n_rows)))]
+    return list(np.concatenate(rounds)[:n].tolist())
+
+
+def with_draw(settings: ModelSettings, drawn: Drawn) -> ModelSettings:
+    """Return settings with the values of a draw. Keys that they do not have are left out.
+
+    Raises:
+        ConfigurationError: the settings forbid a value.
+    """
+    tops = {key.partition(".")[0] for key in drawn} & type(settings).model_fields.keys()
+    is_free = _are_free(settings, drawn)
+    parts = (
+        {top: copied(getattr(settings, top)) for top in tops} if is_free else settings.model_dump()
+    )
+    for key, value in drawn.items():
+        above, _, last = key.rpartition(".")
+        place = part_at(parts, above) if above else parts
+        if isinstance(place, dict) and last in place:
+            place[last] = value
+        elif isinstance(place, list) and part_at(place, last) is not ABSENT:
+            place[int(last)] = value
+    return settings.model_copy(update=parts) if is_free else validated(type(settings), parts)
+
+
+def _are_free(settings: ModelSettings, drawn: Drawn) -> bool:
+    """Return whether the keys lie in sections that take any values, and so need no check."""
+    fields = type(settings).model_fields
+    tops = (fields.get(key.partition(".")[0]) for key in drawn)
+    return all(field is not None and field.annotation == dict[str, JsonValue] for field in tops)
+
+
+def part_at(values: Any, key: str) -> Any:
+    """Return the value at a dotted key, or `ABSENT`. Numbers index into lists."""
+    for name in key.split("."):
+        if isinstance(values, Mapping):
+            values = values.get(name, ABSENT)
+        elif isinstance(values, list | tuple) and name.isdecimal() and int(name) < len(values):
+            values = values[int(name)]
+        else:
+            return ABSENT
+    return values
+
+
+def check_draws(
+    draws: Sequence[Drawn], configs: Sequence[ModelSettings], labels: Sequence[str], place: str
+) -> None:
+    """Check that the points have the keys, do not differ in them, and allow the values.
+
+    Raises:
+        ConfigurationError: naming the key, or the draw and its values. `place` is their section.
+    """
+    points = [config.model_dump(mode="json") for config in configs]
+    for key in draws[0]:
+        given = [value for point in points if (value := part_at(point, key)) is not ABSENT]
+        if not given:
+            above, _, last = key.rpartition(".")
+            known = part_at(points[0], above) if above else points[0]
+            near = similar_names(last, known if isinstance(known, dict) else (), most=3)
+            hint = did_you_mean([f"{above}.{name}".lstrip(".") for name in near], "; ") or "."
+            raise ConfigurationError(
+                f"{place}: no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job"
+            )
+        if any(value != given[0] for value in given):
+            raise ConfigurationError(
+                f"{place}: {key} is drawn, but the points also differ in it. Do one or the other"
+            )
+        _expect_drawable(key, given[0], configs[0], place)
+    distinct = list({id(drawn): drawn for drawn in draws}.values())
+    for config, label in zip(configs, labels, strict=True):
+        for number, drawn in enumerate(() if _are_free(config, draws[0]) else distinct):
+            try:
+                with_draw(config, drawn)
+            except ConfigurationError as error:
+                values = listed([f"{key}={value}" for key, value in drawn.items()])
+                raise ConfigurationError(
+                    f"{place}: draw {number} ({values}) is not allowed at point {label}: {error}. "
+                    "Give its distribution bounds with low and high, or integer: true"
+                ) from error
+
+
+def _expect_drawable(key: str, value: Any, config: ModelSettings, place: str) -> None:
+    """Refuse the keys that decide which code runs, which files it reads, or for how long."""
+    is_choice = isinstance(value, dict) or key.endswith((".kind", "path"))
+    is_text = isinstance(value, str) and not _are_free(config, {key: value})
+    if key == "simulation.steps" or is_choice or is_text:
+        raise ConfigurationError(f"{place}: {key} cannot be drawn. Sweep it with -m instead")

@@ -1,0 +1,121 @@
+"""Ranges, chances, shares and bands, against the formulas of linear models with normal inputs."""
+
+import numpy as np
+import pytest
+from scipy import stats
+
+from quorumlab.sim_core.analysis.comparison.answer import answer_of
+from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.analysis.results import point_intervals
+from quorumlab.sim_core.analysis.uncertainty.ranges import percentile_of
+from quorumlab.sim_core.analysis.uncertainty.simultaneous import simultaneous_band
+from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.metrics.expressions import parse_expression
+from tests.support.statistics.run_records import record, records
+
+
+def linear(n, seeds=1, noise=0.0):
+    """`new` costs 3 less, plus 3 a plus 4 b: a difference of -3 with the standard deviation 5."""
+    rng, runs = np.random.default_rng(0), []
+    for draw, (a, b, c) in enumerate(rng.normal(size=(n, 3)).tolist()):
+        own = {"draw": draw, "drawn": {"a": a, "b": b, "c": c}}
+        for replicate in range(draw * seeds, (draw + 1) * seeds):
+            new = 97 + 3 * a + 4 * b + 9 * c + noise * rng.normal()
+            runs.append(record("old", replicate, {"x": 100 + 9 * c, "gain": 0.0}, **own))
+            runs.append(record("new", replicate, {"x": new, "gain": -1.0}, **own))
+    return runs
+
+
+def loss(sd):
+    """Return the mean of a normal difference with the mean -3, where it is positive."""
+    return sd * stats.norm.pdf(3 / sd) - 3 * stats.norm.sf(3 / sd)
+
+
+def test_linear_model_gives_its_formulas():
+    report = compare(
+        linear(20_000), ["old", "new"], Question(metrics=("x:lower",), over_draws=True)
+    )
+    (row,), found = report.rows(), report.to_json()
+    assert (row["range_low"], row["range_high"]) == pytest.approx(
+        stats.norm.interval(0.95, -3, 5), abs=0.25
+    )
+    assert row["chance_lower"] == pytest.approx(stats.norm.cdf(3 / 5), abs=0.01)
+    assert (row["p"], row["verdict"]) == (None, "uncertain")
+    assert found["rankings"][0]["points"][0]["chance_best"] == row["chance_lower"]
+    (shares,), (worth,) = (
+        found["uncertainty"][k] for k in ("shares_of_variance", "value_of_information")
+    )
+    assert shares["shares"] == pytest.approx({"a": 9 / 25, "b": 16 / 25, "c": 0}, abs=0.015)
+    assert worth["perfect"] == pytest.approx(loss(5), rel=0.05)
+    assert worth["by_input"] == pytest.approx({"a": loss(3), "b": loss(4), "c": 0}, abs=0.03)
+    first = answer_of(report).texts[0]
+    assert first.startswith(f"new is better than old in {100 * row['chance_lower']:.0f} % of draws")
+    assert "p =" not in " ".join(answer_of(report).texts)
+
+
+def test_several_seeds_tell_the_inputs_from_chance_and_count_as_one_draw():
+    runs = linear(1_500, seeds=4, noise=8)
+    (row,) = compare(runs, ["old", "new"], Question(metrics=("x",), over_draws=True)).rows()
+    assert row["n"] == point_intervals(runs, ["old", "new"])[0]["x"].n == 1_500
+    assert (row["sd_inputs"], row["sd_chance"]) == pytest.approx((5, 8), rel=0.07)
+
+
+def test_chance_of_being_best_at_a_price_is_that_of_the_net_benefit():
+    tradeoff = TradeOffConfig(cost="x", effect="gain", prices=(0, 3, 8))
+    report = compare(linear(4_000), ["old", "new"], Question(over_draws=True, tradeoff=tradeoff))
+    found = report.to_json()["tradeoff"]
+    assert found["chance_best"]["new"] == pytest.approx(stats.norm.cdf([3 / 5, 0, -1]), abs=0.025)
+    assert found["value_of_information"][0] == pytest.approx(loss(5), rel=0.1)
+
+
+def test_two_directions_name_the_dominated_points():
+    rng = np.random.default_rng(0)
+    means = {"cheap": (1, 9), "bad": (8, 6), "good": (5, 2)}
+    runs = [
+        r
+        for k, (x, y) in means.items()
+        for r in records(k, x=rng.normal(x, 0.1, 9), y=rng.normal(y, 0.1, 9))
+    ]
+    texts = answer_of(compare(runs, list(means), Question(metrics=("x:lower", "y:lower")))).texts
+    assert "bad is dominated: on average, good is at least as good in both x and y" in texts
+    assert "cheap and good trade x against y" in texts
+
+
+@pytest.mark.parametrize(("level", "n"), [(50, 10), (95, 72), (95, 300), (10, 50)])
+def test_interval_of_a_percentile_covers_it(level, n):
+    truth, rng = stats.lognorm(1).ppf(level / 100), np.random.default_rng(n)
+    found = [percentile_of(rng.lognormal(size=n), level) for _ in range(1_000)]
+    assert np.mean([low <= truth <= high for _, low, high in found]) >= 0.93
+
+
+def test_percentile_of_few_runs_has_no_upper_end():
+    assert percentile_of(np.arange(20.0), 95)[2] is None
+
+
+SHAPES = {
+    "independent": lambda rng, n: rng.normal(size=(n, 30)),
+    "random walk": lambda rng, n: rng.normal(size=(n, 30)).cumsum(axis=1),
+    "skewed": lambda rng, n: (rng.exponential(size=(n, 30)) - 1).cumsum(axis=1),
+}
+
+
+@pytest.mark.parametrize(("shape", "n"), [("independent", 8), ("random walk", 20), ("skewed", 20)])
+def test_simultaneous_band_covers_the_whole_curve(shape, n):
+    rng = np.random.default_rng(1)
+    bands = [simultaneous_band(SHAPES[shape](rng, n)) for _ in range(500)]
+    assert np.mean([(np.abs(mean) <= half).all() for mean, half in bands]) >= 0.93
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        ("median(x)", 3.5),
+        ("p95(x)", np.percentile([1, 9, 2, 5], 95)),
+        ("x[1]", 9),
+        ("x[5]", 5),
+        ("x[-1]", 5),
+        ("x[6]", None),
+    ],
+)
+def test_expressions_within_a_run_that_stopped_early(text, value):
+    assert parse_expression(text).evaluate([1, 9, 2, 5], horizon=6) == pytest.approx(value)
