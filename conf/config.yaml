@@ -48,6 +48,20 @@ optimise:
   start: null # points to try first: [{KEY: VALUE}, ...]
   confirm: null # fresh replicates of the best point and the start
 
+# Settings of `quorumlab calibrate`; see docs/guides/calibrate.md
+calibrate:
+  data: null # a table of observations
+  factors: null # KEY: its prior, such as {low: ..., high: ...}
+  noise: null # normal, poisson, negative_binomial, binomial or none; null: normal if the data has sd
+  runs: 2000
+  draws: 4000 # rows of posterior.csv
+  batch: 100 # fewest runs in a round
+  sheet: null
+  columns: null # those to fit, or {COLUMN: METRIC}; null: all
+  time: null # the column with times
+  start: null # time of the first step; null: that of the first row
+  per_step: null # length of a step in the time column
+
 comparison:
   baseline: null # label of a point; null: the first
   metrics: [] # empty: the model's main metrics and the cost

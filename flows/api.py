@@ -10,24 +10,29 @@ Configurations, workspace and ledger are those of `quorumlab run`, and finished 
 
 from __future__ import annotations
 
+import re
+import tempfile
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
 from quorumlab.flows.commands.run import launch_experiment
+from quorumlab.flows.config.calibration import expect_calibration, expect_no_calibration
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.flows.config.overrides import choose_model
+from quorumlab.flows.config.overrides import choose_model, override_value
 from quorumlab.flows.environment import is_in_flow, worker_overrides, workspace_folder
 from quorumlab.sim_core.analysis.bands import LEVELS
+from quorumlab.sim_core.analysis.calibration.findings import Calibration
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
 from quorumlab.sim_core.analysis.series import expect_named, stored_series, with_expressions
+from quorumlab.sim_core.analysis.stored_calibration import stored_calibration
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
@@ -61,11 +66,38 @@ class Results:
     points: pd.DataFrame = field(repr=False)
     """A row per point and metric: n, mean, 95 % interval, standard deviation."""
     _results: ExperimentResults = field(repr=False)
+    _calibration: Calibration | None = field(default=None, repr=False)
 
     @property
     def warnings(self) -> list[str]:
-        """What the model's runs say against trusting the results."""
-        return self._results.warnings
+        """What speaks against trusting the results."""
+        return [*self._results.warnings, *(self._calibration.warnings if self._calibration else ())]
+
+    @property
+    def posterior(self) -> pd.DataFrame:
+        """Of a calibration: equally weighted draws, with a column for each key."""
+        import pandas as pd
+
+        return pd.DataFrame(self._fit().posterior)
+
+    @property
+    def estimates(self) -> pd.DataFrame:
+        """Of a calibration: a row for each key, with mean, sd, median and 95 % interval."""
+        import pandas as pd
+
+        return pd.DataFrame(self._fit().estimates).set_index("key")
+
+    @property
+    def predictions(self) -> pd.DataFrame:
+        """Of a calibration: a row for each observation, with percentiles of what fresh runs predict."""
+        import pandas as pd
+
+        return pd.DataFrame(self._fit().predictions)
+
+    def _fit(self) -> Calibration:
+        if self._calibration is None:
+            raise UserError(f"{self.name} is not a finished calibration")
+        return self._calibration
 
     def compare(
         self,
@@ -132,6 +164,7 @@ class Results:
         percentiles: Sequence[float] = (),
     ) -> Report:
         """Return the comparison as an object with its sentences. The arguments are those of `compare`."""
+        expect_no_calibration(self.name, self.config)
         question = Question.of(self.config)
         if smallest_effect is not None:
             question = replace(question, smallest=SmallestEffect(smallest_effect))
@@ -258,20 +291,12 @@ def run(
         ServiceUnavailable: a service that is needed does not start.
         RunFailed: a run failed, and `raise_on_failure` is set.
     """
-    arguments = (
-        [*worker_overrides(), "orchestrator=prefect"] if is_in_flow() else ["orchestrator=none"]
-    )
-    if orchestrator is not None:
-        arguments.append(f"orchestrator={orchestrator}")
-    arguments += [*choose_model(model), *overrides]
+    arguments = _arguments(overrides, model, workspace, orchestrator)
     for label, settings in (points or {}).items():
         if isinstance(settings, str):
             raise ConfigurationError(
                 f"points[{label!r}]: expected a list of overrides, such as [{settings!r}]"
             )
-    is_among_overrides = any(word.lstrip("+").startswith("workspace=") for word in overrides)
-    if workspace is not None or not is_among_overrides:
-        arguments.append(f"workspace={_folder(workspace)}")
     config, found = compose_experiment(arguments, points=points)
     console = Console(quiet=quiet)
     try:
@@ -281,6 +306,78 @@ def run(
             raise
         console.print(str(error), style="bold red", markup=False)
     return load(plan_runs(config, found).name, workspace=config.workspace)
+
+
+def calibrate(
+    *overrides: str,
+    data: Path | str | pd.DataFrame | None = None,
+    factors: Mapping[str, Any] | None = None,
+    noise: str | Mapping[str, Any] | None = None,
+    runs: int | None = None,
+    model: str | None = None,
+    workspace: Path | str | None = None,
+    orchestrator: str | None = None,
+    quiet: bool = False,
+) -> Results:
+    """Fit parameters to data. The results have a `posterior`, `estimates`, `predictions` and `warnings`.
+
+    Args:
+        overrides: As on the command line, such as `"experiment.name=fit"` or `"+study=fit"`.
+        data: A table of observations, or its file.
+        factors: The prior of each key, such as `{"parameters.beta": {"low": 0.5, "high": 4}}`.
+        noise: As `calibrate.noise`, such as `"poisson"`.
+        runs: How many runs to spend. More continue an earlier calibration.
+        model: As in `run`.
+        workspace: As in `run`.
+        orchestrator: As in `run`.
+        quiet: Print nothing.
+
+    Raises:
+        UserError: the settings or the data cannot be used.
+        RunFailed: a run is invalid, or all of the first round have failed.
+    """
+    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder:
+        file = data if data is None or isinstance(data, Path | str) else Path(folder, "data.csv")
+        if data is not None and not isinstance(data, Path | str):
+            data.to_csv(str(file), index=data.index.name is not None)
+        given = {"data": file and str(file), "factors": factors, "noise": noise, "runs": runs}
+        words = [f"calibrate.{k}={_as_override(v)}" for k, v in given.items() if v is not None]
+        config, _ = compose_experiment(
+            _arguments([*overrides, *words], model, workspace, orchestrator)
+        )
+    expect_calibration(config)
+    if file is not data:
+        named = config.calibrate.model_copy(update={"data": "the data"})
+        config = config.model_copy(update={"calibrate": named})
+    launch_experiment(config, [], console=Console(quiet=quiet))
+    return load(plan_runs(config, []).name, workspace=config.workspace)
+
+
+def _as_override(value: Any) -> str:
+    """Return a value in Hydra's grammar, which takes keys of any text if signs are escaped."""
+    if not isinstance(value, Mapping):
+        return override_value(list(value) if isinstance(value, tuple) else value)
+    keys = (re.sub(r"[()\[\]{}:=, ]", r"\\\g<0>", str(key)) for key in value)
+    parts = (f"{key}:{_as_override(part)}" for key, part in zip(keys, value.values(), strict=True))
+    return "{" + ",".join(parts) + "}"
+
+
+def _arguments(
+    overrides: Sequence[str],
+    model: str | None,
+    workspace: Path | str | None,
+    orchestrator: str | None,
+) -> list[str]:
+    arguments = (
+        [*worker_overrides(), "orchestrator=prefect"] if is_in_flow() else ["orchestrator=none"]
+    )
+    if orchestrator is not None:
+        arguments.append(f"orchestrator={orchestrator}")
+    arguments += [*choose_model(model), *overrides]
+    is_among_overrides = any(word.lstrip("+").startswith("workspace=") for word in overrides)
+    if workspace is not None or not is_among_overrides:
+        arguments.append(f"workspace={_folder(workspace)}")
+    return arguments
 
 
 def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:
@@ -298,6 +395,7 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
         config = readable_config(experiment)
         found = collect_results(ledger, name, metrics=metrics)
         expect_named(ledger, found.records, metrics)
+        is_fitted = config.calibrate.is_set and experiment.state == "finished"
         points = [
             {"label": label, "metric": metric, **asdict(interval)}
             for label, intervals in zip(found.labels, found.points, strict=True)
@@ -312,6 +410,7 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
             found.steps,  # read while the ledger is open
             pd.DataFrame(points),
             found,
+            stored_calibration(ledger, experiment, config, found.records) if is_fitted else None,
         )
 
 

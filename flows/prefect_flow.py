@@ -46,7 +46,7 @@ from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment
 from quorumlab.tasks.prefect import stages as prefect_tasks
-from quorumlab.tasks.prefect.artifacts import ProgressArtifact, show_results
+from quorumlab.tasks.prefect.artifacts import ProgressArtifact, show_outcome
 from quorumlab.tasks.prefect.flow_run_states import mark_flow_run
 from quorumlab.tasks.prefect.stages import BothLogs
 from quorumlab.tasks.session import LISTENER, LOG
@@ -77,13 +77,13 @@ class PrefectOrchestrator(Orchestrator):
         """Update the progress bar of the flow run."""
         if self._progress is None:
             self._progress = ProgressArtifact(total_steps, self.log)
-        self._progress.show(done_steps)
+        self._progress.show(done_steps, total_steps)
 
     def show_results(self, outcome: Outcome) -> None:
         """Show tables on the page of the flow run, if the server answers."""
         try:
             expect_server()
-            show_results(outcome.name, outcome.findings, outcome.comparison)
+            show_outcome(outcome)
         except (httpx.HTTPError, ServiceUnavailable) as error:
             unseen = str(PrefectUnseen(what="tables", reason=error))
             LISTENER.get().warn(unseen)

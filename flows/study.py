@@ -60,9 +60,9 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
 
 
 def _run_night(study: str, *, accept: bool) -> Night | None:
-    """Return the verdict; None for a search, which chooses other points after each change."""
+    """Return the verdict; None for a search or a calibration, whose runs follow from results."""
     config, points = compose_for_worker([f"+study={quoted(study)}"])
-    if config.optimise.factors:
+    if config.optimise.factors or config.calibrate.is_set:
         run_composed(config, points)
         return None
     config = _dated(config, points)

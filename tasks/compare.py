@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from quorumlab.sim_core.analysis.calibration.findings import Calibration
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.execution.rounds import PointSearch
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
@@ -20,12 +22,24 @@ MAX_COMPARISONS = 2_000
 def compare_points(
     session: Session, outcome: Outcome, search: PointSearch | None = None
 ) -> Outcome:
-    """Return the outcome with its comparison, or with the result of its search."""
+    """Return the outcome with its comparison, the result of its search, or its calibration."""
     findings = outcome.findings
+    if session.config.calibrate.is_set:
+        return replace(outcome, calibration=_calibration(session, outcome))
     if search is None:
         return replace(outcome, comparison=_with_baseline(session, findings))
     _, trials = search.trials_of(findings)
     return replace(outcome, optimisation=optimisation_of(session.config, trials, findings.records))
+
+
+def _calibration(session: Session, outcome: Outcome) -> Calibration | None:
+    from quorumlab.sim_core.analysis.stored_calibration import stored_calibration  # slow
+
+    if outcome.state != State.FINISHED:
+        return None
+    with session.stage("compare", "checking the fit"):
+        records = outcome.findings.records
+        return stored_calibration(session.ledger, session.experiment(), session.config, records)
 
 
 def _with_baseline(session: Session, findings: ExperimentResults) -> Report | None:

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from quorumlab.sim_core.analysis.calibration.findings import Calibration
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.results import Execution, ExperimentResults
@@ -64,5 +65,7 @@ class Outcome:
     """Comparison with the baseline; None for a single point or without `output.tables`."""
     optimisation: Optimisation | None = None
     """Result of the search, if the experiment is an optimisation."""
+    calibration: Calibration | None = None
+    """The fit, if the experiment is a calibration whose runs have all ended."""
     publication: Publication | None = None
     """None unless the results are in MLflow."""

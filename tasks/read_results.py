@@ -22,7 +22,9 @@ def read_results(
     """
     ledger, experiment = session.ledger, session.experiment()
     executions = effort.executions if effort else {}
-    findings = collect_results(ledger, session.name, executions)
+    findings = collect_results(
+        ledger, session.name, executions, with_series=not session.config.calibrate.is_set
+    )
     states = [record.state for record in findings.records]
     finished = {r.run_id for r in findings.records if r.state == State.FINISHED}
     counts = {
@@ -33,9 +35,12 @@ def read_results(
         "quarantined": states.count(State.QUARANTINED),
     }
     is_valid = report is None or report.success or session.config.validation.mode != "strict"
-    state = str(State.FINISHED if is_valid and len(finished) == len(states) else State.FAILED)
+    fit = session.config.calibrate  # in which a run may fail, and count against its parameters
+    n_wanted = fit.runs if fit.is_set else len(states)
+    n_good = counts["finished"] + (counts["failed"] if fit.is_set else 0)
+    state = str(State.FINISHED if is_valid and n_good == n_wanted else State.FAILED)
     validation = report.to_json() if report else None
-    all_have_results = counts["finished"] + counts["quarantined"] == len(states)
+    all_have_results = n_good + counts["quarantined"] == n_wanted
     if effort is not None:
         ledger.set_experiment(session.name, state=state, validation=validation)
     elif not all_have_results:

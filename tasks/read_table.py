@@ -83,7 +83,12 @@ def _files_in(source: str) -> list[str]:
 
 
 def read_table(
-    source: str, keys: Sequence[str], workspace: Path, sheet: str | None = None
+    source: str,
+    keys: Sequence[str],
+    workspace: Path,
+    sheet: str | None = None,
+    *,
+    every_row: bool = False,
 ) -> Cells:
     """Return the cells of a table.
 
@@ -93,6 +98,7 @@ def read_table(
         keys: Columns that the user has named, which helps to find the header.
         workspace: Workspace folder.
         sheet: Sheet of a workbook; by default the only one with numbers.
+        every_row: Keep last rows that look like totals or footnotes.
 
     Raises:
         DataError: it cannot be read, or is empty.
@@ -105,6 +111,7 @@ def read_table(
             cells = _read_mlflow(source.removeprefix(MLFLOW), workspace)
         else:
             cells = read_cells(_content(source), keys, sheet)
+        cells = cells.with_every_row() if every_row else cells
     except (OSError, ValueError, EOFError, UserError, csv.Error, zlib.error) as error:
         reason = getattr(error, "strerror", None) or error
         raise DataError(f"{without_logins(source)}: {reason}") from error

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import time
 from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 from quorumlab.sim_core.ledger.growth import check_growth, has_results
 from quorumlab.sim_core.ledger.retention import delete_experiment
@@ -58,10 +60,19 @@ def _replicates_so_far(session: Session, plan: Plan) -> list[int]:
 
 
 def write_plan(
-    session: Session, plan: Plan, existing: Experiment | None, began: float | None = None
+    session: Session,
+    plan: Plan,
+    existing: Experiment | None,
+    began: float | None = None,
+    proposals: Sequence[Mapping[str, Any]] = (),
 ) -> None:
-    """Write an experiment and its runs to the ledger. `began` is the start of one that it replaces."""
+    """Write an experiment and its runs to the ledger.
+
+    `began` is the start of one that it replaces. `proposals` are those of a calibration.
+    """
     now, config = time.time(), session.config
+    proposals = proposals or (existing.points[0].get("proposals", ()) if existing else ())
+    rounds = {"proposals": list(proposals)} if proposals else {}
     has_grown = existing is not None and existing.key != plan.key
     experiment = Experiment(
         name=plan.name,
@@ -70,7 +81,7 @@ def write_plan(
         state=State.RUNNING,
         config=config.model_dump(mode="json"),
         points=[
-            {"label": point.label, "settings": point.settings, "values": values}
+            {"label": point.label, "settings": point.settings, "values": values, **rounds}
             for point, values in zip(plan.points, plan.values, strict=True)
         ],
         environment=describe_environment() | {"model_version": load_model(config.model).version()},

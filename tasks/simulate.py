@@ -27,7 +27,7 @@ from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor, worth_starting
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.execution.rounds import PointSearch, expect_no_misspelt_metric, next_round
+from quorumlab.tasks.execution.rounds import PointSearch, expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.simulate_batch import BatchContext
 from quorumlab.tasks.monitoring.profilers import with_profiler
@@ -48,8 +48,8 @@ def simulate(
 ) -> SimulationEffort:
     """Execute the runs of a registered plan that have no result, and return what was done.
 
-    Runs are executed in rounds: with `experiment.until`, results ask for more replicates of a point, and
-    a `search` chooses further points. Without missing runs, no executor starts.
+    Runs are executed in rounds: with `experiment.until`, results ask for more replicates of a point, a
+    `search` chooses further points, and a calibration further values. Without missing runs, no executor starts.
 
     Raises:
         Interrupted: another process has claimed a run.
@@ -57,37 +57,40 @@ def simulate(
         ServiceUnavailable: the executor does not start.
     """
     dispatcher: _Dispatcher | None = None
-    current: Plan | None = plan
-    n_executed = 0
+    executed: list[int] = []  # runs of each round
+    is_checked = False
+    stages = orchestrator or Orchestrator()
     with contextlib.ExitStack() as stack:
         delivery = stack.enter_context(
             delivering(session.workspace.folder, session.warn, session.listener.note)
         )
         deliver_pending(session.ledger, session.name, delivery, is_last=False)
-        while current is not None:
-            rows = session.ledger.runs_of(session.name, begun_only=True)
-            session.telemetry.planned(len(current.runs))
+        for current in rounds(session, plan, search, lambda: sum(executed)):
+            rows = session.ledger.runs_of(
+                session.name, begun_only=True, replicates=current.replicates
+            )
+            is_checked = is_checked or any("reproducible" in row.details for row in rows)
+            session.telemetry.planned(current.n_in_all or len(current.runs))
             session.listener.planned(current, {row.run_key: row.steps_done for row in rows})
             if missing := missing_runs(current, rows):
                 if dispatcher is None:
                     missing[0] = with_profiler(missing[0], session.config.profiling.kind)
-                    is_checked = any("reproducible" in row.details for row in rows)
                     executor = _start_executor(session, current, stack)
-                    dispatcher = _Dispatcher(
-                        session, executor, orchestrator or Orchestrator(), delivery
-                    )
+                    stack.callback(stages.close)
+                    dispatcher = _Dispatcher(session, executor, stages, delivery)
                 # A search expects some points to fail, and a second command is meant to try all.
-                may_give_up = search is None and all(row.state == State.PLANNED for row in rows)
-                what = f"simulating {len(missing)} more runs" if n_executed else "simulating"
-                with session.stage("simulate", what):
+                is_search = search is not None or current.n_in_all is not None
+                may_give_up = not is_search and all(row.state == State.PLANNED for row in rows)
+                what = f"simulating {len(missing)} more runs" if executed else "simulating"
+                with session.stage("simulate", current.stage or what):
                     dispatcher.execute(
                         missing,
                         EarlyFailure(missing) if may_give_up else None,
                         checks_seed=SeedCheck.of(missing[0].model).checks_seed and not is_checked,
+                        steps_outside=current.steps_outside,
                     )
                 is_checked = True
-                n_executed += len(missing)
-            current = next_round(session, current, search, n_executed)
+                executed.append(len(missing))
         if delivery.record.pending_runs():
             session.listener.stage("delivering outputs")
             deliver_pending(session.ledger, session.name, delivery)
@@ -145,9 +148,14 @@ class _Dispatcher:
         )
 
     def execute(
-        self, specs: Sequence[RunSpec], early_failure: EarlyFailure | None, *, checks_seed: bool
+        self,
+        specs: Sequence[RunSpec],
+        early_failure: EarlyFailure | None,
+        *,
+        checks_seed: bool,
+        steps_outside: tuple[int, int],
     ) -> None:
-        """Execute the runs of one round."""
+        """Execute the runs of one round. `steps_outside` are those of earlier and of later rounds."""
         session, executor = self._session, self._executor
         waiting = Schedule(specs, _n_workers(executor.max_in_flight), checks_seed=checks_seed)
         segments = session.config.ledger.segments_at_once
@@ -156,13 +164,14 @@ class _Dispatcher:
             session.telemetry.watching(executor.figures, lambda: writer.counts),
         ):
             context = BatchContext(session, writer, executor, self._occupancy, waiting.pace)
-            self._dispatch(waiting, sum(spec.steps for spec in specs), context, early_failure)
+            total = sum(spec.steps for spec in specs) + sum(steps_outside)
+            self._dispatch(waiting, (steps_outside[0], total), context, early_failure)
         self._queue = writer.counts
 
     def _dispatch(
         self,
         waiting: Schedule,
-        total: int,
+        progress: tuple[int, int],
         context: BatchContext,
         early_failure: EarlyFailure | None,
     ) -> None:
@@ -196,7 +205,7 @@ class _Dispatcher:
                 while context.deliverable and ended.empty():  # the workers get their batches first
                     run = self._files.of(*context.deliverable.popleft()).name
                     self._delivery.deliver(run, is_last=False)
-                orchestrator.show_progress(context.steps, total)
+                orchestrator.show_progress(progress[0] + context.steps, progress[1])
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)
         finally:
@@ -205,7 +214,6 @@ class _Dispatcher:
             if running:
                 executor.close()
                 _await_stopped(running)
-            orchestrator.close()
 
     def effort(self) -> SimulationEffort:
         """Return what was done in all rounds."""

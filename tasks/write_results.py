@@ -21,7 +21,7 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import how_it_runs
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.machine.fault_points import fault_point
-from quorumlab.sim_core.text.escaping import for_json, yaml_text
+from quorumlab.sim_core.text.escaping import csv_lines, for_json, yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
@@ -47,6 +47,7 @@ HIDDEN = {
     "further_steps",
 }
 OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"
+CALIBRATION, POSTERIOR = "calibration.json", "posterior.csv"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
 
@@ -85,6 +86,9 @@ def _write_details(session: Session, outcome: Outcome, report: ValidationReport 
     if outcome.optimisation is not None:
         keep_first_optimisation(session.folder / OPTIMISATION)
         write_json(session.folder / OPTIMISATION, document(outcome.optimisation, outcome.name))
+    if (fit := outcome.calibration) is not None:
+        write_whole(session.folder / POSTERIOR, "".join(csv_lines(fit.posterior)))
+        write_json(session.folder / CALIBRATION, {"experiment": outcome.name, **fit.to_json()})
     if report is not None:
         write_json(session.folder / "validation.json", report.to_json())
         write_whole(session.folder / "validation.html", render_html(report, outcome.name))
@@ -99,7 +103,7 @@ def _hash(origin: object) -> str:
 
 def report_page(session: Session, outcome: Outcome) -> Path | None:
     """Return the page that compares the points; None for one plain point, or without `output.tables`."""
-    has_answer = len(outcome.findings.labels) > 1 or outcome.comparison is not None
+    has_answer = len(outcome.findings.labels) > 1 or outcome.comparison or outcome.calibration
     is_made = session.config.output.tables and has_answer
     return session.folder / "report.html" if is_made else None
 
@@ -134,6 +138,7 @@ def make_files(session: Session, outcome: Outcome) -> list[Path]:
         outcome.comparison,
         steps_source(session),
         intervals=findings.points,
+        calibration=outcome.calibration,
     )
     pictures = _pictures(session, outcome, subject) if session.config.output.plots else {}
     for picture in chain.from_iterable(pictures.values()):
@@ -157,6 +162,11 @@ def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[s
     from quorumlab.tasks.charts import gallery
 
     def sections() -> Iterator[gallery.Section]:
+        if session.config.calibrate.is_set:  # means over its runs would say nothing
+            from quorumlab.tasks.charts.calibration import calibration_sections
+
+            yield from calibration_sections(outcome.calibration) if outcome.calibration else ()
+            return
         if outcome.optimisation is not None:
             yield "Optimisation", {"optimisation": gallery.optimisation(outcome.optimisation)}
         yield from gallery.sections(
@@ -209,7 +219,10 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "adaptation": outcome.effort.adjustments,
         "utilisation": asdict(utilisation) if utilisation else None,
         "operations": {name: asdict(found) for name, found in operations.items()},
-        "warnings": findings.warnings,
+        "warnings": [
+            *findings.warnings,
+            *(outcome.calibration.warnings if outcome.calibration else ()),
+        ],
         "issues": session.telemetry.issues,
         "runs": [{name: getattr(record, name) for name in SHOWN} for record in findings.records],
         "points": points,
@@ -217,7 +230,9 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "best": comparison.best if comparison else {},
     }
     settings = {point["label"]: point["settings"] for point in findings.point_descriptions}
-    values = config.model_dump(mode="json", exclude={"uncertainty": {"content"}})
+    values = config.model_dump(
+        mode="json", exclude={key: {"content"} for key in ("uncertainty", "calibrate")}
+    )
     resolved = {**values, "points": settings}
     write_whole(session.folder / "config.yaml", yaml_text(resolved))
     write_json(session.folder / "summary.json", summary)

@@ -190,7 +190,7 @@ def replay_of(ledger: Ledger, run_key: str, name: str) -> Replay:
     Raises:
         UserError: the network is too large, or the model or its data have changed since.
     """
-    spec = spec_of(ledger, run_key, [name])
+    spec = spec_of(ledger, run_key, [name]).resolved()
     if not isinstance(spec.config, NetworkConfig):
         raise UserError("This page shows simulated networks only.")
     if spec.config.simulation.nodes > MAX_NODES:

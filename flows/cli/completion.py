@@ -8,7 +8,7 @@ from typing import Any
 
 import typer
 
-TAKE_OVERRIDES = ("run", "optimise", "profile")
+TAKE_OVERRIDES = ("run", "optimise", "calibrate", "profile")
 OVERRIDE = re.compile(r"\+?\w+=[\w-]+")
 """Matches the choice of a group, which determines the keys that can follow."""
 

@@ -177,6 +177,38 @@ def optimise(
     run_optimisation(overrides, config_name=config_name, as_json=as_json)
 
 
+@app.command(
+    rich_help_panel=PANEL,
+    context_settings={"allow_extra_args": True, "ignore_unknown_options": True},
+    options_metavar=OVERRIDES,
+)
+def calibrate(
+    context: typer.Context,
+    as_json: Annotated[
+        bool, Option("--json", help="Print JSON. Other output goes to stderr.")
+    ] = False,
+    dry_run: Annotated[
+        bool, Option("--dry-run", help="Only show how the data is read, and estimate the time.")
+    ] = False,
+    model: ModelOption = None,
+    python: PythonOption = None,
+    config_name: ConfigNameOption = "config",
+    config_path: ConfigPathOption = None,
+    config_dir: ConfigDirOption = None,
+) -> None:
+    """Fit a model's parameters to data.
+
+    Pass [bold]calibrate.data=FILE calibrate.factors=...[/] and any other KEY=VALUE.
+    Repeat the command to resume. Raise calibrate.runs to continue.
+    """
+    from quorumlab.flows.commands.calibrate import calibrate as run_calibration
+    from quorumlab.flows.config.overrides import choose_model
+
+    context.with_resource(searching(config_path, config_dir))
+    overrides = [*choose_model(model, python), *context.args]
+    run_calibration(overrides, config_name=config_name, as_json=as_json, dry_run=dry_run)
+
+
 @app.command(rich_help_panel=PANEL)
 def resume(
     experiment: Annotated[str, Argument(help="Name of the experiment.")],

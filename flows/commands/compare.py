@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
+from quorumlab.flows.config.calibration import expect_no_calibration
 from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
@@ -59,7 +60,7 @@ def compare_experiments(
     from quorumlab.sim_core.analysis.series import expect_named, with_expressions
     from quorumlab.sim_core.analysis.stored_bands import with_bands
     from quorumlab.sim_core.ledger.access import find_experiment
-    from quorumlab.sim_core.ledger.row_checks import readable_config
+    from quorumlab.sim_core.ledger.row_checks import how_it_runs, readable_config
     from quorumlab.tasks.report.page import Origin
 
     names = list(dict.fromkeys(names))
@@ -67,10 +68,10 @@ def compare_experiments(
     origins: list[Origin] = []
     labels: list[str] = []
     records: list[RunRecord] = []
-    from quorumlab.sim_core.ledger.row_checks import how_it_runs
-
     experiments = {name: find_experiment(ledger, name) for name in names}
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
+    for name, config in configs.items():
+        expect_no_calibration(name, config)
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
     asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]

@@ -71,6 +71,7 @@ def compare_table(
         is_deterministic=deterministic,
         percentiles=tuple(percentiles),
         tradeoff=tradeoff,
+        over_draws=any(run.drawn for run in table.runs),
     )
     report = replace(compare(table.runs, table.labels, question), warnings=tuple(table.warnings))
     if not named(SEEDS, table.seeds):

@@ -26,7 +26,7 @@ from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point
+from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point, plan_runs
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import listed
 
@@ -41,6 +41,8 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         RunFailed: a run failed.
     """
     plan, _ = check_before_start(config, points)
+    if plan.n_in_all is not None:  # the later runs of a calibration are not known yet
+        plan = plan_runs(config, points, draws=[plan.runs[0].spec.drawn or {}] * plan.n_in_all)
     missing = _without_result(config, plan)
     runs: dict[int, list[RunSpec]] = defaultdict(list)
     for run in missing or plan.runs[:1]:
@@ -85,6 +87,10 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
     yield Note("runs", f"{n_runs} of {config.simulation.steps} steps{more}")
     for key, factor in config.uncertainty.factors.items():
         yield Note("uncertain", f"{key}: {factor_in_words(factor)}")
+    for key, factor in config.calibrate.factors.items():
+        yield Note("prior", f"{key}: {factor_in_words(factor)}")
+    if config.calibrate.is_set:
+        yield Note("data", config.calibrate.observed().reading)
     for key, values in config.uncertainty.columns().items():
         yield Note("uncertain", f"{key}: {column_in_words(values)} of {config.uncertainty.table}")
     if advice := shared_seed_advice(config.model_dump(mode="json")):

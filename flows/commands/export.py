@@ -39,6 +39,8 @@ COPIED = (
     "config.yaml",
     "comparison.json",
     "optimisation.json",
+    "calibration.json",
+    "posterior.csv",
     "regression.json",
     "validation.json",
     "resources.jsonl",

@@ -19,7 +19,8 @@ from quorumlab.sim_core.text.messages import shown
 from quorumlab.sim_core.versions.store import version_of
 
 ACCEPTED = re.compile(
-    r"experiment\.(replicates|until(\.\w+)?)|simulation\.steps|(executor|orchestrator)(\.\w+)?|limits\.\w+"
+    r"experiment\.(replicates|until(\.\w+)?)|simulation\.steps|calibrate\.runs"
+    r"|(executor|orchestrator)(\.\w+)?|limits\.\w+"
 )
 STEPS = "simulation.steps"
 INSTEAD = "Use quorumlab run with another experiment.name"
@@ -39,7 +40,7 @@ def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
         if not (has_value and ACCEPTED.fullmatch(key)):
             raise ConfigurationError(
                 f"{shown(word)}: resume takes only KEY=VALUE for experiment.replicates, "
-                f"experiment.until, {STEPS}, executor, orchestrator and limits. For other "
+                f"experiment.until, {STEPS}, calibrate.runs, executor, orchestrator and limits. For other "
                 "settings, use quorumlab run"
             )
     refuse_hostile(overrides)

@@ -25,6 +25,7 @@ from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import ABSENT, stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.signatures import verified
@@ -165,10 +166,15 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
 
 def stored_plan(ledger: Ledger, experiment: Experiment) -> Plan:
     """Return the plan of an experiment, including every replicate in the ledger."""
-    replicates = Counter(row.point for row in ledger.runs_of(experiment.name))
+    rows = ledger.runs_of(experiment.name)
+    replicates = Counter(row.point for row in rows)
     counts = [replicates[index] for index in range(len(experiment.points))]
     config, points = stored_points(experiment)
-    return plan_runs(config.model_copy(update={"workspace": ledger.workspace}), points, counts)
+    config = config.model_copy(update={"workspace": ledger.workspace})
+    if not config.calibrate.is_set:
+        return plan_runs(config, points, counts)
+    draws = {row.replicate: row.config[DRAWN] for row in rows}
+    return plan_runs(config, points, draws=[draws.get(n, {}) for n in range(max(draws) + 1)])
 
 
 def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:

@@ -23,6 +23,7 @@ from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_run
+from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.run_row import RunRow, State
@@ -108,7 +109,11 @@ def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
     counts = [row.replicate + 1 if index == row.point else 0 for index in range(len(points))]
-    return replace(plan_runs(*renewed(config, points), counts).runs[-1].spec, run_key=row.run_key)
+    if config.calibrate.is_set:
+        plan = plan_runs(*renewed(config, points), draws=[row.config[DRAWN]], first=row.replicate)
+    else:
+        plan = plan_runs(*renewed(config, points), counts)
+    return replace(plan.runs[-1].spec, run_key=row.run_key)
 
 
 def _has_same_results(row: RunRow, last: Segment, console: Console) -> bool:

@@ -36,7 +36,7 @@ from quorumlab.sim_core.model_registry import load_model, stored_model
 from quorumlab.sim_core.network.settings.traffic import TABLES_FOLDER
 from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
-from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.versions.sharing import shared_in_words
 from quorumlab.sim_core.versions.store import version_of
@@ -134,9 +134,13 @@ def resume_experiment(
         stored, rows = find_experiment(ledger, name), ledger.runs_of(name)
         is_as_stored = not keys and not versions.has_foreign_runs(ledger, name)
     may_ask_for_more = config.experiment.until is not None or bool(config.optimise.factors)
+    may_ask_for_more |= config.calibrate.is_set
     has_detail = all(row.detail == config.ledger.detail for row in rows)
     is_over = stored.state in ENDED or (has_detail and not may_ask_for_more)
-    if is_as_stored and is_over and all(row.has_result for row in rows):
+    is_whole = all(row.has_result for row in rows)
+    if config.calibrate.is_set:  # failed runs are part of its result
+        is_whole = stored.state == State.FINISHED
+    if is_as_stored and is_over and is_whole:
         with opened(workspace) as (_, ledger), delivering(ledger.workspace, warn) as delivery:
             deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
@@ -178,6 +182,7 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
                 check_growth(existing, plan, config)
             finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
+    is_complete = is_complete and len(finished) >= (plan.n_in_all or 0)
     if not is_complete:
         with planning_cache(config.workspace):
             for run_config in plan.examples:

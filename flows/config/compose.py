@@ -12,6 +12,7 @@ from typing import Any
 
 from hydra.types import RunMode
 
+from quorumlab.flows.config.calibration import with_observations
 from quorumlab.flows.config.design_points import Compose, changed_settings, design_points
 from quorumlab.flows.config.hydra_config import (
     initialized,
@@ -70,14 +71,18 @@ def compose_experiment(
         check_run_limit(len(sweeps) * max(1, len(study)), config)
         found = _points(config, config_name, common, sweeps, study)
         _warn_of_replaced(overrides, study)
-        config = _with_baseline(config, list(study), found)
+        n_scenarios = len(found)
         if config.design.kind != "none":
             found = _with_design(config, config_name, common, found, _own_overrides(sweeps, study))
+        config = _with_baseline(
+            config, list(study), found[:: len(found) // n_scenarios] if study else []
+        )
         if (baseline := config.comparison.baseline) is not None and found:
             labels = [point.label for point in found]
             expect_known("point", [current_label(baseline, labels)], labels, "comparison.baseline")
         config = config.model_copy(update=workspace)
         config = with_table_of_draws(config, [point.settings for point in found] or [{}])
+        config = with_observations(config, found)
         _warn_of_drawn(config, overrides)
         return config, found
 
@@ -85,8 +90,8 @@ def compose_experiment(
 def _with_baseline(
     config: ExperimentConfig, study: Sequence[str], points: Sequence[Point]
 ) -> ExperimentConfig:
-    """Return a configuration whose baseline is the first point that a sweep has made of it."""
-    if config.comparison.baseline not in study or config.design.kind != "none":
+    """Return a configuration whose baseline is the first point that a sweep or a design has made of it."""
+    if config.comparison.baseline not in study:
         return config
     label = points[study.index(str(config.comparison.baseline))].label
     comparison = config.comparison.model_copy(update={"baseline": label})
@@ -142,7 +147,7 @@ def _with_design(
 
 
 def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
-    drawn = {*config.uncertainty.factors, *config.uncertainty.columns()}
+    drawn = {*config.uncertainty.factors, *config.uncertainty.columns(), *config.calibrate.factors}
     for word in (word for word in overrides if key_of(word) in drawn and "," not in word):
         text = f"{shortened(word)} has no effect, because this key is drawn"
         print(f"quorumlab: warning: {text}", file=sys.stderr)

@@ -40,7 +40,7 @@ PLAIN = re.compile(r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+)=[\w.-]+")
 DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
 """A number that Hydra and Python read alike."""
 OPEN_SECTION = re.compile(
-    r"\+*(parameters|classes|metrics|comparison\.cost|uncertainty\.factors|collect\.patterns)(\.|=\{)"
+    r"\+*(parameters|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns)(\.|=\{)"
 )
 _times: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""

@@ -6,7 +6,7 @@ import re
 
 KEYS = re.compile(
     r"\+*(comparison(\.metrics|\.cost|\.tradeoff(\.\w+)?)?|optimise(\.metric|\.constraints)?"
-    r"|experiment(\.until(\.metrics|\.best)?)?)"
+    r"|calibrate\.columns|experiment(\.until(\.metrics|\.best)?)?)"
 )
 HYDRAS_OWN = "bool|choice|extend_list|float|int|json_str|range|shuffle|sort|str"
 QUOTED = r"'(?:\\.|[^'\\])*'" + r'|"(?:\\.|[^"\\])*"'

@@ -40,7 +40,7 @@ IS_MODEL = re.compile(r"(?m)^(program:|# *@package +_global_)")
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
 WORKSPACE = re.compile(r"\+*workspace=(['\"]?)(.*)\1", re.DOTALL)
 BARE_PATHS = re.compile(
-    r"(\+*(?:[\w.]*path|uncertainty\.table)=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)"
+    r"(\+*(?:[\w.]*path|uncertainty\.table|calibrate\.data)=)(?!['\"\[{]|\w+\(.*\)$|.*,\s*['\"])([^\\]+)"
 )
 """An override of a path that uses no quotes, lists, functions or escapes of Hydra's grammar."""
 

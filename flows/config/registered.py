@@ -17,6 +17,7 @@ from quorumlab.flows.config.overrides import choices_of
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.values import read_values
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
@@ -211,10 +212,11 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
             return f"optimise.factors: {shown(key)} is chosen on the command line only"
         given += [(name, value) for _, value in leaves(factor) if isinstance(value, str)]
     uncertain = validated(UncertaintyConfig, settings["uncertainty"])
-    for key, factor in (uncertain.factors | uncertain.columns()).items():
+    priors = validated(CalibrateConfig, settings["calibrate"]).factors
+    for key, factor in (uncertain.factors | uncertain.columns() | priors).items():
         section, _, name = key.partition(".")
         if section != "parameters" or not name:
-            return f"uncertainty: {shown(key)} is drawn on the command line only"
+            return f"{'calibrate' if key in priors else 'uncertainty'}: {shown(key)} is drawn on the command line only"
         given += [(name, value) for value in (factor if isinstance(factor, list) else [0.5])]
     try:
         for name, value in given:

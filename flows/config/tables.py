@@ -19,15 +19,19 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.runs.draws import part_at
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 from quorumlab.tasks.read_table import read_table
+from quorumlab.tasks.write_results import POSTERIOR
 
 if TYPE_CHECKING:
     import pandas as pd
 
     from quorumlab.sim_core.analysis.tables.cells import Cells
 
-POSTERIOR = "posterior.csv"
 LABELS = ("label", "scenario", "name", "point")
-ROW_NUMBERS = re.compile(r"Unnamed: 0|draw")
+NO_KEYS = re.compile(
+    r"Unnamed: 0|\.?(draw|chain|iteration|sample)|\w+__|(note|comment|remark|description)s?",
+    re.IGNORECASE,
+)
+"""Columns that samplers and people add. They are left out, unless the model has such a key."""
 KEEP = object()
 """Stands for an empty cell, which leaves the configuration's value."""
 
@@ -47,7 +51,7 @@ def with_table_of_draws(
         _read(_table_of_draws(settings.table, config.workspace), place),
         _keys(config, points),
     )
-    names = [n for n in cells.names if n in known or not ROW_NUMBERS.fullmatch(n)]
+    names = [n for n in cells.names if _matches(n, known) or not NO_KEYS.fullmatch(n)]
     columns = {}
     for name, key in _keys_of(names, known, f"{place}={settings.table}").items():
         values = _values(cells, name, known.get(key), settings.table)
@@ -95,7 +99,7 @@ def scenarios_of(
     names = [
         name
         for name in cells.names
-        if name != label and not (name in unknown and ROW_NUMBERS.fullmatch(name))
+        if name != label and not (name in unknown and NO_KEYS.fullmatch(name))
     ]
     keys = _keys_of(names, known, f"design.path={design.path}")
     columns = [_values(cells, name, known.get(key), design.path) for name, key in keys.items()]
@@ -109,7 +113,7 @@ def scenarios_of(
 
 def _read(file: Path, place: str, sheet: str | None = None) -> Cells:
     try:
-        return read_table(str(file), (), file.parent, sheet)
+        return read_table(str(file), (), file.parent, sheet, every_row=True)
     except UserError as error:
         raise ConfigurationError(f"{place}: {error}") from error
 

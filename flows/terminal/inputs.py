@@ -41,7 +41,8 @@ def show_inputs(report: Report, console: Console, *, as_json: bool) -> None:
         rows = ((key, percent(round(share, 2))) for key, share in each.shares.items())
         tables.append(_table(subject, ("input", "share of the variance"), rows))
     for worth in report.uncertainty.information if report.uncertainty else ():
-        values = {"all": worth.perfect, **worth.by_input}
+        is_random = report.uncertainty is not None and report.uncertainty.has_own_chance
+        values = {"all, and chance" if is_random else "all": worth.perfect, **worth.by_input}
         rows = ((key, plain(value)) for key, value in values.items())
         tables.append(_table(f"Value of information in {worth.metric}", ("known", "gain"), rows))
     for table in tables:

@@ -30,6 +30,7 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
+from quorumlab.flows.terminal.calibration import show_calibration
 from quorumlab.flows.terminal.comparison import fits, show_answer, show_percentiles
 from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
 from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS, answer_of
@@ -50,7 +51,7 @@ from quorumlab.sim_core.text.messages import expect_known
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
-from quorumlab.tasks.write_results import report_page
+from quorumlab.tasks.write_results import POSTERIOR, report_page
 
 MAX_BARS = 24
 MAX_ROWS = 24
@@ -68,7 +69,7 @@ class Terminal(ProgressListener):
         self._n_runs = self._n_ended = 0
         self._done, self._total, self._tenth = 0, 1, 0
         self._known_errors = set[str]()
-        self._has_answered = False
+        self._has_answered = self._is_calibration = False
         self.display = Progress(
             TextColumn("{task.description}", justify="left"),
             BarColumn(bar_width=20),
@@ -98,16 +99,25 @@ class Terminal(ProgressListener):
             self._bar_of = {}
             steps = {run.spec.run_key: run.spec.steps for run in plan.runs}
             done = {key: committed.get(key, 0) for key in steps}
-            self._n_runs, self._n_ended = len(steps), sum(done[key] >= steps[key] for key in steps)
-            self._total, self._done = sum(steps.values()), sum(done.values())
+            before, after = plan.steps_outside
+            self._n_runs = plan.n_in_all or len(steps)
+            self._n_ended = sum(done[key] >= steps[key] for key in steps)
+            self._n_ended += plan.replicates.start if plan.replicates else 0
+            self._total = before + sum(steps.values()) + after
+            self._done = before + sum(done.values())
             self._tenth = 10 * self._done // self._total
             size = {"point": len(plan.labels), "run": self._n_runs, "step": self._total}
-            self.console.print(
-                f"[bold]{escape(plan.name)}[/]: "
-                + ", ".join(_counted(n, unit) for unit, n in size.items())
-                + (f" ({self._done:,} already done)" if self._done else "")
-            )
-            if self._done == self._total:
+            if not before:
+                self.console.print(
+                    f"[bold]{escape(plan.name)}[/]: "
+                    + ", ".join(_counted(n, unit) for unit, n in size.items())
+                    + (f" ({self._done:,} already done)" if self._done and not after else "")
+                )
+            if plan.n_in_all is not None:
+                self._is_calibration = True
+                bar = self.display.add_task("all rounds", total=self._total, completed=self._done)
+                self._bar_of = dict.fromkeys(steps, bar)
+            if self._done == self._total or self._is_calibration:
                 return
             runs_of: dict[str, list[str]] = defaultdict(list)
             for run in plan.runs:
@@ -125,7 +135,8 @@ class Terminal(ProgressListener):
             if run_key in self._bar_of:
                 self.display.advance(self._bar_of[run_key], steps)
             tenth = 10 * self._done // self._total
-            if self._tenth < tenth < 10 and not self.console.is_terminal:
+            is_shown = self.console.is_terminal or self._is_calibration  # by bars, or by rounds
+            if self._tenth < tenth < 10 and not is_shown:
                 self._tenth = tenth
                 ended = f"{self._n_ended} of {self._n_runs} runs"
                 self.console.print(f"[dim]{10 * tenth:3d} % of the steps, {ended}[/]")
@@ -134,6 +145,8 @@ class Terminal(ProgressListener):
         """Count a run, and show why it failed unless another one has failed alike."""
         with self._lock:
             self._n_ended += 1
+            if self._is_calibration and self._known_errors:  # its result tells of all
+                return
             if error and (first_line := error.partition("\n")[0]) not in self._known_errors:
                 self._known_errors.add(first_line)
                 self.console.print(f"[red]run {run_key[:12]} failed:[/] {escape(error)}")
@@ -164,7 +177,7 @@ class Terminal(ProgressListener):
         self.display.stop()
         if outcome.optimisation is not None:
             show_optimisation(outcome.optimisation, self.console)
-        else:
+        elif not session.config.calibrate.is_set:
             for table in results_tables(outcome, self.console):
                 self.console.print(table)
         for text in outcome.findings.warnings:
@@ -175,6 +188,12 @@ class Terminal(ProgressListener):
             self.console.print(line, highlight=False)
         places = _places(outcome, session)
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
+        if outcome.calibration is not None:
+            show_calibration(outcome.calibration, self.console)
+            for text in outcome.calibration.warnings:
+                self.warn(text)
+            use = escape(f"uncertainty.table={outcome.name}")
+            self.console.print(f"next: run your scenarios with [bold]{use}[/]", highlight=False)
         is_drawn = outcome.optimisation is not None or isinstance(
             session.config.design, SampledDesign
         )
@@ -280,6 +299,8 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
     seconds = f"{outcome.wall_seconds:.0f} s without start-up"
     lines = [f"{finished} ({counts['reused']} reused){states}; {validity}; {seconds}"]
     lines.append(escape(_what_happened(outcome, session)))
+    if outcome.calibration is not None:
+        return lines
     if n_more := len(outcome.findings.meanings.beyond_limit(metric_names(records))):
         more = _counted(n_more, "more metric")
         lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
@@ -311,7 +332,9 @@ def _what_happened(outcome: Outcome, session: Session) -> str:
     if outcome.validation is not None:
         parts.append(f"{_counted(outcome.validation['expectations'], 'expectation')} checked")
     if outcome.publication is not None:  # the experiment has a run of its own
-        parts.append(_counted(len(outcome.publication.runs) + 1, "MLflow run"))
+        parts.append(
+            _counted(1 if outcome.calibration else len(outcome.publication.runs) + 1, "MLflow run")
+        )
     elif session.config.tracking.kind != "off":
         parts.append("not in MLflow")
     return "; ".join(parts)
@@ -327,7 +350,10 @@ def _places(outcome: Outcome, session: Session) -> str:
     lines = [f"results      {_short(session.folder)}"]
     if (page := report_page(session, outcome)) is not None:
         lines.append(f"report       {_short(page)}")
-    if (plot := session.folder / "plots" / "intervals.png").exists():
+    if outcome.calibration is not None:
+        lines.append(f"posterior    {_short(session.folder / POSTERIOR)}")
+    name = "fit.png" if outcome.calibration else "intervals.png"
+    if (plot := session.folder / "plots" / name).exists():
         lines.append(f"plot         {_short(plot)}")
     pages: dict[str, str | None] = {}
     if session.config.tracking.kind != "off":

@@ -57,6 +57,7 @@ def run_records(
     units: Units | None = None,
     *,
     with_series: bool = True,
+    replicates: range | None = None,
 ) -> list[RunRecord]:
     """Return the runs of an experiment in order of point and replicate.
 
@@ -67,7 +68,7 @@ def run_records(
     # Imported here, because it needs `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 
-    experiment, rows = ledger.experiment(name), ledger.runs_of(name)
+    experiment, rows = ledger.experiment(name), ledger.runs_of(name, replicates=replicates)
     if experiment is None or not rows:
         return []
     weights = validated(ComparisonConfig, experiment.config.get("comparison", {})).cost

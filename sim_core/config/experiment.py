@@ -9,6 +9,7 @@ from typing import Any, ClassVar, Literal, Self, TypeVar
 
 from pydantic import Field, JsonValue, ValidationError, field_validator, model_validator
 
+from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.design import (
     ComparisonConfig,
     DesignConfig,
@@ -278,6 +279,7 @@ class ExperimentConfig(ModelSettings):
     design: DesignConfig = NoDesign()
     uncertainty: UncertaintyConfig = UncertaintyConfig()
     optimise: OptimiseConfig = OptimiseConfig()
+    calibrate: CalibrateConfig = CalibrateConfig()
     comparison: ComparisonConfig = ComparisonConfig()
     checkpoint: CheckpointConfig = CheckpointConfig()
     limits: LimitsConfig = LimitsConfig()

@@ -230,6 +230,9 @@ def values_at(factor: Factor, units: Sequence[float]) -> list[Any]:
         return [factor[min(int(unit * len(factor)), len(factor) - 1)] for unit in units]
     if isinstance(factor, Range):
         return [_in_range(factor, unit) for unit in units]
+    if factor.integer and factor.distribution == "uniform":  # rounding would halve both ends
+        low, high = math.ceil(factor.low or 0), math.floor(factor.high or 0)
+        return [min(low + int(unit * (high + 1 - low)), max(low, high)) for unit in units]
     values = factor.in_scipy().ppf([min(max(unit, 1e-15), 1 - 1e-15) for unit in units]).tolist()
     return [round(v) if factor.integer else float(f"{v:.{DRAWN_DIGITS}g}") for v in values]
 

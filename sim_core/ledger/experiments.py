@@ -175,10 +175,12 @@ class ExperimentTables(Database):
             statement = statement.where(EXPERIMENTS.c.state == was)
         self.execute(statement.values(updated_at=time.time(), **values))
 
-    def runs_of(self, name: str, *, begun_only: bool = False) -> list[RunRow]:
+    def runs_of(
+        self, name: str, *, begun_only: bool = False, replicates: range | None = None
+    ) -> list[RunRow]:
         """Return the runs of an experiment with their summaries, by point and replicate.
 
-        `begun_only` leaves out those that were never claimed.
+        `begun_only` leaves out those that were never claimed, and `replicates` all other replicates.
 
         Raises:
             LedgerFailed: a row is damaged.
@@ -206,6 +208,9 @@ class ExperimentTables(Database):
         )
         if begun_only:
             statement = statement.where(RUNS.c.epoch != 0)
+        if replicates is not None:
+            is_among = EXPERIMENT_RUNS.c.replicate.between(replicates.start, replicates.stop - 1)
+            statement = statement.where(is_among)
         with self.reading() as connection:
             found = connection.execute(statement)
             names, rows = list(found.keys()), found.all()

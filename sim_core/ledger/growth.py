@@ -5,6 +5,7 @@ from __future__ import annotations
 from importlib.metadata import version
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.row_checks import label_of, stored_points
@@ -21,8 +22,13 @@ DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
 
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:
-    """Return False if the experiment failed before its first step, so its name can be reused."""
-    return existing.state != State.FAILED or ledger.has_steps(existing.name)
+    """Return False if the experiment failed before its first step or round, so its name can be reused."""
+    if existing.state != State.FAILED:
+        return True
+    is_calibration = existing.config.get("calibrate", {}).get("factors")
+    if is_calibration and len(ledger.runs_of(existing.name)) <= N_TRIAL_RUNS:
+        return False
+    return ledger.has_steps(existing.name)
 
 
 def why_start_over(
@@ -94,12 +100,21 @@ def _conflicts(existing: Experiment, plan: Plan, config: ExperimentConfig) -> li
         conflicts.append(f"experiment.seed was {before.experiment.seed}")
     if before.uncertainty.identity() != config.uncertainty.identity():
         conflicts.append("its uncertain inputs were others")
+    if before.calibrate.identity() != config.calibrate.identity():
+        conflicts.append("its data, priors, noise or batch in calibrate were others")
+    if before.calibrate.runs > config.calibrate.runs and before.calibrate.is_set:
+        conflicts.append(f"it has calibrate.runs={before.calibrate.runs} already")
     if len({getattr(each.design, "seed_per_point", False) for each in (before, config)}) > 1:
         conflicts.append("design.seed_per_point differs")
     if before.experiment.until is not None and config.experiment.until is None:
         conflicts.append("it was run with experiment.until")
     fewer = before.experiment.replicates > config.experiment.replicates
-    if fewer and before.experiment.until is None and config.experiment.until is None:
+    if (
+        fewer
+        and not config.calibrate.is_set
+        and before.experiment.until is None
+        and config.experiment.until is None
+    ):
         conflicts.append(f"it has {before.experiment.replicates} replicates already")
     if before.simulation.steps > config.simulation.steps:
         conflicts.append(f"it has {before.simulation.steps} steps already")

@@ -121,6 +121,20 @@ def delete_experiment(ledger: Ledger, name: str) -> list[str]:
     return ledger.write(write)
 
 
+def release_runs(ledger: Ledger, name: str, runs: Sequence[int]) -> None:
+    """Take runs out of an experiment, and delete the rows of those that no other one uses."""
+
+    def write(connection: Connection) -> None:
+        uses = delete(EXPERIMENT_RUNS).where(EXPERIMENT_RUNS.c.experiment == name)
+        for part in in_parts(runs):
+            own = _locked(connection, _own_runs(name).where(RUNS.c.id.in_(part)))
+            connection.execute(uses.where(EXPERIMENT_RUNS.c.run.in_(part)))
+            erase_runs(connection, own)  # `clean` removes their checkpoints
+
+    if runs:
+        ledger.write(write)
+
+
 def own_run_keys(ledger: Ledger, name: str) -> list[str]:
     """Return the keys of the runs that no other experiment uses."""
     keys = select(RUNS.c.run_key).where(RUNS.c.id.in_(_own_runs(name)))

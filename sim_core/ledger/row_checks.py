@@ -43,6 +43,7 @@ class _Point(_Row):
     label: Label
     settings: dict[str, Any]
     values: dict[str, str | int | float | bool | None] = {}
+    proposals: list[dict[str, list[Any]]] = []
 
 
 class _Experiment(_Row):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import hashlib
 from collections.abc import Mapping, Sequence
 from functools import lru_cache
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy as np
 from pydantic import JsonValue
@@ -22,6 +22,7 @@ Drawn = Mapping[str, Any]
 DRAWN = "uncertainty"
 """Key of a run's draw among its stored settings. It is the last one."""
 ABSENT = object()
+Settings = TypeVar("Settings", bound=ModelSettings)
 
 
 def draws_of(settings: UncertaintyConfig, seed: int, n_replicates: int) -> Sequence[Drawn]:
@@ -59,7 +60,7 @@ def _row_order(n_rows: int, n: int, seed: int) -> list[int]:
     return list(np.concatenate(rounds)[:n].tolist())
 
 
-def with_draw(settings: ModelSettings, drawn: Drawn) -> ModelSettings:
+def with_draw(settings: Settings, drawn: Drawn) -> Settings:
     """Return settings with the values of a draw. Keys that they do not have are left out.
 
     Raises:
@@ -97,6 +98,12 @@ def part_at(values: Any, key: str) -> Any:
         else:
             return ABSENT
     return values
+
+
+def stored_setting(stored: Mapping[str, Any], key: str) -> Any:
+    """Return the value of a dotted key in a run's stored settings, drawn or not; or `ABSENT`."""
+    drawn = stored.get(DRAWN)
+    return drawn[key] if isinstance(drawn, dict) and key in drawn else part_at(stored, key)
 
 
 def check_draws(
@@ -138,7 +145,7 @@ def check_draws(
 
 def _expect_drawable(key: str, value: Any, config: ModelSettings, place: str) -> None:
     """Refuse the keys that decide which code runs, which files it reads, or for how long."""
-    is_choice = isinstance(value, dict) or key.endswith((".kind", "path"))
-    is_text = isinstance(value, str) and not _are_free(config, {key: value})
-    if key == "simulation.steps" or is_choice or is_text:
+    is_name = isinstance(value, str) or key.endswith((".kind", "path"))
+    is_choice = isinstance(value, dict) or (is_name and not _are_free(config, {key: value}))
+    if key == "simulation.steps" or is_choice:
         raise ConfigurationError(f"{place}: {key} cannot be drawn. Sweep it with -m instead")

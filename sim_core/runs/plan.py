@@ -29,6 +29,7 @@ from quorumlab.sim_core.model_interface.capabilities import (
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
+from quorumlab.sim_core.runs.priors import first_draw
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
 from quorumlab.sim_core.text.messages import expect_known
@@ -75,6 +76,25 @@ class Plan:
     """For each point, its values of the settings that vary between points."""
     runs: tuple[PlannedRun, ...]
     points: tuple[Point, ...] = ()
+    n_in_all: int | None = None
+    """Set if the runs are one round of a calibration: the runs of all its rounds."""
+    stage: str | None = None
+    """What to call that round."""
+
+    @property
+    def replicates(self) -> range | None:
+        """Those of a round of a calibration."""
+        if self.n_in_all is None:
+            return None
+        return range(self.runs[0].spec.replicate, self.runs[-1].spec.replicate + 1)
+
+    @property
+    def steps_outside(self) -> tuple[int, int]:
+        """The steps of a calibration's rounds before and after this one."""
+        if (own := self.replicates) is None or self.n_in_all is None:
+            return 0, 0
+        steps = self.runs[0].spec.steps
+        return own.start * steps, (self.n_in_all - own.stop) * steps
 
     @property
     def examples(self) -> list[ModelSettings]:
@@ -93,11 +113,12 @@ def plan_runs(
     points: Sequence[Point],
     counts: Sequence[int] | None = None,
     draws: Sequence[Drawn] | None = None,
+    first: int = 0,
 ) -> Plan:
     """Return the plan of an experiment; without points, the base is the only one.
 
-    `counts` gives the replicates per point if `experiment.until` has added some. `draws` gives each
-    replicate its values, in place of those of `uncertainty`.
+    `counts` gives the replicates per point if `experiment.until` has added some. `draws` has the values of
+    a round of a calibration, whose replicates begin at `first`. Without them, it plans its first run.
 
     Raises:
         ConfigurationError: a point is invalid, two points are the same, there are too many, or the
@@ -128,6 +149,10 @@ def plan_runs(
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
     rule = dump_for_key(section, include={"until", "replicates"})
     counts = counts or [section.first_replicates * config.uncertainty.seeds] * len(configs)
+    if config.calibrate.is_set:
+        draws = draws or [first_draw(config, configs, labels)]
+        rule = {"calibrate": config.calibrate.identity(), "runs": config.calibrate.runs}
+        counts = [len(draws)]
     if config.uncertainty.is_set:
         _check_uncertainty(config)
         rule["uncertainty"] = config.uncertainty.identity()
@@ -146,8 +171,9 @@ def plan_runs(
             [part.model_dump(mode="json", exclude=set(names.derived_keys)) for part in configs],
             names,
         ),
-        runs=_planned_runs(config, configs, labels, counts, draws or ()),
+        runs=_planned_runs(config, configs, labels, counts, draws or (), first),
         points=tuple(points),
+        n_in_all=config.calibrate.runs if config.calibrate.is_set else None,
     )
 
 
@@ -157,6 +183,7 @@ def _planned_runs(
     labels: Sequence[str],
     counts: Sequence[int],
     draws: Sequence[Drawn],
+    first: int,
 ) -> tuple[PlannedRun, ...]:
     """Return the runs of all points, by point and replicate."""
     runs: list[PlannedRun] = []
@@ -168,7 +195,8 @@ def _planned_runs(
         seed = config.experiment.seed
         if _has_seed_per_point(config):
             seed = int(content_hash(["seed of a point", seed, index])[:15], 16)
-        for replicate, key in enumerate(run_keys(part, seed, range(count), texts)):
+        replicates = range(first, first + count)
+        for replicate, key in zip(replicates, run_keys(part, seed, replicates, texts), strict=True):
             if seen.setdefault(key, index) != index:
                 raise ConfigurationError(
                     f"points {labels[seen[key]]!r} and {labels[index]!r} are the same configuration"
@@ -185,7 +213,7 @@ def _planned_runs(
                 memory_mb=config.limits.memory_mb,
                 partitions=config.executor.partitions,
                 point=labels[index],
-                drawn=draws[replicate] if draws else None,
+                drawn=draws[replicate - first] if draws else None,
             )
             runs.append(PlannedRun(index, spec))
     return tuple(runs)
@@ -227,6 +255,7 @@ def check_run_limit(n_points: int, config: ExperimentConfig) -> None:
     """Check the maximum possible number of runs against `limits.max_runs`."""
     until, limit = config.experiment.until, config.limits.max_runs
     replicates = until.maximum if until else config.experiment.replicates * config.uncertainty.seeds
+    replicates = config.calibrate.runs if config.calibrate.is_set else replicates
     if n_points * replicates > limit:
         most = " at most (experiment.until.maximum)" if until else ""
         raise ConfigurationError(

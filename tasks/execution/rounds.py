@@ -1,9 +1,9 @@
-"""Runs that results ask for: more replicates, or the next points of an optimisation."""
+"""Runs that results ask for: more replicates, the next points of a search, or a further round."""
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Protocol
 
 from quorumlab.sim_core.analysis.optimisation.trials import Trial, aim_of
@@ -45,6 +45,21 @@ def expect_no_misspelt_metric(session: Session) -> None:
             name for name in metrics if "(" in name or similar_names(name, known, likeness=0.8)
         ]
         expect_named(session.ledger, records, doubtful, key)
+
+
+def rounds(
+    session: Session, plan: Plan, search: PointSearch | None, n_executed: Callable[[], int]
+) -> Iterator[Plan]:
+    """Yield registered plans. Each must be executed before the next is asked for."""
+    if session.config.calibrate.is_set:
+        from quorumlab.tasks.execution.calibration_rounds import calibration_rounds  # slow
+
+        yield from calibration_rounds(session, plan)
+        return
+    current: Plan | None = plan
+    while current is not None:
+        yield current
+        current = next_round(session, current, search, n_executed())
 
 
 def next_round(

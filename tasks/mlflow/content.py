@@ -11,6 +11,7 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Literal
 
+from quorumlab.sim_core.analysis.calibration.findings import short
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
@@ -33,7 +34,7 @@ from quorumlab.tasks.mlflow.curves import (
     system_metrics,
 )
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import answer_in_markdown
+from quorumlab.tasks.report.markdown import answer_in_markdown, calibration_in_markdown
 
 FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
@@ -114,6 +115,9 @@ def contents_of(
     params = _params({index: records[0] for index, records in ended.items()})
     shown = list(ended.items())[:MAX_POINTS]
     source_of = _sources(experiment, workspace.folder)
+    if experiment.config.get("calibrate", {}).get("factors"):
+        origin = _origin(experiment, source_of({}))
+        return [_calibration(outcome, params[0], origin, folder)]
     keys, tables = metric_keys(findings), _Tables(findings)
     rows = MAX_ROWS if len(findings.labels) <= FEW_POINTS else FEWER_ROWS
     of_points = _Curves(steps_of, [records for _, records in shown], rows)
@@ -145,6 +149,41 @@ def contents_of(
         note=_within_limit(describe_experiment(outcome)),
     )
     return [*points, *nested, whole]
+
+
+def _calibration(
+    outcome: Outcome, params: Mapping[str, str], tags: Mapping[str, str], folder: Path
+) -> Content:
+    """Return the one run of a calibration: its estimates, and a curve over its rounds."""
+    fit, records = outcome.calibration, outcome.findings.records
+    estimates = {short(each.key): each for each in fit.estimates} if fit else {}
+    keys = mlflow_keys(estimates, list(BOUNDS))
+    metrics = {
+        f"{keys[name]}{ending}": value
+        for name, each in estimates.items()
+        for ending, value in zip(("", *BOUNDS), (each.mean, each.low, each.high), strict=True)
+        if value is not None
+    }
+    curves: list[Value] = []
+    for each in fit.rounds if fit else ():
+        figures = {"runs": each.n_runs, "failed": each.n_failed, "median_error": each.median_error}
+        figures |= {f"median/{keys[short(k)]}": values[1] for k, values in each.quartiles.items()}
+        curves += [
+            (f"round/{name}", value, _start_ms(records) + each.number, each.number)
+            for name, value in figures.items()
+            if value is not None
+        ]
+    return Content(
+        name=outcome.name,
+        kind="experiment",
+        records=records,
+        params={key: "fitted" if value == "drawn" else value for key, value in params.items()},
+        metrics=metrics | ({"round/effective_draws": fit.effective_draws} if fit else {}),
+        tags=tags,
+        curves=lambda: [*curves, *system_metrics(folder)],
+        folder=folder,
+        note=_within_limit(describe_experiment(outcome)),
+    )
 
 
 def _replicate(
@@ -289,6 +328,8 @@ def describe_experiment(outcome: Outcome) -> str:
         text += " In curves, runs that stopped early keep their final value."
     for warning in outcome.findings.warnings[:MAX_SENTENCES]:
         text += f"\n\n**Warning:** {for_markdown(warning)}"
+    if outcome.calibration is not None:
+        return f"{text}\n\n{calibration_in_markdown(outcome.calibration, '**{}**')}"
     if comparison is None:
         return text
     answer = answer_in_markdown(comparison, "**{}**")

@@ -117,7 +117,8 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         owner.claim(client, ours)
         keys = metric_keys(findings)
         shown = [keys[m] for m in findings.main_metrics]
-        save_view(client, group, experiment.name, points, shown, owner)
+        if points:
+            save_view(client, group, experiment.name, points, shown, owner)
         optional = partial(optional_files, client, tracking, problems=problems)
         target = Target(client, group, experiment, workspace, optional, owner)
         found = _replaceable(ours)
@@ -137,6 +138,8 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
             _retire(target, old, successor, settings)
     if problems:
         session.warn(problems[0])
+    if session.config.calibrate.is_set:  # its point has no run of its own
+        return {findings.labels[0]: ids[contents[0].subject]}
     return {point.name: ids[point.subject] for point in points}
 
 

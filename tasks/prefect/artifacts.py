@@ -22,7 +22,8 @@ from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.errors import PrefectUnseen
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
-from quorumlab.tasks.report.markdown import answer_in_markdown
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.markdown import answer_in_markdown, calibration_in_markdown
 
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
@@ -43,8 +44,9 @@ class ProgressArtifact:
         self._thread = threading.Thread(target=run, args=(self._send,), daemon=True)
         self._thread.start()
 
-    def show(self, done_steps: int) -> None:
-        """Show how many steps are committed."""
+    def show(self, done_steps: int, total_steps: int | None = None) -> None:
+        """Show how many steps are committed. A further round brings a new total."""
+        self._total = total_steps or self._total
         self._percent = float(100 * min(done_steps, self._total) // self._total)
 
     def close(self) -> None:
@@ -69,6 +71,15 @@ class ProgressArtifact:
                     raise
             shown = percent
             self._closed.wait(UPDATE_SECONDS)
+
+
+def show_outcome(outcome: Outcome) -> None:
+    """Create the artifacts of an experiment, or those of a calibration."""
+    if outcome.calibration is None:
+        show_results(outcome.name, outcome.findings, outcome.comparison)
+        return
+    text = calibration_in_markdown(outcome.calibration)
+    create_markdown_artifact(text, key="best", description=f"{outcome.name}: the answer")
 
 
 def show_results(name: str, findings: ExperimentResults, comparison: Report | None = None) -> None:

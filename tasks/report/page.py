@@ -12,6 +12,7 @@ from importlib.metadata import version
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from quorumlab.sim_core.analysis.calibration.findings import Calibration
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.differences import POWER
 from quorumlab.sim_core.analysis.comparison.explanations import (
@@ -101,6 +102,7 @@ class ReportData:
     """Of each point, if they are known already."""
     reading: Sequence[str] = ()
     """How another program's table was read."""
+    calibration: Calibration | None = None
 
     @cached_property
     def points(self) -> list[PointResult]:

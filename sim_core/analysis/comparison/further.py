@@ -58,9 +58,7 @@ def on_inputs(report: Report) -> Iterator[str]:
         yield f"{between if each.baseline else each.metric} varies most with {named}"
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
     if worth is not None and not is_priced:
-        known = (
-            "all inputs" if found.seeds > 1 or not found.has_own_chance else "all inputs and chance"
-        )
+        known = "all inputs and chance" if found.has_own_chance else "all inputs"
         key, value = next(iter(worth.by_input.items()), ("", 0.0))
         alone = (
             f"; knowing {_short(key)} alone, by {plain(value)}"
@@ -83,10 +81,10 @@ def on_ranges(report: Report) -> Iterator[str]:
     """Yield what ranges and chances mean, and how exact they are."""
     if (found := report.uncertainty) is None:
         return
-    text = f"Ranges and chances are over {found.n_draws:,} draws of the uncertain inputs"
+    text = f"Ranges and chances are over {found.n_draws:,} draw{'s' * (found.n_draws > 1)} of the uncertain inputs"
     spreads = [(c, c.spread) for c in report.comparisons if c.spread and c.spread.sd_chance]
     if found.seeds > 1:
-        yield f"{text}, each the mean of {found.seeds} seeds."
+        yield f"{text}, each the mean of {found.seeds} seeds. That leaves some of the model's own chance in them."
         for c, spread in spreads[:1]:
             yield (
                 f"In single runs, the difference in {c.metric} of {c.point} varies by "

@@ -142,7 +142,10 @@ class Draws:
         for column in columns:
             if column.meaning.better != Direction.NEITHER and len(column.finite) > 1:
                 keys, values = complete_draws([column], list(column.finite))
-                if len(keys) >= FEWEST_DRAWS:
+                is_whole = len(keys) > (1 - MANY_MISSING) * len(self._drawn)
+                if (
+                    len(keys) >= FEWEST_DRAWS and is_whole
+                ):  # the missing ones may be the telling ones
                     yield self._inputs_of(keys).information(column.metric, column.sign * values[0])
 
     def _inputs_of(self, keys: Sequence[Key]) -> Inputs:

@@ -148,7 +148,7 @@ def _percentiles(
     for column in (column for column in columns if not column.is_binary):
         for label, own in outcomes_of(first.values(), list(column.points), column.metric).items():
             values = as_values(own.values())
-            values = values[np.isfinite(values)]
+            values = values[~np.isnan(values)]  # an infinite value has a rank
             for level in question.percentiles if len(values) else ():
                 found = percentile_of(values, level, question.alpha)
                 yield Percentile(label, column.metric, level, len(values), *found)

@@ -43,6 +43,7 @@ class TradeOff:
     """Each point's chance of being best at these prices."""
     information: Values | None = None
     """The value of perfect information at these prices, in the unit of the cost."""
+    caution: str = ""
 
     def means(self, option: Option) -> tuple[float, float]:
         """Return a point's means in the two metrics."""
@@ -51,9 +52,18 @@ class TradeOff:
     @property
     def sentences(self) -> Iterator[str]:
         """What the trade-off says, in words."""
+        for number, text in enumerate(self._findings()):
+            yield f"{text}. Caution: {self.caution}" if self.caution and not number else text
+
+    def _findings(self) -> Iterator[str]:
         cost, effect = self.metrics
         dominated = [option for option in self.options if option.dominated_by]
-        frontier = [option for option in self.options if option.is_on_frontier]
+        places: dict[tuple[float, float], list[Option]] = {}
+        for option in (option for option in self.options if option.is_on_frontier):
+            places.setdefault((option.cost, option.gain), []).append(option)
+        frontier = [
+            o[0]._replace(label=" or ".join(x.label for x in o[:3])) for o in places.values()
+        ]
         priced = [option for option in frontier if option.cost_per_unit is not None]
         if self.is_priced and priced:
             before = [frontier[0], *priced]
@@ -93,6 +103,7 @@ class TradeOff:
             "cost": self.metrics[0],
             "effect": self.metrics[1],
             "points": points,
+            "caution": self.caution or None,
             "prices": None if self.prices is None else self.prices.tolist(),
             "chance_best": {label: chances.tolist() for label, chances in self.chances.items()},
             "value_of_information": None if self.information is None else self.information.tolist(),
@@ -107,13 +118,16 @@ def tradeoff_of(
     labels = [label for label in cost.finite if label in effect.finite]
     if len(labels) < 2:
         return None
-    means = {
-        x: (signs[0] * mean_of(cost.finite[x]), signs[1] * mean_of(effect.finite[x]))
-        for x in labels
-    }
-    options = options_of(means)
     keys, values = complete_draws([cost, effect], labels if has_draws else [])
     draws = {label: values[:, index] for index, label in enumerate(labels)} if keys else {}
+    own = {x: list(draws[x]) if draws else [cost.finite[x], effect.finite[x]] for x in labels}
+    options = options_of(
+        {x: (signs[0] * mean_of(own[x][0]), signs[1] * mean_of(own[x][1])) for x in labels}
+    )
+    sizes = [
+        (len(own[x][k]), len(c.points[x])) for x in labels for k, c in enumerate((cost, effect))
+    ]
+    n_used, n_all = min(sizes, key=lambda size: size[0] / size[1])
     certainty = {
         o.label: _certainty(o.label, o.dominated_by, (cost, effect), draws)
         for o in [option for option in options if option.dominated_by][:MAX_DOMINATED]
@@ -121,6 +135,10 @@ def tradeoff_of(
     }
     metrics = cost.metric, effect.metric
     found = TradeOff(metrics, signs, tuple(options), prices is not None, certainty, draws)
+    if n_used < n_all:
+        what = "draws" if draws else "runs of a point"
+        caution = f"{n_all - n_used:,} of {n_all:,} {what} lack a value and are left out, which may change this"
+        found = replace(found, caution=caution)
     if prices is None or not keys:
         return found
     costs, gains = signs[0] * values[0], signs[1] * values[1]

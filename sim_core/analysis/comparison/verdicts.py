@@ -168,9 +168,10 @@ class Comparison:
                 own, other = (
                     percent(x or 0.0) for x in (self.found.mean, self.found.baseline_mean)
                 )
-                return (
-                    f"{self.lead} in {self.metric}: {own} of draws, vs {other} with {self.baseline}"
-                )
+                low, high = self.found.ci_low, self.found.ci_high
+                is_clear = low is not None and high is not None and low * high > 0
+                lead = self.lead if is_clear else f"{self.point} does not differ clearly"
+                return f"{lead} in {self.metric}: {own} of draws, vs {other} with {self.baseline}"
             return f"{self.lead} than {self.baseline} {self._over_draws(self.spread)}{but}"
         if self.is_finding:
             subject = "" if self.meaning.phrase else f" in {self.metric}"

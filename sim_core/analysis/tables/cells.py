@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 import unicodedata
 from collections import Counter
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 
 import pandas as pd
@@ -44,6 +44,15 @@ class Cells:
     """Columns that the source declares as parameters."""
 
     n_files: int = 1
+    remarks: Mapping[int, Sequence[str]] = field(default_factory=dict)
+    """The last rows by number, if they look like totals or footnotes and are left out."""
+
+    def with_every_row(self) -> Cells:
+        """Return the table with its remarks. Where rows are no runs, one may well be called `max`."""
+        width = len(self.names)
+        rows = [[*row, *[""] * width][:width] for row in self.remarks.values()]
+        more = pd.DataFrame(rows, index=list(self.remarks), columns=self.names, dtype=object)
+        return replace(self, frame=pd.concat([self.frame, more]), remarks={}) if rows else self
 
     @property
     def names(self) -> list[str]:
@@ -143,8 +152,9 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
         for number, row in enumerate(rows[start + 1 :], 1)
         if row and row != header and not RULE.fullmatch(row[-1] if len(row) < 2 else "".join(row))
     }
-    if remarks := _remarks(data):
-        first = [f"{n} ({shown(next(filter(None, data.pop(n))))})" for n in remarks]
+    remarks = {number: data.pop(number) for number in _remarks(data)}
+    if remarks:
+        first = [f"{n} ({shown(next(filter(None, row)))})" for n, row in remarks.items()]
         notes.append(f"skipped as a total or remark: data row {listed(first)}")
     if _has_row_names(header, list(data.values())):
         header = ["", *header]
@@ -157,7 +167,9 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
     names = _unique([header[0].removeprefix("# "), *header[1:]])
     refuse_sparse(len(data), len(names), sum(map(len, data.values())))
     padded = [row + [""] * (len(names) - len(row)) for row in data.values()]
-    return Cells(pd.DataFrame(padded, index=list(data), columns=names, dtype=object), tuple(notes))
+    frame = pd.DataFrame(padded, index=list(data), columns=names, dtype=object)
+    remarks = {n: row for n, row in remarks.items() if not row[0].startswith("# ")}
+    return Cells(frame, tuple(notes), remarks=remarks)
 
 
 def refuse_sparse(n_rows: int, n_columns: int, n_given: int) -> None:
@@ -200,9 +212,14 @@ def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
         if n_cells > most or (n_cells == most > 0 and is_after_gap):
             best, most = index, n_cells
     if best is None:
+        other = (
+            f"No row names {listed(keys)}"
+            if keys
+            else "If these are the names, pass --point or --columns"
+        )
         raise UserError(
-            "its first row has numbers, so it has no header. Add a row with the names of the "
-            "columns. If these are the names, pass --point or --columns"
+            "its first row has numbers, so it has no header. Save it with a column for each metric, "
+            f"a row for each run, and the names above. {other}"
         )
     return best
 

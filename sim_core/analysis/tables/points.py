@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.analysis.tables import layouts
-from quorumlab.sim_core.analysis.tables.cells import Cells, folded
+from quorumlab.sim_core.analysis.tables.cells import SAMPLE, Cells, folded
 from quorumlab.sim_core.analysis.tables.files import FILE, NAME, PART
 from quorumlab.sim_core.analysis.tables.layouts import named
 from quorumlab.sim_core.analysis.tables.numbers import TRUTH
-from quorumlab.sim_core.analysis.tables.request import NONE, Request
+from quorumlab.sim_core.analysis.tables.request import NONE, ROW, Request
 from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.messages import listed
@@ -72,7 +72,12 @@ def points_of(
     if is_numbered and not (found or numbers or texts or swept):
         return constant
     seeds = request.seeds or named(layouts.SEEDS, runs)
-    likely = _without_aliases(shape, [*found, *numbers] or swept[:1])
+    expect_single_runs(cells, request)
+    clocks = named(f"{layouts.STEPS}|{layouts.COUNTERS}", [] if found or numbers else swept)
+    likely = _without_aliases(
+        shape, [*found, *numbers] or [n for n in swept if n not in clocks][:1]
+    )
+    likely = [] if clocks and shape.is_key(clocks[:1]) else likely
     singles = [[name] for name in likely if name in texts and len(likely) > 1]
     guesses = [*singles[:MAX_GUESSES], *filter(None, [likely])]
     if parts:
@@ -87,9 +92,33 @@ def points_of(
             f"for {listed(each)} ({_example(cells, each)}):\n    {request.with_options(each, seeds, request.runs)}"
             for each in guesses
         ),
+        *(
+            f"if the rows are the steps of one run:\n    {request.with_options([], step=name)}"
+            for name in clocks[:1]
+        ),
         f"If each variant has its own column, pass these as --columns. If there is only one, pass --point {NONE}",
     ]
     raise UserError("\n  ".join(lines))
+
+
+def expect_single_runs(cells: Cells, request: Request) -> None:
+    """Refuse a table whose rows are the minimum, mean and so on of something.
+
+    Raises:
+        UserError: a column names such statistics.
+    """
+    for name in (
+        () if request.runs == (ROW,) else (n for n in cells.names if n not in cells.numeric)
+    ):
+        words = cells.frame[name].head(SAMPLE).unique().tolist()
+        found = named(layouts.STATISTICS, words)
+        is_mostly = len(found) > 1 and 2 * len(found) > len(words)
+        is_asked = [cells.find(point) for point in request.points] == [name]
+        if is_mostly and named("mean|median|avg", found) and not is_asked:
+            raise UserError(
+                f"the rows are statistics ({listed(found)}), not runs. Verdicts need a table "
+                f"with the single runs. If each row is one, pass --run {ROW}"
+            )
 
 
 def _example(cells: Cells, names: Sequence[str]) -> str:

@@ -11,8 +11,9 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 
 from quorumlab.sim_core.analysis.tables import layouts
-from quorumlab.sim_core.analysis.tables.cells import SAMPLE, Cells
+from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.layouts import named
+from quorumlab.sim_core.analysis.tables.points import expect_single_runs
 from quorumlab.sim_core.analysis.tables.request import ROW, Request
 from quorumlab.sim_core.analysis.tables.roles import Roles
 from quorumlab.sim_core.analysis.tables.structure import Structure
@@ -50,7 +51,7 @@ def reading_of(cells: Cells, roles: Roles, request: Request) -> Reading:
     table = _Table(cells, roles, request)
     if request.runs == (ROW,) and not cells.find(ROW):
         return Reading()
-    table.expect_single_runs()
+    expect_single_runs(cells, replace(request, points=tuple(roles.points)))
     keys = [*roles.points, *roles.runs]
     has_run = roles.runs and (roles.has_run_number or table.shape.n_groups(roles.runs) > 1)
     has_several = np.median(table.shape.sizes(keys)) > 1 or table.step(keys)
@@ -71,23 +72,6 @@ class _Table:
         asked = {cells.find(metric) for metric in request.metrics}
         self.free = [n for n in cells.names if n not in (*roles.points, *roles.runs, *asked)]
         self.results = [n for n in cells.numeric if n in asked] or roles.metrics
-
-    def expect_single_runs(self) -> None:
-        """Refuse a table whose rows are the minimum, mean and so on of something.
-
-        Raises:
-            UserError: a column names such statistics.
-        """
-        for name in (
-            n for n in self.cells.names if n not in (*self.roles.points, *self.cells.numeric)
-        ):
-            words = self.cells.frame[name].head(SAMPLE).unique().tolist()
-            found = named(layouts.STATISTICS, words)
-            if len(found) > 1 and 2 * len(found) > len(words) and named("mean|median|avg", found):
-                raise UserError(
-                    f"the rows are statistics ({listed(found)}), not runs. Verdicts need a table "
-                    f"with the single runs. If each row is one, pass --run {ROW}"
-                )
 
     def expect_no_other_setting(self, runs: Sequence[str] = ()) -> list[str]:
         """Return a warning if the runs of a point differ in what looks like a setting.
@@ -212,6 +196,9 @@ class _Table:
                 choices[f"if {name} is a setting"] = self._command([name], runs=[ROW])
             for name in named(CLOCKS, counters)[:1]:
                 choices["if each point is one run"] = self._command(step=name)
+                if len(points) == 1 and points[0] in self.cells.numeric and is_crossed:
+                    alone = self.request.with_options([], runs=points, step=name)
+                    choices[f"if {points[0]} only numbers the runs"] = alone
             choices["if each row is an independent run"] = self._command(runs=[ROW])
             without = "Name other columns that identify a run with --run or --seed. With one run for each point, nothing can be tested"
             raise _unclear(doubt, choices, without)

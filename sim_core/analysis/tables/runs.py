@@ -99,6 +99,8 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         reduced.values[name] = [math.nan if value is None else value for value in found]
     has_chance = _replicates_differ(reduced.rows, roles.points, results)
     runs = _runs(reduced, roles, layout, {"replicates_differ": has_chance})
+    if has_draws := {"ledger_head", "draw"} <= {*cells.names} and roles.points == ["label"]:
+        runs = _with_draws(runs, cells)
     notes = [f"{reduced.notes[0]}; {_design(runs)}"]
     if how := [note for note in (*how, *reduced.notes[1:]) if note]:
         notes.append(f"read as: {'; '.join(how)}")
@@ -122,12 +124,31 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
     warnings = [
         *reading.warnings,
         *reduced.warnings,
-        *_unused_columns(cells, reduced.rows, roles, reading, request),
+        *(() if has_draws else _unused_columns(cells, reduced.rows, roles, reading, request)),
         *_doubtful_values(runs, metrics),
     ]
     return TableResults(
         runs, metrics, roles.seeds, n_folds if n_folds > 1 else None, notes + left_out, warnings
     )
+
+
+def _with_draws(runs: Sequence[RunRecord], cells: Cells) -> list[RunRecord]:
+    """Return the runs of quorumlab's own table with the uncertain inputs that they have drawn."""
+    names, shape = cells.names, Structure(cells.frame, cells.decimal)
+    settings = names[names.index("label") + 1 : names.index("replicate")]
+    drawn = [name for name in settings if shape.varies(name, ["label"])] or ["draw"]
+    rows = cells.frame.to_dict("index")
+    return [
+        replace(
+            run,
+            seed=0,
+            replicate=int(float(row["replicate"])),
+            draw=int(float(row["draw"])),
+            drawn={name: _value(row[name]) for name in drawn},
+        )
+        for run in runs
+        for row in [rows[run.number]]
+    ]
 
 
 def _results(cells: Cells, roles: Roles, reading: Reading) -> tuple[list[str], list[str]]:

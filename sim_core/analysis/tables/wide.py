@@ -72,8 +72,10 @@ def _methods(cells: Cells, request: Request) -> list[str]:
     is_family = len({name[:3] for name in methods}) == 1 or max(map(len, methods)) <= 2
     is_alike = sizes.max() <= SURE_RATIO * sizes.min()
     if not (is_family or is_alike or texts or named(layouts.BLOCKS, keys)):
+        whole = [m for m in methods if (values[m] % 1 == 0).all()][:1]
+        first = "".join(f"  if {m} is a setting:\n    {request.with_options([m])}\n" for m in whole)
         raise UserError(
-            f"it is not clear what {listed(methods)} are.\n  if each is a variant:\n    "
+            f"it is not clear what {listed(methods)} are.\n{first}  if each is a variant:\n    "
             f"{shlex.join([*request.command, '--columns', ','.join(methods)])}\n  if they are "
             f"metrics of one variant:\n    {request.with_options([])}"
         )

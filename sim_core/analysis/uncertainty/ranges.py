@@ -99,7 +99,10 @@ def percentile_of(
     below = bdtr(np.arange(n), n, level / 100)  # the chance that at most k values lie below it
     lows, highs = ordered[below <= alpha / 2], ordered[below >= 1 - alpha / 2]
     ends = (float(lows[-1]) if len(lows) else None), (float(highs[0]) if len(highs) else None)
-    return float(np.percentile(ordered, level)), *ends
+    place = level / 100 * (n - 1)
+    if np.isinf(near := ordered[[math.floor(place), math.ceil(place)]]).any():
+        return float(near[np.isinf(near)][0]), *ends
+    return float(near[0] + place % 1 * (near[1] - near[0])), *ends
 
 
 def runs_for_percentile(level: float, alpha: float = 0.05) -> int:

@@ -82,6 +82,7 @@ def _is_same(experiment: Experiment, config: ExperimentConfig, points: Sequence[
     def runs_of(values: Mapping[str, Any]) -> list[Any]:
         keys = [*config.settings.model_fields, "experiment", "design", "optimise"]
         keys += ["uncertainty"] if config.uncertainty.is_set else []
+        keys += ["calibrate"] if config.calibrate.is_set else []
         return [values.get(key) for key in keys if key not in (*OF_THE_VERSION, "workspace")]
 
     stored, given = [p["settings"] for p in experiment.points], [p.settings for p in points]

@@ -9,7 +9,6 @@ with the number of rows.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
 
 from quorumlab.sim_core.ledger.expectations import (
     Query,
@@ -33,6 +32,7 @@ from quorumlab.sim_core.network.entries import (
     METRIC_VALUES,
 )
 from quorumlab.sim_core.network.metrics import FLOW_COUNTS
+from quorumlab.sim_core.runs.draws import stored_setting
 
 KIND = {kind.name: kind for kind in ENTRIES}
 
@@ -41,9 +41,7 @@ def settings_of(run: Run) -> dict[str, int | None]:
     """Return the run's settings that the queries use, with None for non-integer values."""
 
     def setting(*keys: str) -> int | None:
-        value: Any = run["config"]
-        for key in keys:
-            value = value.get(key) if isinstance(value, dict) else None
+        value = stored_setting(run["config"], ".".join(keys))
         return value if isinstance(value, int) else None
 
     deadline = setting("consensus", "vote_deadline")

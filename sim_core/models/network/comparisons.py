@@ -24,6 +24,7 @@ from quorumlab.sim_core.network.consensus import Outcome, Tally, decide, vote_we
 from quorumlab.sim_core.network.entries import KEPT, MAX_COUNT, METRIC_COUNTS
 from quorumlab.sim_core.network.metrics import metrics_of_counts, split_metrics
 from quorumlab.sim_core.network.phases import move_reputations, tally_ballots
+from quorumlab.sim_core.runs.draws import stored_setting
 
 _SUMS = ", ".join(
     f"coalesce(sum(CASE WHEN {name} BETWEEN {-MAX_COUNT} AND {MAX_COUNT} THEN {name} END), 0)"
@@ -155,7 +156,7 @@ def votes(part: Decisions) -> tuple[str, Array, Array]:
 
 def summary(connection: Connection, run: Run) -> Iterator[Compared]:
     """Yield the metrics of the stored summary that do not follow from the steps' counts."""
-    first = run["config"]["metrics"]["from_step"]
+    first = stored_setting(run["config"], "metrics.from_step")
     values = {"run": run["id"], "first": first, "horizon": run["horizon"]}
     found = connection.execute(SUMS, values).one()
     totals = np.array([found], dtype=np.float64)

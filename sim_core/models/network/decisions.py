@@ -23,6 +23,7 @@ from quorumlab.sim_core.network.entries import unpack_ballots
 from quorumlab.sim_core.network.plugins import PLUGINS, plugins_in
 from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
+from quorumlab.sim_core.runs.draws import DRAWN, with_draw
 
 Counts = NDArray[np.int64]
 COLUMNS = ("step", "proposal", "outcome", "accept", "reject", "abstain", "registered", "ballots")
@@ -38,9 +39,10 @@ def stored_config(run: Run) -> NetworkConfig:
         ValidationError: the stored configuration is invalid.
     """
     stored = without_plugins(run["config"])
-    config = {key: part for key, part in stored.items() if key not in ("data", "reader")}
+    config = {key: part for key, part in stored.items() if key not in ("data", "reader", DRAWN)}
     simulation = config["simulation"] | {"steps": max(1, run["steps"])}
-    return _configuration(json.dumps(config | {"simulation": simulation}))
+    of_point = _configuration(json.dumps(config | {"simulation": simulation}))
+    return with_draw(of_point, drawn) if (drawn := run["config"].get(DRAWN)) else of_point
 
 
 @lru_cache(maxsize=16)

@@ -97,7 +97,15 @@ def test_files_have_their_documented_contents(finished: Path) -> None:
     assert set(summary["runs"][0]["metrics"]) >= METRICS
     point = summary["points"][1]
     assert point["point"] == {"adversary.share": 0.4, "consensus.vote_deadline": 3}
-    assert set(point["metrics"]["f1"]) == {"n", "mean", "ci_low", "ci_high", "sd"}
+    assert set(point["metrics"]["f1"]) == {
+        "n",
+        "mean",
+        "ci_low",
+        "ci_high",
+        "sd",
+        "range_low",
+        "range_high",
+    }
     document = json.loads((folder / "comparison.json").read_text())
     assert document["comparisons"] == summary["comparisons"]
     assert len(pd.read_parquet(folder / "runs.parquet")) == len(summary["runs"])

@@ -5,9 +5,12 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import Any
 
-from quorumlab.sim_core.config.factors import flat_factors
+from pydantic import TypeAdapter, ValidationError
+
+from quorumlab.sim_core.config.factors import Distribution, Factor, flat_factors, values_at
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
@@ -19,6 +22,7 @@ from quorumlab.sim_core.models.external.request import binding_of, prepared_requ
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process, name_of
 from quorumlab.sim_core.models.external.worker.arguments import with_values
 
+FACTOR: TypeAdapter[Factor] = TypeAdapter(Factor)
 MAX_TRIALS = 3
 """Points of one experiment that are tried, if the first fail or show nothing."""
 QUIET_SECONDS = 3.0
@@ -51,16 +55,21 @@ def trial_of(
 
 
 def _with_factors(parameters: dict[str, Any], experiment: Mapping[str, Any]) -> dict[str, Any]:
-    """Return parameters with the first value of each factor that a design or a search will vary."""
+    """Return parameters with a value for each factor that will vary: the first, or a typical one."""
     first = {}
-    for section in ("design", "optimise"):
-        factors = (experiment.get(section) or {}).get("factors")
-        for key, values in (
-            flat_factors(factors).items() if factors and isinstance(factors, dict) else ()
-        ):
-            levels = [values.get("low")] if isinstance(values, dict) else values
-            if str(key).startswith("parameters.") and isinstance(levels, list) and levels:
-                first[key.removeprefix("parameters.")] = levels[0]
+    for section in ("design", "optimise", "uncertainty", "calibrate"):
+        given = (experiment.get(section) or {}).get("factors")
+        factors = flat_factors(given) if given and isinstance(given, dict) else {}
+        for key, values in factors.items():
+            with suppress(ValidationError):  # the configuration names it
+                factor = FACTOR.validate_python(values)
+                is_drawn = section in ("uncertainty", "calibrate") or isinstance(
+                    factor, Distribution
+                )
+                own = [values["low"]] if isinstance(values, dict) and not is_drawn else None
+                if str(key).startswith("parameters."):
+                    unit = 0.5 if is_drawn else 0.0
+                    first[key.removeprefix("parameters.")] = (own or values_at(factor, [unit]))[0]
     return with_values(parameters, first)
 
 

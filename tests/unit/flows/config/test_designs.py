@@ -64,10 +64,12 @@ def test_impossible_factor_is_refused_and_named(factors: str, named: str) -> Non
 
 
 @pytest.mark.parametrize("other", ["consensus=majority,supermajority", "+study=quickstart"])
-def test_design_excludes_a_sweep_and_points_of_a_study(other: str) -> None:
-    argv = ["design=random", "design.factors={simulation.nodes: [10, 20]}", other]
-    with pytest.raises(ConfigurationError, match=r"design\.factors"):
-        compose_experiment(argv, multirun=True)
+def test_design_is_crossed_with_a_sweep_or_the_points_of_a_study(other: str) -> None:
+    argv = ["design=grid", "design.factors={simulation.flows_per_node: [10, 20]}", other]
+    _, alone = compose_experiment([other], multirun=True)
+    config, points = compose_experiment(argv, multirun=True)
+    assert len(points) == 2 * len(alone)
+    assert config.comparison.baseline in (None, *(point.label for point in points))
 
 
 def test_dry_run_describes_a_table_of_traffic(tmp_path: Path) -> None:

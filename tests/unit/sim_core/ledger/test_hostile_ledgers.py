@@ -67,7 +67,7 @@ COLUMNS: dict[str, dict[str, tuple[Any, ...]]] = {
         "points": (
             *NOT_JSON,
             "[{}]",
-            '[{"label": "a/../b", "settings": {}, "values": {}}]',
+            '[{"label": " a", "settings": {}, "values": {}}]',
             '[{"label": "a", "settings": {"simulation": {"nodes": -5}}, "values": {}}]',
         ),
         "environment": NOT_JSON,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import operator
 import tracemalloc
-from statistics import fmean, stdev
+from statistics import fmean, median, stdev
 
 import pytest
 from hypothesis import given, settings
@@ -35,6 +35,7 @@ def reference(
         "max": max(values),
         "min": min(values),
         "mean": fmean(values),
+        "median": median(values),
         "sum": sum(values),
         "std": stdev(values) if len(values) > 1 else None,
         "first": values[0],

@@ -83,8 +83,8 @@ def test_wrong_plan_is_a_configuration_error(
         plan(*points, **settings)
 
 
-@pytest.mark.parametrize("label", ["", "-a", "a b", "a/b", "../a", "a\n", "${x}"])
-def test_label_that_is_no_plain_name_is_refused(label: str):
+@pytest.mark.parametrize("label", ["", " a", "a\n", "a\x1b[0m", "a" * 101])
+def test_label_that_is_not_one_short_line_is_refused(label: str):
     with pytest.raises(ValidationError):
         Point(label=label)
 

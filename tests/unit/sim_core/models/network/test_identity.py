@@ -82,7 +82,8 @@ def test_no_other_setting_is_in_the_run_key():
     base = NetworkExperiment()
     key = run_key(base.model_part(), 1, 0)
     n_changes = 0
-    for group in base.model_dump(exclude=set(NetworkConfig.model_fields)):
+    of_draws = {"uncertainty", "calibrate"}  # the drawn values are in the key
+    for group in base.model_dump(exclude={*NetworkConfig.model_fields, *of_draws}):
         section = getattr(base, group)
         changes = one_change_each(section) if isinstance(section, BaseModel) else []
         for name, changed in changes:

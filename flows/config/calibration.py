@@ -1,0 +1,68 @@
+"""Complete and check the configuration of a calibration."""
+
+from __future__ import annotations
+
+from collections.abc import Sized
+from pathlib import Path
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError, DataError, UserError
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.tasks.read_table import read_table
+
+
+def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConfig:
+    """Return a configuration with the content of `calibrate.data`, if it is a calibration.
+
+    Raises:
+        UserError: the data cannot be read or does not suit the noise, or there are several points.
+    """
+    settings = config.calibrate
+    if settings.data is None:
+        return config
+    from quorumlab.sim_core.analysis.calibration.data import observed_in  # imports pandas
+    from quorumlab.sim_core.analysis.calibration.noise import noise_model
+
+    if points:
+        raise ConfigurationError(
+            "a calibration has one point. Leave out the sweep, the design and the points of the study. "
+            "Run them afterwards, with uncertainty.table=NAME_OF_THE_CALIBRATION"
+        )
+    file = project_folder() / Path(settings.data).expanduser()
+    try:
+        cells = read_table(
+            str(file), list(settings.columns), file.parent, settings.sheet, every_row=True
+        )
+        observed = observed_in(cells, settings, config.output.time)
+    except UserError as error:
+        place = "" if isinstance(error, DataError) else f"={settings.data}"
+        raise ConfigurationError(f"calibrate.data{place}: {error}") from error
+    noise_model(observed.observations, settings.noise)
+    content = observed.model_dump_json(exclude_none=True)
+    return config.model_copy(update={"calibrate": settings.model_copy(update={"content": content})})
+
+
+def expect_calibration(config: ExperimentConfig) -> None:
+    """Check that a configuration is that of a calibration.
+
+    Raises:
+        ConfigurationError: it has neither data nor priors.
+    """
+    if not config.calibrate.is_set:
+        raise ConfigurationError(
+            "name the data and the settings to fit, such as calibrate.data=observed.csv "
+            "'calibrate.factors={parameters.beta: {low: 0.5, high: 4}}'"
+        )
+
+
+def expect_no_calibration(name: str, config: ExperimentConfig) -> None:
+    """Check that the runs of an experiment are a sample that can be compared.
+
+    Raises:
+        ConfigurationError: they are those of a calibration.
+    """
+    if config.calibrate.is_set:
+        raise ConfigurationError(
+            f"{name} is a calibration, whose runs are a search and no sample. To see its result: "
+            f"quorumlab resume {name}. To compare scenarios under it, run them with uncertainty.table={name}"
+        )

@@ -1,0 +1,152 @@
+"""The result of a calibration, and its wording. This module is quick to import."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field
+from typing import Any
+
+from quorumlab.sim_core.analysis.comparison.formatting import digits_of, percent, plain, some
+from quorumlab.sim_core.config.factors import Factor
+
+HEADS = ("parameter", "mean", "95 % interval", "prior's 95 % range")
+
+
+def short(key: str) -> str:
+    """Return a key as sentences and charts name it."""
+    return key.removeprefix("parameters.")
+
+
+@dataclass(frozen=True)
+class Estimate:
+    """The posterior of one parameter. Only numbers have a mean and an interval."""
+
+    key: str
+    is_noise: bool
+    """Whether it is the spread of the noise, and no setting of the model."""
+    shares: Mapping[str, float]
+    """The chance of each value, if the prior is a list."""
+    mean: float | None = None
+    sd: float | None = None
+    median: float | None = None
+    low: float | None = None
+    """With `high`, the central 95 %."""
+    high: float | None = None
+    prior_low: float | None = None
+    prior_high: float | None = None
+
+    @property
+    def cells(self) -> tuple[str, str, str, str]:
+        """Its row in a table with `HEADS`."""
+        name = f"{self.key} (noise)" if self.is_noise else short(self.key)
+        if self.shares or self.mean is None or self.low is None or self.high is None:
+            likeliest = sorted(self.shares.items(), key=lambda each: -each[1])[:4]
+            chances = ", ".join(f"{value}: {percent(share)}" for value, share in likeliest)
+            return name, plain(self.mean), chances, f"{len(self.shares)} values"
+        half = (self.high - self.low) / 2
+        form = f",.{digits_of(half)}f" if 1e-5 < half < 1e9 else ".6g"
+        prior = f"{plain(self.prior_low)} to {plain(self.prior_high)}"
+        return name, f"{self.mean:{form}}", f"{self.low:{form}} to {self.high:{form}}", prior
+
+
+@dataclass(frozen=True)
+class Prediction:
+    """An observation, and percentiles of what fresh runs predict for it, with the noise."""
+
+    metric: str
+    step: int | None
+    time: float | None
+    observed: float
+    p2_5: float
+    p25: float
+    p50: float
+    p75: float
+    p97_5: float
+
+
+@dataclass(frozen=True)
+class RoundProgress:
+    """What one round has tried."""
+
+    number: int
+    n_runs: int
+    """So far, like `n_failed`."""
+    n_failed: int
+    median_error: float | None
+    """Of its runs: the mean absolute difference from the data."""
+    quartiles: Mapping[str, Sequence[float]]
+
+
+@dataclass(frozen=True)
+class Calibration:
+    """A posterior, what it predicts, and what speaks against it."""
+
+    source: str
+    reading: str
+    """How the rows of the data meet the steps."""
+    time: str
+    noise: Mapping[str, str]
+    """Its kind for each metric. Without any, the method was approximate Bayesian computation."""
+    n_runs: int
+    n_fresh_runs: int
+    effective_draws: float
+    likelihood_power: float | None
+    estimates: tuple[Estimate, ...]
+    predictions: tuple[Prediction, ...]
+    rounds: tuple[RoundProgress, ...]
+    warnings: tuple[str, ...]
+    priors: Mapping[str, Factor] = field(repr=False)
+    draws: Mapping[str, Sequence[Any]] = field(repr=False)
+    """Equally weighted values of each parameter and fitted spread."""
+
+    @property
+    def posterior(self) -> dict[str, Sequence[Any]]:
+        """The columns of `posterior.csv`."""
+        return {each.key: self.draws[each.key] for each in self.estimates if not each.is_noise}
+
+    @property
+    def heading(self) -> str:
+        """The question that it answers."""
+        return f"Which values fit {self.source}?"
+
+    @property
+    def statements(self) -> list[str]:
+        """The answer: a sentence for each parameter, and one on the fit."""
+        found = [
+            f"{name} is {interval}"
+            if each.shares
+            else f"{name} is {mean} (95 % interval {interval})"
+            for each in self.estimates
+            for name, mean, interval, _ in [each.cells]
+            if not each.is_noise
+        ]
+        return [*found, self.coverage] if self.predictions else found
+
+    @property
+    def coverage(self) -> str:
+        """How many observations the fresh runs meet."""
+        n = sum(each.p2_5 <= each.observed <= each.p97_5 for each in self.predictions)
+        return (
+            f"{n:,} of {len(self.predictions):,} observations lie within the 95 % band that "
+            f"{self.n_fresh_runs} fresh runs predict"
+        )
+
+    @property
+    def method(self) -> str:
+        """How it was found."""
+        kinds = some(
+            [kind.replace("_", " ") for kind in dict.fromkeys(self.noise.values())] or [""]
+        )
+        how = (
+            f"{kinds} noise" if self.noise else "no noise model (approximate Bayesian computation)"
+        )
+        return (
+            f"Fitted with {how}, from {self.n_runs:,} runs in {len(self.rounds) + 1} rounds. "
+            f"They are worth {self.effective_draws:,.0f} independent draws."
+        )
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the content of `calibration.json`."""
+        lists = ("estimates", "predictions", "rounds")
+        plain_parts = {k: v for k, v in vars(self).items() if k not in (*lists, "priors", "draws")}
+        return plain_parts | {name: list(map(asdict, getattr(self, name))) for name in lists}
