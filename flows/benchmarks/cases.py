@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import tempfile
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -23,6 +24,7 @@ from quorumlab.sim_core.text.messages import expect_known
 ALONE = ("executor=processes", "orchestrator=none", "tracking=off")
 NO_ISOLATION = "isolation=none"
 DRAWN = "uncertainty.factors={parameters.arrivals: {distribution: lognormal, mean: 1, sd: 0.05}}"
+PRIORS = "calibrate.factors={parameters.speed: {low: 1, high: 2}, parameters.arrivals: {low: 0.5, high: 1}}"
 
 
 def run_network(runs: int, *overrides: str, nodes: int = 50, steps: int = 50) -> Sample:
@@ -36,6 +38,16 @@ def run_shape(shape: Shape, *overrides: str) -> Sample:
     file = Path(workloads.__file__)
     model = ("--model", f"{file.name}:{shape.model}")
     return run_program("-m", *model, *shape.overrides(), *overrides, files=[file])
+
+
+def run_calibration(runs: int, *overrides: str) -> Sample:
+    """Measure a calibration of a queue to its mean wait, without a noise model."""
+    file = Path(workloads.__file__)
+    with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder:
+        data = Path(folder, "observed.csv")
+        data.write_text("metric,value\nwait,2\n", "utf-8")
+        settings = (f"calibrate.data={data.name}", PRIORS, f"calibrate.runs={runs}", *overrides)
+        return run_program("--model", f"{file.name}:queue", *settings, files=[file, data])
 
 
 @dataclass(frozen=True)
@@ -62,6 +74,7 @@ class Programs:
             self._memory(),
             self._draws("draws", "s"),
             self._draws("draws_memory", "MB"),
+            *self._calibrations(),
         ]
         return {case.name: self._labelled(case) for case in cases}
 
@@ -113,6 +126,20 @@ class Programs:
         plain = " ".join([f"plain_for_{name}", *self.overrides])
         reference = Case(plain, unit, measure, warm_up=self._tiny_shape())
         return Case(name, unit, partial(measure, DRAWN), reference, self._tiny_shape())
+
+    def _calibrations(self) -> list[Case]:
+        """Compare a calibration with as many plain replicates, and with a tenth of its runs."""
+        n, settings = max(200, scaled(10_000, self.scale)), (NO_ISOLATION, *self.overrides)
+        plain = partial(run_shape, Shape("queue", "speed", (1.2,), n), *settings)
+        once, tenfold = (partial(run_calibration, runs, *settings) for runs in (n, 10 * n))
+        references = [
+            Case(" ".join([name, *self.overrides]), "s", sample, warm_up=self._tiny_shape())
+            for name, sample in (("plain_for_calibration", plain), ("calibration_once", once))
+        ]
+        return [
+            Case("calibration", "s", once, references[0], self._tiny_shape()),
+            Case("calibration_tenfold", "s", tenfold, references[1], self._tiny_shape()),
+        ]
 
     def _memory(self) -> Case:
         def peak(scale: float) -> Sample:

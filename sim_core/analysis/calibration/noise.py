@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from typing import Any
-from numpy.typing import NDArray
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 import numpy as np
+from numpy.typing import NDArray
 from scipy.special import gammaln, ndtr, xlog1py, xlogy
 
 from quorumlab.sim_core.analysis.calibration.weights import Array, Indices
@@ -80,7 +80,9 @@ class MetricNoise:
         mean = self._means(values, spread)
         if self.kind == "normal":
             return np.asarray((observed - mean) / spread)
-        extra = {"poisson": 0 * spread, "binomial": -1 / spread, "negative_binomial": spread}[self.kind]
+        extra = {"poisson": 0 * spread, "binomial": -1 / spread, "negative_binomial": spread}[
+            self.kind
+        ]
         return np.asarray((observed - mean) / np.sqrt(mean + extra * mean**2))
 
 

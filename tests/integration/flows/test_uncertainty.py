@@ -159,6 +159,14 @@ def test_tornado_of_a_linear_model_and_a_table_crossed_with_a_sweep():
     }
 
 
+def test_last_rows_of_a_table_of_scenarios_are_no_totals():
+    write({"s.csv": "scenario,staff,notes\nbase,,as today\nmin,1,\nmax,3,\nplain,,\n"})
+    table = ("--model", "shop.py:shop", "parameters.price=1", "design=table", "design.path=s.csv")
+    assert "'base' and 'plain' are the same" in attempt(*table).err
+    write({"s.csv": "scenario,staff,notes\nbase,,as today\nmin,1,\nmax,3,\n"})
+    assert [run["label"] for run in ran(*table).runs[::2]] == ["base", "min", "max"]
+
+
 def test_labels_from_python_are_any_text():
     points = {"no action": ["parameters.price=1"], "teuer, größer": ["parameters.price=2"]}
     done = quorumlab.run(*QUICK.split(), model="shop.py:shop", points=points, quiet=True)

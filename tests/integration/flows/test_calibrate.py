@@ -1,0 +1,87 @@
+"""Calibrations of models of one's own."""
+
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+import quorumlab
+from tests.support.commands.inline import call
+from tests.support.commands.projects import write
+
+MODELS = """
+import random
+
+def line(a=0.0, b=0.0):
+    if a > 3.5:
+        raise ValueError("too high")
+    return {"y": [a + b * t for t in range(5)]}
+
+def noisy(a=0.0, b=0.0, seed=0):
+    rng = random.Random(seed)
+    return {"y": [a + b * t + rng.gauss(0, 0.5) for t in range(5)]}
+
+def pretends(a=0.0, b=0.0, seed=0):
+    return {"y": [a + b * t for t in range(5)], "luck": random.Random(seed).random()}
+"""
+Y = [1.2, 2.9, 5.1, 7.2, 8.8]
+FIT = (
+    "calibrate.data=data.csv",
+    "calibrate.factors={parameters.a: {low: -2, high: 4}, parameters.b: {low: 0, high: 4}}",
+    *["orchestrator=none", "tracking=off", "output.plots=false", "isolation=none"],
+)
+NOISE = "calibrate.noise={kind: normal, sd: 1}"
+
+
+def write_project():
+    write({"m.py": MODELS, "data.csv": "day,y\n" + "".join(f"{t},{y}\n" for t, y in enumerate(Y))})
+
+
+@pytest.fixture(autouse=True)
+def _in_project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    write_project()
+
+
+def calibrate(model, name, *overrides):
+    named = ("--model", f"m.py:{model}", f"experiment.name={name}", "executor=inline")
+    return call("calibrate", *named, *FIT, *overrides, columns=400)
+
+
+def posterior(name):
+    return Path("workspace/experiments", name, "posterior.csv").read_bytes()
+
+
+def test_more_runs_continue_and_give_what_they_would_have_given_at_once():
+    assert calibrate("line", "grown", NOISE, "calibrate.runs=300").code == 0
+    done = call("resume", "grown", "calibrate.runs=600", columns=400)
+    assert done.code == 0, done.err
+    assert "of the runs with a of 3.5" in done.out
+    assert "too high" in done.out
+    assert calibrate("line", "once", NOISE, "calibrate.runs=600").code == 0
+    assert posterior("grown") == posterior("once")
+    found = quorumlab.load("grown")
+    assert found.runs["run_id"].equals(quorumlab.load("once").runs["run_id"])
+    slope, start = np.polyfit(range(5), Y, 1)
+    assert found.estimates["mean"].tolist() == pytest.approx([start, slope], abs=0.15)
+    assert "already" in calibrate("line", "once", NOISE, "calibrate.runs=300").err
+    assert "were others" in calibrate("line", "once", "calibrate.noise=normal").err
+    before = posterior("once")
+    Path("workspace/experiments/once/posterior.csv").unlink()
+    Path("m.py").unlink()
+    assert call("resume", "once").code == 0
+    assert posterior("once") == before
+
+
+def test_data_that_does_not_suit_the_model_is_named_before_the_first_round():
+    write({"other.csv": "day,z\n0,1\n1,2\n", "long.csv": "day,y\n0,1\n5,2\n"})
+    for model, overrides, message in [
+        ("noisy", ["calibrate.data=other.csv"], "no series 'z'"),
+        ("noisy", ["calibrate.data=long.csv"], "no y at step 5"),
+        ("line", [], "not random"),
+        ("pretends", [], "not random"),
+    ]:
+        done = calibrate(model, "fit", *overrides)
+        assert (done.code, message in done.err) == (2, True), done.err
+        assert "round 1" not in done.out
+    assert calibrate("noisy", "fit", "calibrate.runs=200").code == 0
