@@ -29,7 +29,7 @@ from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect.artifacts import show_outcome
-from quorumlab.tasks.report.markdown import answer_in_markdown, calibration_in_markdown
+from quorumlab.tasks.report.markdown import answer_in_markdown
 from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 
 MAX_VERDICTS = 20
@@ -100,15 +100,13 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
     ]
     if outcome.effort.executor:
         lines.append(f"Simulated by {outcome.effort.executor}")
-    lines += [f"**Warning:** {for_markdown(text)}" for text in outcome.findings.warnings]
-    if outcome.comparison is not None:
-        lines.append(answer_in_markdown(outcome.comparison, "## {}"))
-    if outcome.calibration is not None:
-        lines.append(calibration_in_markdown(outcome.calibration, "## {}"))
+    lines += [f"**Warning:** {for_markdown(text)}" for text in outcome.warnings]
+    if outcome.answer is not None:
+        lines.append(answer_in_markdown(outcome.answer, "## {}"))
     lines += ["## More", *(f"- [{text}]({address})" for text, address in links.items())]
     lines.append(f"- `experiments/{outcome.name}/report.html` in the workspace")
     try:
-        show_outcome(outcome)
+        show_outcome(outcome, get_run_logger())
         create_markdown_artifact("\n\n".join([f"# {outcome.name}", *lines]), key="summary")
     except httpx.HTTPError as error:
         get_run_logger().warning("%s", str(PrefectUnseen(what="tables", reason=error)))

@@ -83,7 +83,7 @@ class PrefectOrchestrator(Orchestrator):
         """Show tables on the page of the flow run, if the server answers."""
         try:
             expect_server()
-            show_outcome(outcome)
+            show_outcome(outcome, get_run_logger())
         except (httpx.HTTPError, ServiceUnavailable) as error:
             unseen = str(PrefectUnseen(what="tables", reason=error))
             LISTENER.get().warn(unseen)

@@ -3,17 +3,25 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.calibration.findings import Calibration
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
+from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.execution.rounds import PointSearch
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.answers import answer_of_outcome
 from quorumlab.tasks.session import Session
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.analysis.stored_sensitivity import Sensitivity
 
 MAX_COMPARISONS = 2_000
 """Most comparisons made at the end of an experiment. This many take a few seconds."""
@@ -22,14 +30,34 @@ MAX_COMPARISONS = 2_000
 def compare_points(
     session: Session, outcome: Outcome, search: PointSearch | None = None
 ) -> Outcome:
-    """Return the outcome with its comparison, the result of its search, or its calibration."""
-    findings = outcome.findings
-    if session.config.calibrate.is_set:
-        return replace(outcome, calibration=_calibration(session, outcome))
-    if search is None:
-        return replace(outcome, comparison=_with_baseline(session, findings))
-    _, trials = search.trials_of(findings)
-    return replace(outcome, optimisation=optimisation_of(session.config, trials, findings.records))
+    """Return the outcome with its answer: a comparison, a search, a calibration or a sensitivity analysis."""
+    findings, config = outcome.findings, session.config
+    if config.calibrate.is_set:
+        found = replace(outcome, calibration=_calibration(session, outcome))
+    elif search is not None:
+        _, trials = search.trials_of(findings)
+        found = replace(outcome, optimisation=optimisation_of(config, trials, findings.records))
+    else:
+        comparison = _with_baseline(session, findings)
+        found = replace(outcome, comparison=comparison, sensitivity=_sensitivity(session, outcome))
+    return replace(found, answer=answer_of_outcome(found, config))
+
+
+def _sensitivity(session: Session, outcome: Outcome) -> Sensitivity | None:
+    config = session.config
+    is_wanted = config.design.kind in ("saltelli", "morris") and config.output.tables
+    if not is_wanted or outcome.state != State.FINISHED:
+        return None
+    from quorumlab.sim_core.analysis.stored_sensitivity import sensitivity_of  # imports pandas
+
+    known = metric_names(outcome.findings.records)
+    metrics = [name for name in directed(config.comparison.metrics) if name in known]
+    try:
+        with session.stage("compare", "analysing the factors"):
+            return sensitivity_of(session.experiment(), outcome.findings, metrics)
+    except UserError as error:  # its results stay readable
+        session.warn(str(error))
+        return None
 
 
 def _calibration(session: Session, outcome: Outcome) -> Calibration | None:

@@ -4,14 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.calibration.findings import Calibration
+from quorumlab.sim_core.analysis.comparison.answer import Answer
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.results import Execution, ExperimentResults
 from quorumlab.sim_core.ledger.writer import QueueCounts
 from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, summarised
+
+if TYPE_CHECKING:  # it imports pandas
+    from quorumlab.sim_core.analysis.stored_sensitivity import Sensitivity
 
 
 @dataclass(frozen=True)
@@ -67,5 +71,14 @@ class Outcome:
     """Result of the search, if the experiment is an optimisation."""
     calibration: Calibration | None = None
     """The fit, if the experiment is a calibration whose runs have all ended."""
+    sensitivity: Sensitivity | None = None
+    """If the design is `saltelli` or `morris`, all runs have finished, and `output.tables` is set."""
+    answer: Answer | None = None
+    """What any of these says, in words."""
     publication: Publication | None = None
     """None unless the results are in MLflow."""
+
+    @property
+    def warnings(self) -> list[str]:
+        """What speaks against trusting the results."""
+        return [*self.findings.warnings, *(self.calibration.warnings if self.calibration else ())]

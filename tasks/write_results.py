@@ -17,8 +17,6 @@ from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.ledger.row_checks import how_it_runs
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, yaml_text
@@ -26,7 +24,10 @@ from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.json_files import read_json, write_json
-from quorumlab.tasks.report.page import Origin, ReportData, write_report
+from quorumlab.tasks.report.origin import origin_of
+from quorumlab.tasks.report.page import APPENDIX, ReportData, write_report
+from quorumlab.tasks.report.paper import write_paper
+from quorumlab.tasks.report.subject import sections_of, subject_of
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:  # it is slow to import
@@ -89,6 +90,8 @@ def _write_details(session: Session, outcome: Outcome, report: ValidationReport 
     if (fit := outcome.calibration) is not None:
         write_whole(session.folder / POSTERIOR, "".join(csv_lines(fit.posterior)))
         write_json(session.folder / CALIBRATION, {"experiment": outcome.name, **fit.to_json()})
+    if outcome.sensitivity is not None:
+        write_json(session.folder / "sensitivity.json", outcome.sensitivity.to_json())
     if report is not None:
         write_json(session.folder / "validation.json", report.to_json())
         write_whole(session.folder / "validation.html", render_html(report, outcome.name))
@@ -120,32 +123,21 @@ def steps_source(session: Session) -> StepsOf:
 
 def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
-    findings, counts, environment = outcome.findings, outcome.counts, outcome.environment
-    files = _write_tables(session, outcome) if session.config.output.tables else []
+    config, counts = session.config, outcome.counts
+    files = _write_tables(session, outcome) if config.output.tables else []
     page = report_page(session, outcome)
-    if page is None and not session.config.output.plots:
+    if page is None and not config.output.plots:
         return files
-    seed, versions = session.config.experiment.seed, (environment["model_version"],)
-    how = how_it_runs(find_experiment(session.ledger, outcome.name))
-    origin = Origin(
-        outcome.name, seed, versions, counts["finished"], counts["planned"], environment, how
-    )
-    subject = ReportData(
-        outcome.name,
-        [origin],
-        findings.labels,
-        findings.records,
-        outcome.comparison,
-        steps_source(session),
-        intervals=findings.points,
-        calibration=outcome.calibration,
-    )
-    pictures = _pictures(session, outcome, subject) if session.config.output.plots else {}
+    sizes = counts["finished"], counts["planned"]
+    origin = origin_of(session.experiment(), config, session.workspace.folder, sizes)
+    subject = subject_of(outcome, config, origin, steps_source(session))
+    made_by = f"quorumlab experiment {outcome.name} ({origin.date}), model {origin.model}"
+    pictures = _pictures(session, outcome, subject) if config.output.plots else {}
     for picture in chain.from_iterable(pictures.values()):
-        files += picture.save(session.folder / "plots")
+        files += picture.save(session.folder / "plots", made_by)
     if page is not None:
         write_report(subject, pictures, page)
-        files.append(page)
+        files += [page, *write_paper(subject, made_by, session.folder / "paper")]
     return files
 
 
@@ -162,25 +154,12 @@ def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[s
     from quorumlab.tasks.charts import gallery
 
     def sections() -> Iterator[gallery.Section]:
-        if session.config.calibrate.is_set:  # means over its runs would say nothing
-            from quorumlab.tasks.charts.calibration import calibration_sections
-
-            yield from calibration_sections(outcome.calibration) if outcome.calibration else ()
-            return
-        if outcome.optimisation is not None:
-            yield "Optimisation", {"optimisation": gallery.optimisation(outcome.optimisation)}
-        yield from gallery.sections(
-            subject.points,
-            subject.records,
-            subject.report,
-            subject.steps_of,
-            session.config.output.time,
-        )
+        yield from sections_of(outcome, session.config, subject)
         if (
             outcome.effort.executions
             and len(history := read_resources(session.folder)) >= MIN_SAMPLES_OF_CURVE
         ):
-            yield "Resources", {"resources": gallery.resource_curves(history)}
+            yield APPENDIX, {"resources": gallery.resource_curves(history)}
 
     return gallery.render(sections())
 
@@ -219,15 +198,13 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "adaptation": outcome.effort.adjustments,
         "utilisation": asdict(utilisation) if utilisation else None,
         "operations": {name: asdict(found) for name, found in operations.items()},
-        "warnings": [
-            *findings.warnings,
-            *(outcome.calibration.warnings if outcome.calibration else ()),
-        ],
+        "warnings": outcome.warnings,
         "issues": session.telemetry.issues,
         "runs": [{name: getattr(record, name) for name in SHOWN} for record in findings.records],
         "points": points,
         "comparisons": comparison.rows() if comparison else [],
         "best": comparison.best if comparison else {},
+        "answer": outcome.answer and [outcome.answer.heading, *outcome.answer.texts],
     }
     settings = {point["label"]: point["settings"] for point in findings.point_descriptions}
     values = config.model_dump(

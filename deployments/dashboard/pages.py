@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from pathlib import Path
+from typing import Literal
 
 import streamlit as st
 
@@ -14,7 +15,10 @@ from quorumlab.dashboard import (
     page_live,
     page_network,
 )
-from quorumlab.dashboard.components import show_controls
+from quorumlab.dashboard.components import query, show_controls, workspace
+from quorumlab.dashboard.queries import models_by_experiment
+
+ICON = Path(__file__).with_name("icon.svg")  # Streamlit loads its own icons from the internet
 
 
 def show_start() -> None:
@@ -22,17 +26,24 @@ def show_start() -> None:
     st.info("Start experiments from the forms in Prefect. `quorumlab up` prints its address.")
 
 
+def visibility_of_network() -> Literal["visible", "hidden"]:
+    """Offer the page of networks unless the chosen experiment, or else the latest, has another model."""
+    models = query(models_by_experiment) if workspace().has_ledger else None
+    chosen = st.session_state.get("experiment") or st.query_params.get("experiment")
+    shown = [models[chosen]] if models and chosen in models else [*(models or {}).values()][:1]
+    return "hidden" if shown and shown != ["network"] else "visible"
+
+
+st.set_page_config(page_title="quorumlab", page_icon=ICON, layout="wide")
 PAGES = (
     st.Page(page_live.show, title="Live", icon=":material/monitoring:", url_path="live", default=True),
-    st.Page(page_network.show, title="Network", icon=":material/hub:", url_path="network"),
+    st.Page(page_network.show, title="Network", icon=":material/hub:", url_path="network", visibility=visibility_of_network()),
     st.Page(page_ledger.show, title="Ledger", icon=":material/link:", url_path="ledger"),
     st.Page(page_compare.show, title="Compare", icon=":material/balance:", url_path="compare"),
     st.Page(page_benchmarks.show, title="Benchmarks", icon=":material/speed:", url_path="benchmarks"),
     st.Page(page_advice.show, title="Advice", icon=":material/lightbulb:", url_path="advice"),
     st.Page(show_start, title="Start", url_path="start", visibility="hidden"),
 )  # fmt: skip
-
-ICON = Path(__file__).with_name("icon.svg")  # Streamlit loads its own icons from the internet
 
 STYLE = """<style>
 /* Parts that are being refreshed stay readable. */
@@ -41,7 +52,6 @@ STYLE = """<style>
 [data-testid=stMetricValue] {font-size: 1.5rem}
 </style>"""
 
-st.set_page_config(page_title="quorumlab", page_icon=ICON, layout="wide")
 st.html(STYLE)
 page = st.navigation(PAGES)
 show_controls()

@@ -128,6 +128,11 @@ def step_metric_names(ledger: Ledger, name: str) -> list[str]:
     return list(dict.fromkeys([*meanings.main(names), *names]))
 
 
+def models_by_experiment(ledger: Ledger) -> dict[str, str]:
+    """Return the model of each experiment, the latest first."""
+    return {each.name: str(each.config["model"]) for each in ledger.experiments()}
+
+
 def _is_network(ledger: Ledger, name: str) -> bool:
     return bool(find_experiment(ledger, name).config.get("model", NETWORK.name) == NETWORK.name)
 

@@ -213,6 +213,55 @@ def export(
 
 
 @app.command(rich_help_panel=PANEL)
+def archive(
+    experiments: Annotated[list[str], Argument(metavar="NAME...", help="Names of experiments.")],
+    file: Annotated[Path, Argument(metavar="FILE.zip", help="A new file.")],
+    include: Annotated[
+        list[Path] | None,
+        Option(metavar="PATH", help="Also pack this file or folder of the project. Repeatable."),
+    ] = None,
+    workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+) -> None:
+    """Pack experiments with their model and data, so that anyone can repeat them."""
+    from quorumlab.flows.commands.archive import archive_experiments
+
+    archive_experiments(workspace, experiments, file, Console(highlight=False), include or ())
+
+
+@app.command(rich_help_panel=PANEL)
+def reproduce(
+    file: Annotated[Path, Argument(metavar="FILE.zip", help="An archive.")],
+    folder: Annotated[Path, Argument(help="New or empty folder.")],
+    every_run: Annotated[bool, Option("--all", help="Repeat every run, not a sample.")] = False,
+    install: Annotated[
+        bool, Option("--install", help="First install the recorded libraries in FOLDER/.venv.")
+    ] = False,
+    python: Annotated[
+        Path | None, Option(help="Python interpreter or environment for the model.")
+    ] = None,
+    yes: Annotated[
+        bool, Option("--yes", "-y", help="Run the archive's code without asking.")
+    ] = False,
+    no_run: Annotated[bool, Option("--no-run", help="Only unpack and verify.")] = False,
+    max_size: Annotated[
+        int, Option(min=1, metavar="MB", help="Refuse an archive that unpacks to more.")
+    ] = 2_000,
+) -> None:
+    """Unpack an archive as a project, and check that its runs give the same numbers.
+
+    The exit code is 1 if they are different.
+    """
+    from quorumlab.flows.commands.reproduce import reproduce_archive
+
+    options = {"every_run": every_run, "install": install, "yes": yes, "no_run": no_run}
+    console = Console(highlight=False)
+    if not reproduce_archive(
+        file, folder, console, python=python, max_megabytes=max_size, **options
+    ):
+        raise typer.Exit(1)
+
+
+@app.command(rich_help_panel=PANEL)
 def publish(
     experiment: Annotated[
         str | None, Argument(help="Experiment name. Default: all unpublished ones.")

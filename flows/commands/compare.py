@@ -28,7 +28,7 @@ from quorumlab.sim_core.text.messages import listed
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
-    from quorumlab.tasks.report.page import Origin
+    from quorumlab.tasks.report.origin import Origin
 
 
 def compare_experiments(
@@ -60,8 +60,8 @@ def compare_experiments(
     from quorumlab.sim_core.analysis.series import expect_named, with_expressions
     from quorumlab.sim_core.analysis.stored_bands import with_bands
     from quorumlab.sim_core.ledger.access import find_experiment
-    from quorumlab.sim_core.ledger.row_checks import how_it_runs, readable_config
-    from quorumlab.tasks.report.page import Origin
+    from quorumlab.sim_core.ledger.row_checks import readable_config
+    from quorumlab.tasks.report.origin import origin_of
 
     names = list(dict.fromkeys(names))
     about: list[dict[str, Any]] = []
@@ -81,17 +81,8 @@ def compare_experiments(
     for name, experiment in experiments.items():
         results, seed = found[name], configs[name].experiment.seed
         versions = tuple(sorted({run.model_version for run in ledger.runs_of(name)}))
-        origins.append(
-            Origin(
-                experiment=name,
-                seed=seed,
-                model_versions=versions,
-                finished=sum(record.state == "finished" for record in results.records),
-                planned=len(results.records),
-                environment=experiment.environment,
-                how_it_runs=how_it_runs(experiment),
-            )
-        )
+        counts = sum(r.state == "finished" for r in results.records), len(results.records)
+        origins.append(origin_of(experiment, configs[name], ledger.workspace, counts, versions))
         about.append(
             {"name": name, "model_versions": versions, "seed": seed, "points": results.labels}
         )

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+import json
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
@@ -27,56 +28,99 @@ from quorumlab.sim_core.model_registry import ABSENT, stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
-from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import once_in_full
+from quorumlab.tasks.report.origin import code_of, date_of, source_of
+
+HEADINGS = (
+    "experiment",
+    "state",
+    "points",
+    "runs",
+    "finished",
+    "steps done",
+    "date",
+    "model",
+    "commit",
+)
+WIDE, MAX_LISTED, MAX_STATEMENTS = 120, 20, 5
 
 
 def show_experiments(folder: Path, console: Console) -> None:
     """Print a table of all experiments of a workspace."""
     with opened(folder) as (workspace, ledger):
-        headings = ("experiment", "state", "points", "runs", "finished", "steps done")
         console.print(f"experiments in {workspace.folder}", markup=False, soft_wrap=True)
-        table = Table(box=SIMPLE_HEAD, pad_edge=False)
-        for heading in headings:
-            table.add_column(heading, no_wrap=heading != "experiment", overflow="fold")
+        table = Table(box=SIMPLE_HEAD, pad_edge=False, collapse_padding=True)
+        for heading in HEADINGS:
+            is_name = heading in ("experiment", "model")
+            table.add_column(heading, no_wrap=not is_name, overflow="fold")
         for experiment in ledger.experiments():
-            rows = ledger.runs_of(experiment.name)
+            rows, source = ledger.runs_of(experiment.name), source_of(experiment, workspace.folder)
             done = sum(row.steps_done for row in rows)
-            numbers = (
+            cells = (
+                experiment.name,
+                state_of(ledger, experiment),
                 len(experiment.points),
                 len(rows),
                 sum(row.has_result for row in rows),
                 f"{done:,} of {sum(row.horizon for row in rows):,}",
             )
-            table.add_row(experiment.name, state_of(ledger, experiment), *map(str, numbers))
+            commit = (source.commit or "-")[:7] + "+" * source.has_uncommitted_changes
+            about = date_of(experiment), source.short_name, commit
+            table.add_row(*(for_terminal(str(cell)) for cell in (*cells, *about)))
+    console.width = max(console.width, 80 if console.is_terminal else WIDE)
+    if console.width < WIDE:
+        del table.columns[HEADINGS.index("steps done")]
     console.print(table)
 
 
+def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspace) -> Iterator[str]:
+    """Yield what an experiment is, how far it has come, and what it has found."""
+    source, n = source_of(experiment, workspace.folder), len(experiment.points)
+    yield f"{date_of(experiment)}; {source.title}, {code_of(source, experiment.environment)}"
+    states = Counter(State.FINISHED if row.is_finished else row.state for row in rows)
+    counts = ", ".join(f"{count:,} {state}" for state, count in sorted(states.items()))
+    yield f"{n:,} point{'s' * (n > 1)}, {len(rows):,} runs: {counts}"
+    yield from str(experiment.config.get("output", {}).get("command", "")).splitlines()
+    file = workspace.experiment(experiment.name) / "summary.json"
+    if experiment.state == State.FINISHED and file.is_file():
+        with suppress(ValueError):  # `resume` writes it again
+            summary = json.loads(file.read_bytes())
+            heading, *statements = summary.get("answer") or [""]
+            yield from ["", heading, *(f"• {text}" for text in statements[:MAX_STATEMENTS])] * bool(
+                heading
+            )
+            yield from (f"warning: {text}" for text in summary.get("warnings", ()))
+
+
 def show_runs(folder: Path, name: str, console: Console) -> None:
-    """Print the runs of an experiment.
+    """Print a summary of an experiment, and its runs.
 
     Raises:
         UserError: there is no such experiment.
     """
-    with opened(folder) as (_, ledger):
+    with opened(folder) as (workspace, ledger):
         experiment = find_experiment(ledger, name)
         rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
         resumes = _resume_steps(ledger, [row for row in rows if not row.has_result])
-    table = Table(
-        title=f"{name}: {state}", title_justify="left", box=SIMPLE_HEAD, padding=(0, 1, 0, 0)
-    )
+    console.print(for_terminal(f"{name}: {state}", "bold"))
+    for line in _summary(experiment, rows, workspace):
+        console.print(for_terminal(line))
+    is_cut = console.is_terminal and len(rows) > MAX_LISTED
+    listed = sorted(rows, key=lambda row: row.is_finished)[:MAX_LISTED] if is_cut else rows
+    table = Table(box=SIMPLE_HEAD, padding=(0, 1, 0, 0))
     for heading in ("run", "point", "rep.", "state", "steps", "ledger head"):
         table.add_column(heading, no_wrap=heading != "point", overflow="fold")
     if resumes:
         table.add_column("resumes at", no_wrap=True)
-    for row in rows:
+    for row in listed:
         table.add_row(
             row.run_key[:12],
-            label_of(experiment, row),
+            for_terminal(label_of(experiment, row)),
             str(row.replicate),
             row.state,
             f"{row.steps_done}/{row.horizon}",
@@ -84,8 +128,12 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             *([f"step {resumes[row.id]}"] if row.id in resumes else []),
         )
     console.print(table)
+    if is_cut:
+        console.print(
+            f"and {len(rows) - MAX_LISTED:,} more; for all: quorumlab status {name} | less"
+        )
     known = set[str]()
-    for row in rows:
+    for row in listed:
         if row.error:
             reason = escape(once_in_full(row.error, known))
             console.print(f"{row.run_key[:12]} {row.state}: {reason}")

@@ -14,6 +14,7 @@ from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
 from quorumlab.flows.commands.extend import extended, read_keys
+from quorumlab.flows.config.command_line import of_the_study, with_more_command
 from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_prefect_console
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
@@ -148,6 +149,8 @@ def resume_experiment(
     config, points = renewed(*stored_experiment(workspace, name))
     if keys:
         config, points = extended(config, points, keys)
+        if config.output.command and (more := of_the_study(overrides)):
+            config = with_more_command(config, ["quorumlab", "resume", name, *more])
     with opened(workspace) as (_, ledger):
         if apart := versions.with_own_keys(ledger, config, points):
             warn(f"another experiment has simulated runs of {name} with other files")

@@ -13,6 +13,7 @@ from typing import Any
 from hydra.types import RunMode
 
 from quorumlab.flows.config.calibration import with_observations
+from quorumlab.flows.config.command_line import with_command
 from quorumlab.flows.config.design_points import Compose, changed_settings, design_points
 from quorumlab.flows.config.hydra_config import (
     initialized,
@@ -20,7 +21,7 @@ from quorumlab.flows.config.hydra_config import (
     unresolved,
 )
 from quorumlab.flows.config.hydra_errors import explained
-from quorumlab.flows.config.overrides import as_name, quote_paths, refuse_hostile
+from quorumlab.flows.config.overrides import as_name, override_value, quote_paths, refuse_hostile
 from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
 from quorumlab.flows.config.tables import with_table_of_draws
@@ -56,6 +57,7 @@ def compose_experiment(
     Raises:
         ConfigurationError: an unknown key or choice, a wrong type or value.
     """
+    typed = [*overrides, *(_as_point(label, own) for label, own in (points or {}).items())]
     with initialized(overrides, config_name) as (overrides, workspace):
         common, sweeps = _sweeps(config_name, overrides, multirun=multirun)
         if preview is not None:
@@ -84,7 +86,15 @@ def compose_experiment(
         config = with_table_of_draws(config, [point.settings for point in found] or [{}])
         config = with_observations(config, found)
         _warn_of_drawn(config, overrides)
-        return config, found
+        return with_command(config, typed, _flags(config_name, multirun=multirun)), found
+
+
+def _as_point(label: str, overrides: Sequence[str]) -> str:
+    return f"+points.{as_name(str(label))}={override_value(list(map(str, overrides)))}"
+
+
+def _flags(config_name: str, *, multirun: bool = False) -> list[str]:
+    return [*["-m"] * multirun, *["--config-name", config_name] * (config_name != "config")]
 
 
 def _with_baseline(
@@ -161,6 +171,7 @@ def compose_optimisation(
     Raises:
         ConfigurationError: an unknown key or choice, a wrong type or value, or points of another kind.
     """
+    typed = overrides
     with initialized(overrides, config_name) as (overrides, workspace):
         overrides, sweeps = _sweeps(config_name, overrides, multirun=False)
         values, study = load_values(config_name, overrides)
@@ -170,7 +181,7 @@ def compose_optimisation(
                 "an optimisation chooses its points itself: leave out points of a study and "
                 "design, and put what varies into optimise.factors"
             )
-        config = with_table_of_draws(config, [{}])
+        config = with_command(with_table_of_draws(config, [{}]), typed, _flags(config_name))
         return with_choices(config, lambda more: load_values(config_name, [*overrides, *more])[0])
 
 

@@ -120,5 +120,5 @@ def known_keys() -> list[str]:
         return keys
 
     internal = {"experiment": {"title"}, "optimise": {"choices"}}  # the command fills them in
-    internal |= {"uncertainty": {"content"}, "calibrate": {"content"}}
+    internal |= {"uncertainty": {"content"}, "calibrate": {"content"}, "output": {"command"}}
     return walk(experiment_config({}).model_dump(mode="json", exclude=internal), "")

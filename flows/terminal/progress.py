@@ -177,7 +177,7 @@ class Terminal(ProgressListener):
         self.display.stop()
         if outcome.optimisation is not None:
             show_optimisation(outcome.optimisation, self.console)
-        elif not session.config.calibrate.is_set:
+        elif not session.config.calibrate.is_set and outcome.sensitivity is None:
             for table in results_tables(outcome, self.console):
                 self.console.print(table)
         for text in outcome.findings.warnings:
@@ -194,9 +194,11 @@ class Terminal(ProgressListener):
                 self.warn(text)
             use = escape(f"uncertainty.table={outcome.name}")
             self.console.print(f"next: run your scenarios with [bold]{use}[/]", highlight=False)
-        is_drawn = outcome.optimisation is not None or isinstance(
-            session.config.design, SampledDesign
-        )
+        is_sampled = isinstance(session.config.design, SampledDesign)
+        if is_sampled and outcome.comparison is None and outcome.answer is not None:
+            self.console.print()
+            show_answer(outcome.answer, self.console)
+        is_drawn = outcome.optimisation is not None or is_sampled
         if (outcome.comparison or (not is_drawn and len(outcome.findings.labels) > 1)) and (
             outcome.counts["finished"]
         ):
@@ -352,6 +354,8 @@ def _places(outcome: Outcome, session: Session) -> str:
         lines.append(f"report       {_short(page)}")
     if outcome.calibration is not None:
         lines.append(f"posterior    {_short(session.folder / POSTERIOR)}")
+    if page is not None:
+        lines.append(f"for a paper  {_short(session.folder / 'paper')}")
     name = "fit.png" if outcome.calibration else "intervals.png"
     if (plot := session.folder / "plots" / name).exists():
         lines.append(f"plot         {_short(plot)}")

@@ -171,6 +171,9 @@ class ValidationConfig(Frozen):
     list."""
 
 
+MAX_COMMAND = 10_000
+
+
 class TimeConfig(Frozen):
     """What a step means, for axes and sentences."""
 
@@ -202,6 +205,8 @@ class OutputConfig(Frozen):
     """Show the median and the 50 % and 95 % bands of the runs in curves, and when two curves differ.
     Defaults to true with uncertain inputs."""
     time: TimeConfig = TimeConfig()
+    command: str = Field("", max_length=MAX_COMMAND, json_schema_extra={"readOnly": True})
+    """The command that made the experiment, for its report. Filled in automatically."""
 
 
 class OrchestratorConfig(Frozen):

@@ -28,6 +28,15 @@ class Source(NamedTuple):
     commit: str | None = None
     has_uncommitted_changes: bool = False
 
+    @property
+    def title(self) -> str:
+        """Its name without the folder of its file."""
+        return (
+            self.name.rpartition("/")[2]
+            if self.name.startswith("/") and ".py:" in self.name
+            else self.name
+        )
+
 
 class Provenance(Capability):
     """The model explains stored experiments: which code they ran, and how two of them differ."""

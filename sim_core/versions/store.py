@@ -43,9 +43,10 @@ class VersionStore:
         """
         name = f"{frozen}.json"
         try:
-            return Version.model_validate(json.loads(self._read(name)))
+            found = Version.model_validate(json.loads(self._read(name)))
         except ValueError as error:
             raise WorkspaceError(f"{self.folder / name} is damaged. {ADVICE}") from error
+        return found if found.root.is_absolute() else found.anchored(self.workspace)
 
     def content(self, sha256: str) -> bytes:
         """Return the content of a copied file.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable, Mapping
 from enum import StrEnum
 from functools import cached_property
@@ -99,6 +100,14 @@ class Version(Frozen):
     def id(self) -> str:
         """Hash of the whole record. Unlike `code`, it changes with a comment."""
         return content_hash(dump_for_key(self))
+
+    def anchored(self, workspace: Path) -> Version:
+        """Return an archive's version, whose paths are relative, for the project around a workspace."""
+        start = workspace.parent
+        places = {"root": Path(os.path.normpath(start / self.root)), "start": start}
+        found = self.model_copy(update=places | {"workspace": workspace})
+        vars(found)["id"] = self.id  # it is still the same record
+        return found
 
     def entries(self, root: Path) -> Iterable[Entry]:
         """Return the layout. For a version without one, make it up from the project at `root`."""

@@ -1,4 +1,4 @@
-"""Turn Vega-Lite charts into SVG and PNG."""
+"""Turn Vega-Lite charts into SVG, PNG and PDF."""
 
 from __future__ import annotations
 
@@ -25,3 +25,10 @@ def as_png(svg: str) -> bytes:
     import vl_convert
 
     return vl_convert.svg_to_png(svg, scale=PIXELS)
+
+
+def as_pdf(svg: str) -> bytes:
+    """Return the content of a PDF file, with its fonts."""
+    import vl_convert
+
+    return vl_convert.svg_to_pdf(svg)

@@ -107,7 +107,7 @@ def sections(
         yield "Ranking", {"tornado": tornado_chart(first)}
         yield "Factors", {f"tornado_{n}": tornado_chart(each) for n, each in enumerate(rest, 2)}
     elif report and report.rankings:
-        yield "Ranking", {"ranking": standings(report.rankings[0])}
+        yield "Ranking", {"ranking": standings(report.rankings[0], colours)}
     yield "Results", {"intervals": intervals(finished, shown, colours)}
     if report:
         yield from _beyond_verdicts(report, meanings, colours)
@@ -117,7 +117,7 @@ def sections(
     if report:
         differences = {}
         for metric in metrics:
-            chart = effects([c for c in report.comparisons if c.metric == metric])
+            chart = effects([c for c in report.comparisons if c.metric == metric], colours)
             if chart is not None:
                 differences[f"effects_{metric}"] = chart
         yield f"Differences from {report.baseline}", differences
@@ -144,6 +144,17 @@ def sections(
         for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN).items()
     }
     yield "Over steps", {name: chart for name, chart in curves.items() if chart}
+
+
+def design_sections(
+    points: Sequence[PointResult], records: Sequence[RunRecord]
+) -> Iterator[Section]:
+    """Yield the charts of a sampled design, whose points are known by their parameters alone."""
+    finished = [record for record in records if record.state == "finished"]
+    drawn = [m for m in metric_names(finished) if any(_can_draw(r, m) for r in finished)]
+    found = (over_factors(finished, metric, points) for metric in meanings_of(records).main(drawn))
+    charts = islice(filter(None, found), MAX_METRICS)
+    yield "Factors", {name: chart for each in charts for name, chart in each.items()}
 
 
 def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:

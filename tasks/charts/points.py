@@ -20,12 +20,9 @@ from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 from quorumlab.tasks.charts.theme import (
     BLUE,
-    GREEN,
     GREY,
     INK,
-    ORANGE,
     PAPER,
-    VERMILLION,
     Colours,
     drawable,
     heading,
@@ -51,18 +48,18 @@ LOGARITHMIC = 100.0
 """An axis is logarithmic if its values span at least this ratio."""
 X = "M-1,-1L1,1M-1,1L1,-1"
 VERDICTS = {
-    Verdict.BETTER: (GREEN, "circle", GREEN),
-    Verdict.WORSE: (VERMILLION, X, VERMILLION),
-    Verdict.HIGHER: (BLUE, "triangle-right", BLUE),
-    Verdict.LOWER: (BLUE, "triangle-left", BLUE),
-    Verdict.NO_DIFFERENCE: (GREY, "square", PAPER),
-    Verdict.TOO_FEW: (ORANGE, "diamond", PAPER),
-    Verdict.UNCERTAIN: (ORANGE, "diamond", PAPER),
-    Verdict.INCOMPLETE: (ORANGE, "diamond", PAPER),
-    Verdict.UNTESTED: (GREY, "diamond", PAPER),
-    Verdict.EQUAL: (GREY, "square", GREY),
+    Verdict.BETTER: ("circle", True),
+    Verdict.WORSE: (X, True),
+    Verdict.HIGHER: ("triangle-right", True),
+    Verdict.LOWER: ("triangle-left", True),
+    Verdict.NO_DIFFERENCE: ("square", False),
+    Verdict.TOO_FEW: ("diamond", False),
+    Verdict.UNCERTAIN: ("diamond", False),
+    Verdict.INCOMPLETE: ("diamond", False),
+    Verdict.UNTESTED: ("diamond", False),
+    Verdict.EQUAL: ("square", True),
 }
-"""Colour, shape and fill of each verdict's marker."""
+"""The shape of each verdict's marker, and whether it is filled. Its colour is that of its point."""
 
 
 def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
@@ -122,15 +119,16 @@ def intervals(
     return chart
 
 
-def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
+def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevelMixin | None:
     """Return the differences of points from a baseline in one metric, with intervals and verdicts.
 
     None where no difference is defined or all are zero.
     """
     columns = ["point", "difference", "low", "high", "band", "text", "colour", "shape", "fill"]
     rows = [
-        (c.point, found.difference, *(c.spread or (found.ci_low, found.ci_high))[:2], c.smallest_effect or 0.0, short_verdict(c), *VERDICTS[c.verdict])
+        (c.point, found.difference, *(c.spread or (found.ci_low, found.ci_high))[:2], c.smallest_effect or 0.0, short_verdict(c), colours[c.point], shape, colours[c.point] if is_filled else PAPER)
         for c in most_significant(comparisons, MAX_POINTS)
+        for shape, is_filled in [VERDICTS[c.verdict]]
         if (found := c.found).difference is not None
     ]  # fmt: skip
     table = pd.DataFrame(rows, columns=columns).astype(dict.fromkeys(columns[1:5], float))
@@ -165,13 +163,13 @@ def effects(comparisons: Sequence[Comparison]) -> alt.TopLevelMixin | None:
     return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
 
 
-def standings(ranking: Ranking) -> alt.TopLevelMixin:
+def standings(ranking: Ranking, colours: Colours) -> alt.TopLevelMixin:
     """Return how far each point is behind the best mean, and which points could be the best."""
     shown = ranking.standings[:MAX_RANKS]
     table = pd.DataFrame(shown).assign(
         text=[f"{mean}: {status}" for _, _, mean, _, status in ranking_rows(ranking)[:MAX_RANKS]],
-        colour=[GREEN if standing.can_be_best else GREY for standing in shown],
-        fill=[GREEN if standing.can_be_best else PAPER for standing in shown],
+        colour=[colours[standing.label] for standing in shown],
+        fill=[colours[s.label] if s.can_be_best else PAPER for s in shown],
     )
     table = table.assign(**{name: drawable(table[name]) for name in ("behind", "low", "high")})
     row = alt.Y("label:N", sort=list(table["label"]), title=None)

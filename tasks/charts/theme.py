@@ -19,7 +19,8 @@ from quorumlab.sim_core.analysis.intervals import CONFIDENCE
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.metrics.meanings import Metric
 from quorumlab.sim_core.text.escaping import for_json, printable
-from quorumlab.tasks.charts.drawing import as_png, as_svg
+from quorumlab.tasks.charts.drawing import as_pdf, as_png, as_svg
+from quorumlab.tasks.charts.metadata import pdf_with_title, png_with_title, svg_with_title
 
 PALETTE = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#000000")
 """Colours that colour-blind readers can tell apart (Okabe and Ito 2008), without the yellow."""
@@ -164,12 +165,21 @@ class Picture:
     svg: str
     """An element that `dark_style` adapts to dark pages."""
 
-    def save(self, folder: Path) -> list[Path]:
-        """Write the chart as SVG, for light and dark pages, and as PNG; return the files."""
-        files = [folder / f"{self.name}.svg", folder / f"{self.name}.png"]
-        write_whole(files[0], self.svg.replace(">", f"><style>{dark_style()}</style>", 1))
-        write_whole(files[1], as_png(self.svg))
-        return files
+    def save(self, folder: Path, origin: str = "") -> list[Path]:
+        """Write the chart as SVG, for light and dark pages, as PNG and as PDF; return the files.
+
+        `origin` goes into their metadata.
+        """
+        title = f"{self.name}: {origin}" if origin else self.name
+        svg = self.svg.replace(">", f"><style>{dark_style()}</style>", 1)
+        contents: dict[Path, str | bytes] = {
+            folder / f"{self.name}.svg": svg_with_title(svg, title),
+            folder / f"{self.name}.png": png_with_title(as_png(self.svg), title),
+            folder / f"{self.name}.pdf": pdf_with_title(as_pdf(self.svg), title),
+        }
+        for file, content in contents.items():
+            write_whole(file, content)
+        return list(contents)
 
 
 def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:

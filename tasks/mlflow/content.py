@@ -25,6 +25,7 @@ from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, for_markdown, mlflow_keys
+from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.mlflow.curves import (
     BOUNDS,
     MAX_ROWS,
@@ -34,12 +35,13 @@ from quorumlab.tasks.mlflow.curves import (
     system_metrics,
 )
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import answer_in_markdown, calibration_in_markdown
+from quorumlab.tasks.report.markdown import answer_in_markdown
 
 FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
 MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
+OWN = "parameters."
 MAX_SENTENCES = 20
 RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
 MAX_NOTE = 4_000
@@ -131,6 +133,7 @@ def contents_of(
             tags=_origin(experiment, source_of(experiment.points[index]["settings"])),
             curves=partial(of_points.values, number),
             texts=partial(tables.texts, records[0].label),
+            note=_own_parameters(params[index]),
         )
         for number, (index, records) in enumerate(shown)
     ]
@@ -212,7 +215,7 @@ def _common(mappings: Iterable[Mapping[str, str]]) -> dict[str, str]:
 
 
 def _params(runs: Mapping[int, RunRecord]) -> dict[int, dict[str, str]]:
-    """Return all settings of each point, so that points of different experiments can be compared."""
+    """Return all settings of each point, the user's first, so that any points can be compared."""
     settings = {
         index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
         | dict.fromkeys(run.drawn or (), "drawn")
@@ -220,9 +223,18 @@ def _params(runs: Mapping[int, RunRecord]) -> dict[int, dict[str, str]]:
     }
     keys = mlflow_keys(key for each in settings.values() for key in each)
     return {
-        index: {keys[k]: v if isinstance(v, str) else json.dumps(v) for k, v in each.items()}
+        index: {keys[k]: v if isinstance(v, str) else json.dumps(v) for k, v in ordered}
         for index, each in settings.items()
+        for ordered in [sorted(each.items(), key=lambda pair: not pair[0].startswith(OWN))]
     }
+
+
+def _own_parameters(params: Mapping[str, str]) -> str:
+    """Return a description with the user's parameters. MLflow's own list is in alphabetical order."""
+    own = (
+        f"{key.removeprefix(OWN)} = {value}" for key, value in params.items() if key.startswith(OWN)
+    )
+    return shortened(for_markdown(", ".join(own)), MAX_NOTE)
 
 
 def _sources(experiment: Experiment, workspace: Path) -> Callable[[Mapping[str, Any]], Source]:
@@ -326,11 +338,10 @@ def describe_experiment(outcome: Outcome) -> str:
     text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
     if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.findings.records):
         text += " In curves, runs that stopped early keep their final value."
-    for warning in outcome.findings.warnings[:MAX_SENTENCES]:
+    for warning in outcome.warnings[:MAX_SENTENCES]:
         text += f"\n\n**Warning:** {for_markdown(warning)}"
-    if outcome.calibration is not None:
-        return f"{text}\n\n{calibration_in_markdown(outcome.calibration, '**{}**')}"
-    if comparison is None:
-        return text
-    answer = answer_in_markdown(comparison, "**{}**")
-    return f"{text}\n\n{answer}\n\nAll comparisons, adjusted after Holm: `comparison.json`"
+    if outcome.answer is not None:
+        text += f"\n\n{answer_in_markdown(outcome.answer, '**{}**')}"
+    if comparison is not None:
+        text += f"\n\nAll comparisons{', adjusted after Holm' * bool(comparison.n_tests)}: `comparison.json`"
+    return text

@@ -96,6 +96,7 @@ def save_view(
     """
     params = set.intersection(*(set(point.params) for point in points))
     differing = [key for key in sorted(params) if len({p.params[key] for p in points}) > 1]
+    differing.sort(key=lambda key: not key.startswith("parameters."))
     columns = [*(f"metrics.`{key}`" for key in shown), *(f"params.`{key}`" for key in differing)]
     state = {
         "selectedColumns": columns,

@@ -23,7 +23,7 @@ from quorumlab.sim_core.errors import PrefectUnseen
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import answer_in_markdown, calibration_in_markdown
+from quorumlab.tasks.report.markdown import answer_in_markdown
 
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
@@ -73,17 +73,23 @@ class ProgressArtifact:
             self._closed.wait(UPDATE_SECONDS)
 
 
-def show_outcome(outcome: Outcome) -> None:
-    """Create the artifacts of an experiment, or those of a calibration."""
+def show_outcome(outcome: Outcome, log: Log = LOG) -> None:
+    """Show the answer in the flow run's log, which its page opens with, and create the artifacts."""
     if outcome.calibration is None:
         show_results(outcome.name, outcome.findings, outcome.comparison)
-        return
-    text = calibration_in_markdown(outcome.calibration)
-    create_markdown_artifact(text, key="best", description=f"{outcome.name}: the answer")
+    if (answer := outcome.answer) is not None:
+        warnings = outcome.warnings[:MAX_SENTENCES]
+        lines = [*(f"- {text}" for text in answer.texts), *(f"Warning: {t}" for t in warnings)]
+        log.info("%s", "\n".join([answer.heading, *lines]))
+        text = "\n\n".join(
+            [answer_in_markdown(answer), *[_as_list("Warnings", warnings)] * bool(warnings)]
+        )
+        first = for_markdown(next(iter(answer.texts), "the answer"))
+        create_markdown_artifact(text, key="best", description=f"{outcome.name}: {first}")
 
 
 def show_results(name: str, findings: ExperimentResults, comparison: Report | None = None) -> None:
-    """Create tables of means and verdicts, and lists of the best points, warnings and lost runs."""
+    """Create tables of means and verdicts, and lists of warnings and lost runs."""
     create_table_artifact(
         _as_markdown(result_rows(findings)),
         key="results",
@@ -95,9 +101,6 @@ def show_results(name: str, findings: ExperimentResults, comparison: Report | No
             key="verdicts",
             description=f"{name}: points compared with {for_markdown(comparison.baseline)}",
         )
-    if comparison is not None:
-        answer = answer_in_markdown(comparison)
-        create_markdown_artifact(answer, key="best", description=f"{name}: the answer")
     if warnings := findings.warnings:
         text = _as_list("Warnings", warnings[:MAX_SENTENCES])
         create_markdown_artifact(

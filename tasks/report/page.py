@@ -1,4 +1,4 @@
-"""Write a comparison as a self-contained HTML page."""
+"""Write the results of an experiment as a self-contained HTML page."""
 
 from __future__ import annotations
 
@@ -10,10 +10,9 @@ from dataclasses import dataclass
 from functools import cache, cached_property
 from importlib.metadata import version
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from quorumlab.sim_core.analysis.calibration.findings import Calibration
-from quorumlab.sim_core.analysis.comparison.answer import answer_of
+from quorumlab.sim_core.analysis.comparison.answer import Answer, answer_of
 from quorumlab.sim_core.analysis.comparison.differences import POWER
 from quorumlab.sim_core.analysis.comparison.explanations import (
     PERCENTILE_HEADS,
@@ -37,7 +36,9 @@ from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.run_warnings import run_warnings
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.tasks.report.answers import are_numbered
+from quorumlab.tasks.report.methods import Methods
+from quorumlab.tasks.report.origin import Origin
 
 if TYPE_CHECKING:  # charts are slow to import
     from jinja2 import Template
@@ -54,6 +55,7 @@ MARKS = {
 """Symbol and CSS class of each verdict. The symbols match the charts."""
 MAX_SENTENCES = 12
 MAX_GAPS = 50
+APPENDIX = "Resources"
 FOLDER = Path(__file__).parent
 
 
@@ -74,18 +76,6 @@ class ReportTable(NamedTuple):
     note: str = ""
 
 
-class Origin(NamedTuple):
-    """The provenance of an experiment's results."""
-
-    experiment: str
-    seed: int
-    model_versions: tuple[str, ...]
-    finished: int
-    planned: int
-    environment: Mapping[str, Any]
-    how_it_runs: Sequence[Note] = ()
-
-
 @dataclass(frozen=True)
 class ReportData:
     """The data for a report."""
@@ -102,12 +92,29 @@ class ReportData:
     """Of each point, if they are known already."""
     reading: Sequence[str] = ()
     """How another program's table was read."""
-    calibration: Calibration | None = None
+    answer: Answer | None = None
+    """Defaults to that of the `report`."""
+    warnings: Sequence[str] = ()
+    """Besides those of the runs."""
+    own_tables: Sequence[ReportTable] | None = None
+    """In place of the tables of points."""
+    methods: Methods | None = None
 
     @cached_property
     def points(self) -> list[PointResult]:
         """The points with their results."""
         return point_results(self.labels, self.records, self.intervals)
+
+    @cached_property
+    def tables(self) -> list[ReportTable]:
+        """The tables of results."""
+        if self.own_tables is not None:
+            return list(self.own_tables)
+        tables = [means_of(self.points, meanings_of(self.records))]
+        if (report := self.report) is not None:
+            tables += map(ranking_table, report.rankings)
+            tables += [*comparisons_of(report), *further_tables(report)]
+        return tables
 
 
 @cache
@@ -128,35 +135,34 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
         from quorumlab.tasks.charts.theme import dark_style
 
         style += dark_style()
+    sections = {title: list(charts) for title, charts in pictures.items()}
+    appendix = sections.pop(APPENDIX, [])
+    lead = next(iter(sections.values())).pop(0) if sections else None
     digest = base64.b64encode(hashlib.sha256(style.encode()).digest()).decode()
     text = template().render(
         subject=subject,
         report=report,
         style_digest=digest,
         style=style,
-        answer=answer_of(subject.report, MAX_SENTENCES) if subject.report else None,
+        answer=subject.answer or (subject.report and answer_of(subject.report, MAX_SENTENCES)),
         marks=MARKS,
         max_findings=MAX_SENTENCES,
-        ranking_table=ranking_table,
-        warnings=report.warnings if report else run_warnings(subject.records),
+        warnings=[
+            *(report.warnings if report else run_warnings(subject.records)),
+            *subject.warnings,
+        ],
         tests=Counter(str(c.found.test) for c in report.comparisons if c.found.p is not None)
         if report
         else {},
-        pictures=pictures,
-        tables=[
-            *(
-                comparisons_of(report)
-                if report
-                else [means_of(subject.points, meanings_of(subject.records))]
-            ),
-            *(further_tables(subject.report) if subject.report else ()),
-        ],
+        lead=lead,
+        sections=sections,
+        appendix=appendix,
         explanations=[*(explanations(report) if report else ()), *subject.notes],
         gaps=_gaps(subject),
         min_mean=MIN_MEAN,
         power=POWER,
         version=version("quorumlab"),
-        settings=settings_of(subject.points),
+        settings=[] if are_numbered(subject.labels) and not report else settings_of(subject.points),
     )
     write_whole(file, text)
 
@@ -239,11 +245,16 @@ def further_tables(report: Report) -> Iterator[ReportTable]:
 
 
 def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
-    """Return a table of means, for a report without comparisons."""
+    """Return a table of means. Numbered points are shown by their settings."""
     metrics = shown_metrics([point.intervals for point in points], meanings)
     rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
-    title = means_title([point.intervals for point in points])
-    return _table_of_points(title, [*map(meanings.heading, metrics)], rows, points, "runs.parquet")
+    title, heads = means_title([p.intervals for p in points]), [*map(meanings.heading, metrics)]
+    table = _table_of_points(title, heads, rows, points, "runs.parquet")
+    if not are_numbered([point.label for point in points]) or not (settings := settings_of(points)):
+        return table
+    pairs = zip(settings[0].rows, table.rows, strict=True)
+    named = [Row(own.cells[0], [*own.cells[1:], *means.cells]) for own, means in pairs]
+    return table._replace(heads=[*settings[0].heads[1:], *heads], rows=named)
 
 
 def settings_of(points: Sequence[PointResult]) -> list[ReportTable]:

@@ -20,7 +20,9 @@ def _in_project(tmp_path, monkeypatch):
 
 def test_planted_share_of_malicious_nodes_is_recovered(tmp_path):
     planted = run_inline(tmp_path / "truth", *NETWORK, "adversary.share=0.4", "experiment.seed=9")
-    observed = pd.DataFrame([planted.findings.records[0].metrics])[["false_confirmations", "messages_sent"]]
+    observed = pd.DataFrame([planted.findings.records[0].metrics])[
+        ["false_confirmations", "messages_sent"]
+    ]
     found = quorumlab.calibrate(*NETWORK, PRIOR, *SETTINGS, data=observed, runs=300, quiet=True)
     share = found.estimates.loc["adversary.share"]
     assert share["low"] < 0.4 < share["high"] < share["low"] + 0.3

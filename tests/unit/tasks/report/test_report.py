@@ -12,6 +12,8 @@ from xml.etree import ElementTree
 import numpy as np
 import pandas as pd
 import pytest
+from PIL import Image
+from pypdf import PdfReader
 
 from quorumlab.sim_core.analysis.comparison.factors import point_results
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
@@ -101,7 +103,10 @@ def test_each_kind_of_experiment_has_its_charts(
         {"ranking"} if len(points) > 2 else set()
     )
     for picture in found:
-        vector, bitmap = picture.save(tmp_path)
+        vector, bitmap, printed = picture.save(tmp_path, "experiment é")
+        title = f"{picture.name}: experiment é"
+        assert PdfReader(printed, strict=True).metadata.title == title
+        assert Image.open(bitmap).text["Title"] == title
         assert len(list(ElementTree.parse(vector).iter())) > 50
         assert bitmap.read_bytes().startswith(b"\x89PNG")
 

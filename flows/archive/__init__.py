@@ -1,0 +1,1 @@
+"""Archives: a study in one file, from which a stranger can repeat it."""

@@ -1,0 +1,191 @@
+"""The ZIP file of an archive: its layout, its checksums, and what it may not contain."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import shutil
+import stat
+import unicodedata
+import zipfile
+import zlib
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path, PurePosixPath
+
+from pydantic import BaseModel, Field, ValidationError
+
+from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.folders.workspace import writing_whole
+from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.schema import Name
+from quorumlab.sim_core.text.messages import shown
+
+FORMAT = 1
+"""A change that an earlier release would misread needs a new number. Every earlier one stays readable."""
+MANIFEST, CHECKSUMS, CRATE = "archive.json", "SHA256SUMS", "ro-crate-metadata.json"
+README, REQUIREMENTS = "README.md", "requirements.txt"
+PROJECT, WORKSPACE = "project", "workspace"
+IN_WORKSPACE = ("ledger.db", "experiments", "versions", "run_files")
+UNPACKED = Path(WORKSPACE, "archive")
+"""Where the files beside the project go. In the project, they would count as inputs of its model."""
+MAX_MEGABYTES, MAX_ENTRIES, MAX_LIST_BYTES = 2_000, 200_000, 64 * 2**20
+
+
+class Manifest(BaseModel, frozen=True):
+    """The content of `archive.json`."""
+
+    format: int
+    quorumlab: str
+    created: str
+    experiments: list[Name] = Field(min_length=1)
+    python: str | None = Field(None, pattern=r"^\d\.\d{1,2}$")
+    """The version that a user's model ran in."""
+    left_out: dict[str, str] = {}
+    """Files, each with the reason."""
+
+
+def is_allowed(name: str) -> bool:
+    """Return whether an archive may have a file of this name.
+
+    >>> [is_allowed(name) for name in ("project/a.py", "project/../a.py", "project/.git/config")]
+    [True, False, False]
+    """
+    parts = name.casefold().split("/")
+    if not name.isprintable() or "\\" in name or {"", ".", "..", ".git"} & {*parts}:
+        return False
+    if len(parts) == 1:
+        return name in (MANIFEST, CHECKSUMS, CRATE, README, REQUIREMENTS)
+    is_in_workspace = parts[1] == WORKSPACE
+    is_known = len(parts) > 2 and parts[2] in IN_WORKSPACE
+    return (
+        name.startswith(f"{PROJECT}/") and parts[1] != ".venv" and (is_known or not is_in_workspace)
+    )
+
+
+def files_in(folder: Path) -> dict[str, Path]:
+    """Return the files below a folder that belong into an archive, by name."""
+    found = {path.relative_to(folder).as_posix(): path for path in sorted(folder.rglob("*"))}
+    return {name: path for name, path in found.items() if path.is_file() and is_allowed(name)}
+
+
+def pack(folder: Path, target: Path) -> None:
+    """Write the files of a folder as an archive, with their checksums."""
+    lines = [f"{sha256_of_file(path)}  {name}\n" for name, path in files_in(folder).items()]
+    (folder / CHECKSUMS).write_text("".join(lines), "utf-8")
+    with (
+        writing_whole(target) as file,
+        zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive,
+    ):
+        for name, path in files_in(folder).items():
+            archive.write(path, name)
+
+
+@contextmanager
+def checked(
+    file: Path, max_megabytes: int = MAX_MEGABYTES
+) -> Iterator[tuple[zipfile.ZipFile, Manifest]]:
+    """Open an archive whose names, sizes and checksums are in order. Nothing is written.
+
+    Raises:
+        DataError: it is damaged, too large, of a later release, or would write elsewhere.
+    """
+    try:
+        archive = zipfile.ZipFile(file)
+    except (OSError, zipfile.BadZipFile, NotImplementedError, ValueError) as error:
+        reason = getattr(error, "strerror", None) or "it is no ZIP file, or it is cut off"
+        raise DataError(
+            f"{file} cannot be read: {reason}. Check the path, or fetch it again"
+        ) from error
+    with archive:
+        try:
+            _check_entries(archive, max_megabytes)
+            manifest = _manifest(archive)
+            _check_sums(archive)
+        except (
+            zipfile.BadZipFile,
+            zlib.error,
+            EOFError,
+            OSError,
+            RuntimeError,
+            ValueError,
+        ) as error:
+            raise DataError(
+                f"{file} is damaged: {error}. Fetch it again, or ask its author"
+            ) from error
+        except DataError as error:
+            raise DataError(f"{file} is refused: {error}") from error
+        yield archive, manifest
+
+
+def _entries(archive: zipfile.ZipFile) -> list[zipfile.ZipInfo]:
+    return [entry for entry in archive.infolist() if not entry.is_dir()]
+
+
+def _check_entries(archive: zipfile.ZipFile, max_megabytes: int) -> None:
+    entries = _entries(archive)
+    if (megabytes := sum(entry.file_size for entry in entries) / 1e6) > max_megabytes:
+        raise DataError(
+            f"it unpacks to {megabytes:,.0f} MB, more than the limit of {max_megabytes:,} MB. "
+            "If you expect that, raise --max-size"
+        )
+    if len(entries) > MAX_ENTRIES:
+        raise DataError(f"it has more than {MAX_ENTRIES:,} files. Ask its author for a smaller one")
+    if not {MANIFEST, CHECKSUMS} <= {*archive.namelist()}:
+        raise DataError(
+            f"it lacks {MANIFEST} or {CHECKSUMS}. Only quorumlab archive makes archives"
+        )
+    if max(archive.getinfo(name).file_size for name in (MANIFEST, CHECKSUMS)) > MAX_LIST_BYTES:
+        raise ValueError("its list of files is too long")
+
+
+def _manifest(archive: zipfile.ZipFile) -> Manifest:
+    content = archive.read(MANIFEST)
+    version = re.search(rb'"format":\s*(\d{1,9})', content)
+    if version and int(version[1]) > FORMAT:
+        raise DataError(
+            f"it has format {int(version[1])}, and this release reads {FORMAT}. Upgrade quorumlab"
+        )
+    try:
+        return Manifest.model_validate_json(content)
+    except ValidationError as error:
+        raise ValueError(f"{MANIFEST} is not as quorumlab writes it") from error
+
+
+def _check_sums(archive: zipfile.ZipFile) -> None:
+    places: dict[str, zipfile.ZipInfo] = {}
+    for entry in _entries(archive):
+        is_plain = stat.S_IFMT(entry.external_attr >> 16) in (0, stat.S_IFREG)
+        if not is_allowed(entry.orig_filename) or not is_plain:
+            raise DataError(
+                f"its entry {shown(entry.orig_filename)} is a link, leaves the folder, or does not "
+                "belong into an archive. Do not use it"
+            )
+        if places.setdefault(unicodedata.normalize("NFC", entry.filename), entry) is not entry:
+            raise ValueError(f"it has {shown(entry.filename)} twice")
+    folders = {str(parent) for name in places for parent in PurePosixPath(name).parents}
+    if both := folders & places.keys():
+        raise ValueError(f"{shown(min(both))} is both a file and a folder")
+    lines = archive.read(CHECKSUMS).decode().splitlines()
+    sums = {name: digest for digest, _, name in (line.partition("  ") for line in lines)}
+    needed = {*sums, CHECKSUMS, f"{PROJECT}/{WORKSPACE}/ledger.db"}
+    if missing := needed - {entry.filename for entry in places.values()}:
+        raise ValueError(f"{shown(min(missing))} is missing")
+    for entry in (entry for entry in places.values() if entry.filename != CHECKSUMS):
+        digest = hashlib.sha256()
+        with archive.open(entry) as content:  # it ends at the size that the entry declares
+            while part := content.read(2**20):
+                digest.update(part)
+        if digest.hexdigest() != sums.get(entry.filename):
+            raise ValueError(f"{shown(entry.filename)} does not match its checksum")
+
+
+def unpack(archive: zipfile.ZipFile, folder: Path) -> None:
+    """Write a `checked` archive into an empty folder. Its manifest comes last, and marks it as whole."""
+    for entry in sorted(_entries(archive), key=lambda entry: entry.filename == MANIFEST):
+        top, _, below = entry.filename.partition("/")
+        path = folder / below if below else folder / UNPACKED / top
+        path.parent.mkdir(parents=True, exist_ok=True)
+        with archive.open(entry) as content, path.open("xb") as file:
+            shutil.copyfileobj(content, file)
+        path.chmod(0o755 if entry.external_attr >> 16 & 0o100 else 0o644)

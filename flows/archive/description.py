@@ -1,0 +1,145 @@
+"""What an archive says about itself: a README for people, and RO-Crate metadata for repositories."""
+
+from __future__ import annotations
+
+import json
+import mimetypes
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+from urllib.parse import quote
+
+from quorumlab.flows.archive.container import (
+    CRATE,
+    MANIFEST,
+    PROJECT,
+    README,
+    REQUIREMENTS,
+    WORKSPACE,
+    Manifest,
+    files_in,
+)
+from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.markdown import answer_in_markdown
+from quorumlab.tasks.report.origin import Origin
+
+RESULTS = f"{PROJECT}/{WORKSPACE}/experiments"
+FOLDERS = {
+    "versions": "The model's files, as each experiment ran them",
+    "run_files": "What runs printed and wrote",
+}
+"""Folders of the workspace that the metadata lists as a whole."""
+HOW_TO_REPEAT = f"""\
+To repeat it, install `quorumlab[all]` of that version or a later one, and run:
+
+    quorumlab reproduce ARCHIVE.zip study
+
+This unpacks it into the new folder `study`, checks it, and repeats a sample of its runs. It asks
+before it runs the model. Add `--all` for every run, and `--install` for the libraries in
+`{REQUIREMENTS}`. Afterwards, every command of quorumlab works in that folder."""
+Study = Sequence[tuple[Origin, Outcome]]
+
+
+def describe(folder: Path, name: str, manifest: Manifest, study: Study) -> None:
+    """Write the manifest, the README and the metadata of an archive into its folder."""
+    (folder / MANIFEST).write_text(manifest.model_dump_json(indent=2), "utf-8")
+    (folder / README).write_text(_readme(folder, name, manifest, study), "utf-8")
+    crate = _crate(files_in(folder), Path(name).stem, manifest, study)
+    (folder / CRATE).write_text(json.dumps(crate, indent=1, ensure_ascii=False), "utf-8")
+
+
+def _readme(folder: Path, name: str, manifest: Manifest, study: Study) -> str:
+    parts = [
+        f"# {for_markdown(Path(name).stem)}",
+        f"A simulation study, archived on {manifest.created} with quorumlab {manifest.quorumlab}.",
+        HOW_TO_REPEAT,
+        f"Without quorumlab: the model and its data are in `{PROJECT}/`, and `sha256sum -c SHA256SUMS` checks the files.",
+    ]
+    for origin, outcome in study:
+        parts += [
+            f"## {for_markdown(origin.experiment)}",
+            f"{origin.finished:,} runs of {for_markdown(origin.model)}, from {origin.date}.",
+            "\n".join(f"    {line}" for line in origin.command.splitlines()),
+            answer_in_markdown(outcome.answer, "**{}**") if outcome.answer else "",
+            *(f"**Warning:** {for_markdown(text)}" for text in outcome.warnings),
+        ]
+        place = f"{RESULTS}/{origin.experiment}"
+        has_report = (folder / place / "report.html").exists()
+        parts.append(
+            f"See [the report]({place}/report.html)." if has_report else f"See `{place}/`."
+        )
+    if manifest.left_out:
+        lines = (f"- {for_markdown(file)}: {why}" for file, why in manifest.left_out.items())
+        parts += ["## Left out", "\n".join(lines)]
+    return "\n\n".join(filter(None, parts)) + "\n"
+
+
+def _crate(
+    files: Mapping[str, Path], name: str, manifest: Manifest, study: Study
+) -> dict[str, Any]:
+    """Return metadata after RO-Crate 1.1."""
+    folders = {f"{PROJECT}/{WORKSPACE}/{folder}/": text for folder, text in FOLDERS.items()}
+    entities: list[dict[str, Any]] = [
+        {
+            "@id": quote(file),
+            "@type": "File",
+            "name": path.name,
+            "contentSize": str(path.stat().st_size),
+            "encodingFormat": mimetypes.guess_type(file)[0] or "application/octet-stream",
+            "identifier": f"sha256:{sha256_of_file(path)}",
+        }
+        for file, path in files.items()
+        if not file.startswith(tuple(folders))
+    ]
+    entities += [
+        {"@id": folder, "@type": "Dataset", "name": text}
+        for folder, text in folders.items()
+        if any(file.startswith(folder) for file in files)
+    ]
+    actions = [
+        {
+            "@id": f"#experiment-{origin.experiment}",
+            "@type": "CreateAction",
+            "name": origin.experiment,
+            "description": "\n".join(filter(None, [origin.model, origin.command])),
+            "startTime": origin.date,
+            "instrument": {"@id": "#quorumlab"},
+            "result": _links(
+                [e for e in entities if e["@id"].startswith(f"{RESULTS}/{origin.experiment}/")]
+            ),
+        }
+        for origin, _ in study
+    ]
+    licences = [e for e in entities if e["@id"].upper().startswith(f"{PROJECT.upper()}/LICEN")]
+    root = {
+        "@id": "./",
+        "@type": "Dataset",
+        "name": name,
+        "description": f"Model, settings and results of the simulation experiments {', '.join(manifest.experiments)}",
+        "datePublished": manifest.created,
+        "license": _links(licences)[0] if licences else "Not stated by the authors",
+        "hasPart": _links(entities),
+        "mentions": _links(actions),
+    }
+    descriptor = {
+        "@id": CRATE,
+        "@type": "CreativeWork",
+        "about": {"@id": "./"},
+        "conformsTo": {"@id": "https://w3id.org/ro/crate/1.1"},
+    }
+    program = {
+        "@id": "#quorumlab",
+        "@type": "SoftwareApplication",
+        "name": "quorumlab",
+        "softwareVersion": manifest.quorumlab,
+    }
+    return {
+        "@context": "https://w3id.org/ro/crate/1.1/context",
+        "@graph": [descriptor, root, *entities, *actions, program],
+    }
+
+
+def _links(entities: Sequence[Mapping[str, Any]]) -> list[dict[str, str]]:
+    return [{"@id": entity["@id"]} for entity in entities]

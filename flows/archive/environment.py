@@ -1,0 +1,161 @@
+"""The libraries of a study: write them down, install them, and run with others."""
+
+from __future__ import annotations
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+from collections.abc import Callable, Mapping, Sequence
+from importlib.metadata import version as installed_version
+from pathlib import Path
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.growth import DECISIVE_PACKAGES
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.models.external.cluster import RELEASE
+from quorumlab.sim_core.models.external.frozen import executable_of
+from quorumlab.sim_core.models.external.pool import Host, described
+from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.sim_core.versions.store import VersionStore, hold, version_of
+from quorumlab.sim_core.versions.version import Version, library_differences
+
+PYTHON = ".venv/bin/python"
+PIN = re.compile(r"[A-Za-z0-9][\w.-]*==[\w.!+]+")
+LIST_PACKAGES = """
+import json
+from importlib import metadata
+found = {}
+for package in metadata.distributions():
+    is_release = package.read_text("direct_url.json") is None
+    for top in {file.parts[0].partition(".")[0] for file in package.files or ()}:
+        found.setdefault(top, {})[package.metadata["Name"]] = package.version if is_release else None
+print(json.dumps(found))
+"""
+"""Prints the packages behind each module. It runs in the model's Python, which may be old."""
+
+
+def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple[str, str | None]:
+    """Return the text of a `requirements.txt` for the models, and their Python. The first experiment wins."""
+    lines: dict[str, str] = {}
+    python, asked = None, dict[str, Mapping[str, Mapping[str, str | None]]]()
+    for experiment in experiments:
+        if (version := version_of(workspace, experiment.first_point)) is None:
+            used = experiment.environment.get("packages", {})
+            pins = [f"{name}=={used[name]}" for name in DECISIVE_PACKAGES if name in used]
+            lines.setdefault(
+                experiment.config["model"], f"# {experiment.config['model']}: {' '.join(pins)}"
+            )
+            continue
+        python = python or version.libraries.get("python")
+        interpreter = experiment.first_point["python"] or sys.executable
+        if interpreter not in asked:
+            asked[interpreter] = _packages_of(interpreter, version.start)
+        for module, recorded in version.libraries.items():
+            for name, line in _pins(module, recorded, asked[interpreter].get(module, {})).items():
+                lines.setdefault(name, line)
+    head = f"# The libraries that the model imports{f', in Python {python}' if python else ''}"
+    return "\n".join([head, *sorted(lines.values(), key=str.lower), ""]), python
+
+
+def _packages_of(python: str, folder: Path) -> Mapping[str, Mapping[str, str | None]]:
+    try:
+        command = [python, "-I", "-c", LIST_PACKAGES]
+        return dict(
+            json.loads(subprocess.check_output(command, cwd=folder if folder.is_dir() else None))
+        )
+    except (OSError, subprocess.CalledProcessError):  # the recorded versions remain
+        return {}
+
+
+def _pins(module: str, recorded: str, packages: Mapping[str, str | None]) -> dict[str, str]:
+    if module == "python":
+        return {}
+    if RELEASE.fullmatch(recorded):
+        return {module.lower(): f"{module}=={recorded}"}
+    if packages and all(packages.values()):
+        return {
+            name.lower(): f"{name}=={today}  # as installed when archived"
+            for name, today in packages.items()
+        }
+    return {module.lower(): f"# {module}: not from a package index; install it yourself"}
+
+
+def install(
+    folder: Path, requirements: Path, python: str | None, say: Callable[[str], None]
+) -> None:
+    """Make an environment in a project, with the pinned libraries.
+
+    Raises:
+        UserError: a line is no pin, or the installation fails.
+    """
+    pins = pins_in(requirements)
+    own = "{}.{}".format(*sys.version_info)
+    found = (shutil.which(f"python{python}") if python != own else None) or sys.executable
+    if (
+        found != sys.executable
+        and subprocess.run([found, "-V"], capture_output=True, check=False).returncode
+    ):
+        found = sys.executable  # a version manager knows it, but has not chosen it
+    if python not in (None, own) and found == sys.executable:
+        say(f"Python {python} is not on the PATH, so the environment gets Python {own}")
+    say(f"installing {', '.join(pins) or 'no libraries'} in {folder / '.venv'}")
+    interpreter = str(folder / PYTHON)
+    commands = [[found, "-I", "-m", "venv", "--without-pip", str(folder / ".venv")]]
+    commands += [
+        [sys.executable, "-I", "-m", "pip", "--python", interpreter, "install", "--quiet", *pins]
+    ] * bool(pins)
+    for command in commands:
+        done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
+        if done.returncode:
+            raise UserError(
+                f"the environment cannot be built:\n{without_logins(done.stderr[-1_500:])}\n"
+                "Build one yourself, and name it with --python"
+            )
+
+
+def pins_in(requirements: Path) -> list[str]:
+    """Return the packages of an archive. Its file may not name addresses, folders or options.
+
+    Raises:
+        UserError: a line is something else.
+    """
+    lines = requirements.read_text("utf-8", "replace").splitlines() if requirements.exists() else []
+    pins = [pin for line in lines if (pin := line.partition("#")[0].strip())]
+    if other := next((pin for pin in pins if not PIN.fullmatch(pin)), None):
+        raise UserError(
+            f"{requirements} has {other!r}, which is not NAME==VERSION. Check the archive"
+        )
+    return pins
+
+
+def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
+    """Return the id of a model's version with the libraries that are here, and how these differ.
+
+    Raises:
+        UserError: the model cannot be loaded.
+    """
+    store = VersionStore(settings.workspace)
+    stored = store.version(settings.frozen)
+    host = Host(settings, Version(**stored.model_dump() | {"libraries": {}}), store)
+    try:
+        found = described(host)["libraries"] | executable_of(settings.program)
+    finally:
+        host.close()
+    today = {name: found.get(name, "none") for name in stored.libraries}
+    if not (changes := library_differences(stored.libraries, today)):
+        return settings.frozen, []
+    hold(version := Version(**stored.model_dump() | {"libraries": found}), {})
+    store.save(version.id)
+    return version.id, changes
+
+
+def own_differences(experiment: Experiment) -> list[str]:
+    """Return how the packages that a built-in or plug-in model runs with differ from the recorded ones."""
+    then = experiment.environment.get("packages", {})
+    names = [name for name in DECISIVE_PACKAGES if name in then]
+    return library_differences(
+        {n: then[n] for n in names}, {n: installed_version(n) for n in names}
+    )

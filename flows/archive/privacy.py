@@ -1,0 +1,59 @@
+"""What must not get into an archive: secrets, and the paths of this machine."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.text.messages import without_logins
+
+SECRET_NAME = re.compile(
+    r"(.*[._-])?(secrets?|credentials?|passwords?|tokens?|api[_-]?keys?)(\.(?!py$|r$)\w+)?"
+    r"|.*\.(pem|key|p12|pfx|env)|id_(rsa|dsa|ecdsa|ed25519)",
+    re.IGNORECASE,
+)
+SECRET_TEXT = re.compile(
+    rb"PRIVATE KEY-----|://[^/\s:@]{1,200}:[^/\s@{$*]{1,200}@"
+    rb"|(passw(or)?d|secret|api_?key|(access|auth|api)_?token)[\"']? *"
+    rb"([:=] *[\"'][^\"'\s{$]{6,200}[\"']|(: |=)[\w+/-]{8,200}\r?$)",
+    re.IGNORECASE | re.MULTILINE,
+)
+
+
+def is_secret(name: str, content: bytes) -> bool:
+    """Return whether a file seems to hold a key or a password.
+
+    >>> [is_secret("a.py", text) for text in (b"api_key = 'sk-123456'", b"api_key = environ['K']")]
+    [True, False]
+    """
+    return bool(SECRET_NAME.fullmatch(Path(name).name) or SECRET_TEXT.search(content))
+
+
+class LocalPaths:
+    """Replaces the folders of this machine by what they mean in a copy of the project."""
+
+    def __init__(self, folders: dict[Path, str]) -> None:
+        """`folders` maps each to its name in the copy."""
+        every = {Path.home(): "~"} | folders
+        self._names = {str(path): name for path, name in every.items() if len(path.parts) > 1}
+        starts = "|".join(map(re.escape, sorted(self._names, key=len, reverse=True))) or "$^"
+        self._pattern = re.compile(rf"(?<![\w.~-])({starts})(/|(?![\w.-]))")
+
+    def removed(self, value: Any) -> Any:
+        """Return text, or JSON-compatible values, without these folders and without logins."""
+        if isinstance(value, dict):
+            return {self.removed(key): self.removed(part) for key, part in value.items()}
+        if isinstance(value, list):
+            return list(map(self.removed, value))
+        if not isinstance(value, str) or "/" not in value:
+            return value
+        return without_logins(self._pattern.sub(self._relative, value))
+
+    def _relative(self, found: re.Match[str]) -> str:
+        return f"{self._names[found[1]]}{found[2]}".removeprefix("./")
+
+    def are_in(self, content: bytes) -> bool:
+        """Return whether a file names one of these folders."""
+        is_likely = any(name.encode() in content for name in self._names)
+        return is_likely and bool(self._pattern.search(content.decode(errors="replace")))

@@ -1,0 +1,231 @@
+"""The `reproduce` command: unpack an archive, verify it, and repeat its runs."""
+
+from __future__ import annotations
+
+import shlex
+import shutil
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from contextlib import chdir, suppress
+from functools import partial
+from pathlib import Path
+from zipfile import ZipFile
+
+import pandas as pd
+from rich.console import Console
+from rich.progress import Progress
+
+from quorumlab.flows.archive import container, environment
+from quorumlab.flows.archive.container import CHECKSUMS, MANIFEST, UNPACKED, WORKSPACE, Manifest
+from quorumlab.flows.archive.repeating import Agreement, Repetition, repeat, sample_of
+from quorumlab.flows.config.models import interpreter
+from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.errors import FileWriteError, UserError
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.versions.store import VersionStore, version_of
+
+MAX_SHOWN = 3
+
+
+def reproduce_archive(
+    file: Path,
+    folder: Path,
+    console: Console,
+    *,
+    every_run: bool = False,
+    install: bool = False,
+    python: Path | None = None,
+    yes: bool = False,
+    no_run: bool = False,
+    max_megabytes: int = container.MAX_MEGABYTES,
+) -> bool:
+    """Unpack an archive as a project and repeat its runs. Return False if anything is different.
+
+    Raises:
+        UserError: the archive is refused, the folder is in use, consent is missing, or the model cannot run.
+    """
+    if sum(map(bool, (install, python, no_run))) > 1:
+        raise UserError("pass only one of --install, --python and --no-run")
+    say = partial(_say, console)
+    chosen = None if python is None else str(interpreter(python))
+    with container.checked(file, max_megabytes) as (archive, manifest):
+        _unpack(archive, folder)
+    say(
+        f"{folder}: {listed(manifest.experiments)}, archived on {manifest.created}; checksums match"
+    )
+    for name, why in manifest.left_out.items():
+        say(f"not in the archive: {name} ({why})")
+    project = folder.resolve()
+    with chdir(project), opened(project / WORKSPACE) as (_, ledger):
+        experiments = [find_experiment(ledger, name) for name in manifest.experiments]
+        with console.status("verifying the stored results"):
+            faults = [text for each in experiments for text in _faults(ledger, each)]
+        for text in faults[:MAX_SHOWN]:
+            say(text)
+        if faults:
+            say("different: the stored results have been changed. Nothing was run", "bold red")
+        elif no_run:
+            say("verified: the stored results are intact. Nothing was run", "bold green")
+        if faults or no_run:
+            return not faults
+        requirements = project / UNPACKED / container.REQUIREMENTS
+        for line in _what_will_run(
+            ledger, experiments, environment.pins_in(requirements) * install
+        ):
+            say(line)
+        if not yes:
+            _expect_consent(console, f"quorumlab reproduce {shlex.join(map(str, (file, folder)))}")
+        if install and any("program" in each.config for each in experiments):
+            environment.install(project, requirements, manifest.python, say)
+            chosen = environment.PYTHON
+        if chosen is not None:
+            experiments = [_with_python(ledger, each, chosen) for each in experiments]
+        found = [_repeated(ledger, each, console, every_run=every_run) for each in experiments]
+    return _conclude(found, manifest, console, may_install=not install)
+
+
+def _say(console: Console, text: str, style: str = "") -> None:
+    console.print(for_terminal(text, style), soft_wrap=True)
+
+
+def _unpack(archive: ZipFile, folder: Path) -> None:
+    """Unpack an archive, unless the folder has it already."""
+    marks = {name: folder / UNPACKED / name for name in (MANIFEST, CHECKSUMS)}
+    if all(path.is_file() and path.read_bytes() == archive.read(n) for n, path in marks.items()):
+        return
+    if (is_there := folder.exists()) and (not folder.is_dir() or any(folder.iterdir())):
+        raise UserError(f"{folder} exists and is not empty. Choose another folder")
+    try:
+        container.unpack(archive, folder)
+    except BaseException as error:
+        shutil.rmtree(folder, ignore_errors=True)  # all in it is ours
+        if is_there:
+            folder.mkdir(exist_ok=True)
+        if isinstance(error, OSError):
+            raise FileWriteError(place=folder, reason=error.strerror) from error
+        raise
+
+
+def _faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
+    """Yield where the runs disagree with their hash chains, or their table with the runs."""
+    name = experiment.name
+    for broken in verify_runs(ledger, ledger.runs_of(name)).values():
+        yield f"{name}, run {broken.run_key[:12]}, step {broken.step}: {broken.message}"
+    runs = collect_results(ledger, name, with_series=False).runs
+    file = Workspace(ledger.workspace).experiment(name) / "runs.parquet"
+    if not file.exists():
+        return
+    table = pd.read_parquet(file)
+    if table.get("run_id", pd.Series()).tolist() != runs["run_id"].tolist():
+        yield f"{name}: runs.parquet has other runs than the ledger"
+        return
+    for column in runs.select_dtypes("number").columns.intersection(table.columns):
+        try:
+            pd.testing.assert_series_equal(
+                table[column], runs[column], check_dtype=False, rtol=1e-9, atol=0
+            )
+        except AssertionError:
+            yield f"{name}: column {column} of runs.parquet differs from the ledger"
+
+
+def _what_will_run(
+    ledger: Ledger, experiments: Sequence[Experiment], pins: Sequence[str]
+) -> Iterator[str]:
+    """Yield what the ledger will start, which need not be what the README says."""
+    yield "This runs code by the archive's author, with your rights:"
+    points = [(each.name, each.config | p["settings"]) for each in experiments for p in each.points]
+    lines = [
+        f"{values['program']}{f' in {python}' if (python := values.get('python')) else ''}"
+        if "program" in values
+        else f"the installed model {values['model']}, with the archive's settings"
+        for _, values in points
+    ]
+    store = VersionStore(ledger.workspace)
+    for name, frozen in dict.fromkeys((name, values.get("frozen")) for name, values in points):
+        if (version := version_of(ledger.workspace, {"frozen": frozen})) is not None:
+            lines += [
+                f"{name} uses another {file} than the folder shows: {store.folder / 'files' / then.sha256}"
+                for file, then in version.files.items()
+                for path in [store.root_of(version) / file]
+                if then.is_copied and not (path.is_file() and sha256_of_file(path) == then.sha256)
+            ]
+    yield from (f"  {line}" for line in dict.fromkeys(lines))
+    if pins:
+        yield f"  pip install {' '.join(pins)}"
+
+
+def _expect_consent(console: Console, command: str) -> None:
+    answer = ""
+    with suppress(EOFError, OSError):  # nobody is there to ask
+        answer = console.input("Run it? [y/N] ", markup=False)
+    if answer.strip().lower() not in ("y", "yes"):
+        raise UserError(
+            f"nothing was run. The files are unpacked, so that you can read them. To run them: {command} --yes"
+        )
+
+
+def _with_python(ledger: Ledger, experiment: Experiment, python: str) -> Experiment:
+    """Store the interpreter with an experiment, so that later commands use it too."""
+    if "program" in experiment.config:
+        ledger.set_experiment(experiment.name, config=experiment.config | {"python": python})
+    return find_experiment(ledger, experiment.name)
+
+
+def _repeated(
+    ledger: Ledger, experiment: Experiment, console: Console, *, every_run: bool
+) -> Repetition:
+    name, finished = experiment.name, [r for r in ledger.runs_of(experiment.name) if r.is_finished]
+    rows = finished if every_run else sample_of(finished)
+    if not rows:
+        _say(console, f"{name}: no run has a result to repeat")
+        return Repetition([])
+    _say(console, f"{name}: repeating {len(rows):,} of {len(finished):,} runs", "dim")
+    with Progress(console=console, transient=True, disable=not console.is_terminal) as progress:
+        task = progress.add_task("", total=len(rows))
+        try:
+            found = repeat(ledger, experiment, rows, partial(progress.advance, task))
+        except UserError as error:
+            is_missing = "ModuleNotFoundError" in str(error)
+            advice = "To install the recorded libraries, pass --install" if is_missing else ""
+            reason = str(error).partition(". Use quorumlab run")[0]
+            raise UserError(
+                f"{name} cannot be repeated here: {reason}. {advice}".strip()
+            ) from error
+    counts = Counter(agreement for agreement, _, _ in found.runs)
+    _say(console, f"{name}: {', '.join(f'{n:,} {kind!s}' for kind, n in sorted(counts.items()))}")
+    for agreement, row, how in sorted(found.runs, key=lambda run: -run[0])[:MAX_SHOWN]:
+        if agreement:
+            _say(console, f"  run {row.run_key[:12]}: {how}")
+    return found
+
+
+def _conclude(
+    found: Sequence[Repetition], manifest: Manifest, console: Console, *, may_install: bool
+) -> bool:
+    runs = [agreement for each in found for agreement, _, _ in each.runs]
+    if not runs:
+        raise UserError("the archive has no finished run to repeat")
+    worst = max(runs)
+    libraries = list(dict.fromkeys(text for each in found for text in each.libraries))
+    _say(
+        console,
+        f"libraries that differ: {', '.join(libraries)}" if libraries else "libraries: as recorded",
+    )
+    if libraries and manifest.python and may_install:
+        why = "get the recorded ones" if worst else "add runs, which needs the recorded ones"
+        _say(console, f"To {why}, pass --install")
+    style = "bold red" if worst == Agreement.DIFFERENT else "bold green"
+    count = (
+        f"{runs.count(worst):,} of {len(runs):,}"
+        if runs.count(worst) < len(runs)
+        else f"all {len(runs):,}"
+    )
+    _say(console, f"{worst!s}: {count} repeated runs", style)
+    return worst != Agreement.DIFFERENT

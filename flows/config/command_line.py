@@ -1,0 +1,60 @@
+"""Record the command that makes an experiment, in a form that works in a copy of its project."""
+
+from __future__ import annotations
+
+import shlex
+from collections.abc import Sequence
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.experiment import MAX_COMMAND
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.text.messages import without_logins
+
+OF_THE_MACHINE = (
+    "workspace",
+    "python",
+    "executor",
+    "ledger",
+    "tracking",
+    "orchestrator",
+    "monitoring",
+)
+
+
+def with_command(
+    config: ExperimentConfig, overrides: Sequence[str], flags: Sequence[str] = ()
+) -> ExperimentConfig:
+    """Return a configuration that knows the overrides from which it was composed."""
+    verb = (
+        "calibrate" if config.calibrate.is_set else "optimise" if config.optimise.factors else "run"
+    )
+    words = [
+        word.replace(f"{project_folder()}/", "") for word in overrides if _is_of_the_study(word)
+    ]
+    programs = [word for word in words if word.startswith("program='")]
+    if "model=external" in words and len(programs) == 1 and "\\" not in programs[0]:
+        words = [word for word in words if word not in ("model=external", *programs)]
+        words = ["--model", programs[0].removeprefix("program=")[1:-1], *words]
+    return with_more_command(config, ["quorumlab", verb, *flags, *words], earlier="")
+
+
+def with_more_command(
+    config: ExperimentConfig, words: Sequence[str], earlier: str | None = None
+) -> ExperimentConfig:
+    """Return a configuration with one more line in its command."""
+    before = config.output.command if earlier is None else earlier
+    text = without_logins(f"{before}\n{shlex.join(words)}".strip())
+    output = config.output.model_copy(
+        update={"command": text if len(text) <= MAX_COMMAND else f"{text[: MAX_COMMAND - 3]}..."}
+    )
+    return config.model_copy(update={"output": output})
+
+
+def _is_of_the_study(override: str) -> bool:
+    key = override.lstrip("+~").partition("=")[0]
+    return key.partition(".")[0] not in OF_THE_MACHINE or key == "ledger.detail"
+
+
+def of_the_study(overrides: Sequence[str]) -> list[str]:
+    """Return the overrides that do not only say where an experiment runs."""
+    return list(filter(_is_of_the_study, overrides))

@@ -1,0 +1,109 @@
+"""Where the results of an experiment come from: model, commit, date, command and parameters."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping, Sequence
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.ledger.row_checks import how_it_runs
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.model_interface.provenance import Provenance, Source
+from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.text.messages import shortened
+
+MAX_VALUE = 80
+
+
+class Origin(NamedTuple):
+    """The provenance of an experiment's results."""
+
+    experiment: str
+    seed: int
+    model_versions: tuple[str, ...]
+    finished: int
+    planned: int
+    environment: Mapping[str, Any]
+    how_it_runs: Sequence[Note] = ()
+    source: Source | None = None
+    date: str = ""
+    command: str = ""
+    fixed: Mapping[str, str] = {}
+    """The parameters that are the same in all runs."""
+
+    @property
+    def model(self) -> str:
+        """The model, with the commit or the version of its code."""
+        if self.source is None:
+            return ""
+        return f"{self.source.title}, {code_of(self.source, self.environment)}"
+
+
+def source_of(experiment: Experiment, workspace: Path) -> Source:
+    """Return the code that an experiment's first point ran."""
+    model = Provenance.of(stored_model(experiment.config["model"]))
+    return model.source_of(workspace, experiment.first_point)
+
+
+def code_of(source: Source, environment: Mapping[str, Any]) -> str:
+    """Say which state of a model's code ran."""
+    if source.commit:
+        return (
+            f"commit {source.commit[:12]}"
+            + " with uncommitted changes" * source.has_uncommitted_changes
+        )
+    if source.version:
+        return f"files {source.version[:12]} (not in git)"
+    return f"version {str(environment.get('model_version', 'unknown'))[:12]}"
+
+
+def date_of(experiment: Experiment) -> str:
+    """Return the day on which an experiment began, in UTC."""
+    return f"{datetime.fromtimestamp(min(experiment.created_at, 2e11), UTC):%Y-%m-%d}"
+
+
+def origin_of(
+    experiment: Experiment,
+    config: ExperimentConfig,
+    workspace: Path,
+    counts: tuple[int, int],
+    versions: Sequence[str] = (),
+) -> Origin:
+    """Return the origin of an experiment. `counts` are its finished and its planned runs."""
+    return Origin(
+        experiment.name,
+        config.experiment.seed,
+        tuple(versions) or (experiment.environment["model_version"],),
+        *counts,
+        experiment.environment,
+        how_it_runs(experiment),
+        source_of(experiment, workspace),
+        date_of(experiment),
+        config.output.command,
+        _fixed(experiment, config),
+    )
+
+
+def _fixed(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
+    values = experiment.first_point
+    own = values.get("parameters") if "program" in values else None
+    sections = {key: values[key] for key in config.settings.model_fields.keys() & values.keys()}
+    settings = flatten(dict(sorted(sections.items())) if own is None else {"parameters": own})
+    varying = {key for point in experiment.points for key in point.get("values", {})}
+    varying |= {
+        *config.uncertainty.factors,
+        *config.uncertainty.columns(),
+        *config.calibrate.factors,
+    }
+    return {
+        key.removeprefix("parameters."): shortened(
+            v if isinstance(v, str) else json.dumps(v), MAX_VALUE
+        )
+        for key, v in settings.items()
+        if key not in varying and key != "model" and (v is not None or own is not None)
+    }

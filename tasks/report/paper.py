@@ -1,0 +1,71 @@
+"""The tables and the methods of a report as Markdown and LaTeX."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.text.escaping import for_markdown
+from quorumlab.sim_core.text.latex import for_latex
+from quorumlab.tasks.report.methods import Methods
+from quorumlab.tasks.report.page import ReportData, ReportTable
+
+TABLES_PER_PAGE = 10
+"""LaTeX can hold back only a few floating tables."""
+
+
+def write_paper(subject: ReportData, origin: str, folder: Path) -> list[Path]:
+    """Write `tables` and `methods` in both formats, and return the files. Each begins with its `origin`."""
+    latex = [
+        table_in_latex(table) + "\n\\clearpage" * (number % TABLES_PER_PAGE == 0)
+        for number, table in enumerate(subject.tables, 1)
+    ]
+    texts = {"tables.md": list(map(table_in_markdown, subject.tables)), "tables.tex": latex}
+    if subject.methods is not None:
+        texts["methods.md"] = _methods_in_markdown(subject.methods)
+        texts["methods.tex"] = _methods_in_latex(subject.methods)
+    for name, parts in texts.items():
+        comment = f"% {for_latex(origin)}" if name.endswith(".tex") else f"*{for_markdown(origin)}*"
+        write_whole(folder / name, "\n\n".join([comment, *parts]) + "\n")
+    return [folder / name for name in texts]
+
+
+def _rows(table: ReportTable) -> list[list[str]]:
+    return [list(table.heads), *([row.name, *row.cells] for row in table.rows)]
+
+
+def _caption(table: ReportTable) -> str:
+    return f"{table.title} ({table.note})" if table.note else table.title
+
+
+def table_in_markdown(table: ReportTable) -> str:
+    """Return a table below its caption."""
+    head, *rows = (f"| {' | '.join(map(for_markdown, row))} |" for row in _rows(table))
+    rule = "|---|" + "--:|" * (len(table.heads) - 1)
+    return "\n".join([f"**{for_markdown(_caption(table))}**", "", head, rule, *rows])
+
+
+def table_in_latex(table: ReportTable) -> str:
+    """Return a floating table."""
+    head, *rows = (" & ".join(map(for_latex, row)) + r" \\" for row in _rows(table))
+    return "\n".join(
+        [
+            r"\begin{table}[htbp]\centering\small",
+            rf"\caption{{{for_latex(_caption(table))}}}",
+            rf"\begin{{tabular}}{{l{'r' * (len(table.heads) - 1)}}}",
+            *(r"\hline", head, r"\hline", *rows, r"\hline"),
+            r"\end{tabular}",
+            r"\end{table}",
+        ]
+    )
+
+
+def _methods_in_markdown(methods: Methods) -> list[str]:
+    references = "\n".join(f"- {for_markdown(each)}" for each in methods.references)
+    return [for_markdown(methods.text), *(["**References**", references] if references else [])]
+
+
+def _methods_in_latex(methods: Methods) -> list[str]:
+    items = [rf"\item {for_latex(each)}" for each in methods.references]
+    references = "\n".join([r"\begin{itemize}", *items, r"\end{itemize}"])
+    return [for_latex(methods.text), *([references] if items else [])]
