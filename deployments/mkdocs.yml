@@ -98,12 +98,15 @@ nav:
       - concepts.md
       - tutorial/first-experiment.md
       - tutorial/your-project.md
+      - tutorial/whole-study.md
       - tutorial/as-a-service.md
   - Guides:
       - guides/sweep.md
       - guides/compare.md
       - guides/tables.md
       - guides/uncertainty.md
+      - guides/calibrate.md
+      - guides/archive.md
       - guides/metrics.md
       - guides/analyse.md
       - guides/python.md

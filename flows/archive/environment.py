@@ -52,7 +52,7 @@ def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple
         python = python or version.libraries.get("python")
         interpreter = experiment.first_point["python"] or sys.executable
         if interpreter not in asked:
-            asked[interpreter] = _packages_of(interpreter, version.start)
+            asked[interpreter] = _packages_of(str(version.start / interpreter))
         for module, recorded in version.libraries.items():
             for name, line in _pins(module, recorded, asked[interpreter].get(module, {})).items():
                 lines.setdefault(name, line)
@@ -60,13 +60,14 @@ def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple
     return "\n".join([head, *sorted(lines.values(), key=str.lower), ""]), python
 
 
-def _packages_of(python: str, folder: Path) -> Mapping[str, Mapping[str, str | None]]:
+def _run(*command: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
+
+
+def _packages_of(python: str) -> Mapping[str, Mapping[str, str | None]]:
     try:
-        command = [python, "-I", "-c", LIST_PACKAGES]
-        return dict(
-            json.loads(subprocess.check_output(command, cwd=folder if folder.is_dir() else None))
-        )
-    except (OSError, subprocess.CalledProcessError):  # the recorded versions remain
+        return dict(json.loads(_run(python, "-I", "-c", LIST_PACKAGES).stdout))
+    except (OSError, ValueError):  # it is gone, and the recorded versions remain
         return {}
 
 
@@ -93,12 +94,9 @@ def install(
     """
     pins = pins_in(requirements)
     own = "{}.{}".format(*sys.version_info)
-    found = (shutil.which(f"python{python}") if python != own else None) or sys.executable
-    if (
-        found != sys.executable
-        and subprocess.run([found, "-V"], capture_output=True, check=False).returncode
-    ):
-        found = sys.executable  # a version manager knows it, but has not chosen it
+    found = shutil.which(f"python{python}") if python != own else None
+    if found is None or _run(found, "-V").returncode:  # a version manager may only know of it
+        found = sys.executable
     if python not in (None, own) and found == sys.executable:
         say(f"Python {python} is not on the PATH, so the environment gets Python {own}")
     say(f"installing {', '.join(pins) or 'no libraries'} in {folder / '.venv'}")
@@ -108,7 +106,7 @@ def install(
         [sys.executable, "-I", "-m", "pip", "--python", interpreter, "install", "--quiet", *pins]
     ] * bool(pins)
     for command in commands:
-        done = subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
+        done = _run(*command)
         if done.returncode:
             raise UserError(
                 f"the environment cannot be built:\n{without_logins(done.stderr[-1_500:])}\n"

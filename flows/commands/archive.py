@@ -16,7 +16,7 @@ from quorumlab.flows.archive.container import PROJECT, WORKSPACE, Manifest
 from quorumlab.flows.archive.description import describe
 from quorumlab.flows.archive.environment import requirements_of
 from quorumlab.flows.archive.privacy import LocalPaths, is_secret
-from quorumlab.flows.archive.project import MAY_BE_INCLUDED, ProjectFiles
+from quorumlab.flows.archive.project import CONFIDENTIAL, MAY_BE_INCLUDED, ProjectFiles
 from quorumlab.flows.archive.settings import portable
 from quorumlab.flows.commands.run import stored_config
 from quorumlab.flows.experiment import report_experiment
@@ -139,9 +139,7 @@ def _copy(ledger: Ledger, experiments: Sequence[Experiment], project: ProjectFil
             for name, path in files.paths(row.run_key, row.horizon).items():
                 content = path.read_bytes()
                 if is_secret(name, content):
-                    project.left_out[f"{name} of some runs"] = (
-                        "it seems to hold a key or a password"
-                    )
+                    project.left_out[f"{name} of some runs"] = CONFIDENTIAL
                     continue
                 if b"\0" not in content and project.paths.are_in(content):
                     content = project.paths.removed(content.decode(errors="replace")).encode()

@@ -147,14 +147,13 @@ def sections(
 
 
 def design_sections(
-    points: Sequence[PointResult], records: Sequence[RunRecord]
+    points: Sequence[PointResult], records: Sequence[RunRecord], metrics: Sequence[str]
 ) -> Iterator[Section]:
     """Yield the charts of a sampled design, whose points are known by their parameters alone."""
     finished = [record for record in records if record.state == "finished"]
-    drawn = [m for m in metric_names(finished) if any(_can_draw(r, m) for r in finished)]
-    found = (over_factors(finished, metric, points) for metric in meanings_of(records).main(drawn))
-    charts = islice(filter(None, found), MAX_METRICS)
-    yield "Factors", {name: chart for each in charts for name, chart in each.items()}
+    drawn = [metric for metric in metrics if any(_can_draw(r, metric) for r in finished)]
+    found = [over_factors(finished, metric, points) for metric in drawn]
+    yield "Factors", {name: chart for each in found for name, chart in each.items()}
 
 
 def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:

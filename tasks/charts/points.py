@@ -128,8 +128,8 @@ def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevel
     rows = [
         (c.point, found.difference, *(c.spread or (found.ci_low, found.ci_high))[:2], c.smallest_effect or 0.0, short_verdict(c), colours[c.point], shape, colours[c.point] if is_filled else PAPER)
         for c in most_significant(comparisons, MAX_POINTS)
-        for shape, is_filled in [VERDICTS[c.verdict]]
         if (found := c.found).difference is not None
+        for shape, is_filled in [VERDICTS[c.verdict]]
     ]  # fmt: skip
     table = pd.DataFrame(rows, columns=columns).astype(dict.fromkeys(columns[1:5], float))
     table = table.assign(**{name: drawable(table[name]) for name in columns[1:5]})

@@ -17,6 +17,7 @@ from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS, Inputs
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.tasks.outcome import Outcome
 
 if TYPE_CHECKING:
@@ -44,7 +45,7 @@ def answer_of_outcome(outcome: Outcome, config: ExperimentConfig) -> Answer | No
         return _with_settings(answer_of(outcome.comparison, MAX_STATEMENTS), findings)
     if isinstance(config.design, SampledDesign) and config.output.tables:
         note = "These are the means of single points, so the extremes owe something to chance."
-        statements = tuple(map(Statement, _over_design(findings)))
+        statements = tuple(map(Statement, _over_design(findings, shown_by(findings, config))))
         return Answer("How do the results depend on the factors?", statements, (note,))
     return None
 
@@ -73,23 +74,32 @@ def _with_settings(answer: Answer, findings: ExperimentResults) -> Answer:
     return replace(answer, statements=tuple(statements))
 
 
-def _over_design(findings: ExperimentResults) -> Iterator[str]:
+def shown_by(findings: ExperimentResults, config: ExperimentConfig) -> list[str]:
+    """Return the first metrics that an experiment asks about; by default, its main ones."""
+    asked = [name for name in directed(config.comparison.metrics) if name in findings.points[0]]
+    return (asked or findings.main_metrics)[:MAX_METRICS]
+
+
+def _over_design(findings: ExperimentResults, metrics: Sequence[str]) -> Iterator[str]:
     factors = factors_of_runs(findings.labels, findings.records)
-    for metric in findings.main_metrics[:MAX_METRICS]:
+    for metric in metrics:
         means = np.array([point[metric].mean for point in findings.points], dtype=float)
         known = np.flatnonzero(np.isfinite(means)).tolist()
         if not known:
             continue
+        name = f"{metric} at the last step" if metric in findings.records[0].courses else metric
         low, high = min(known, key=means.item), max(known, key=means.item)
         if means[low] == means[high]:
-            yield f"{metric} is {plain(means[low])} at every point"
+            yield f"{name} is {plain(means[low])} at every point"
             continue
         ends = (f"{plain(means[k])} ({_settings(factors, k)})" for k in (low, high))
-        text = "{} ranges from {} to {}".format(metric, *ends)
+        text = "{} ranges from {} to {}".format(name, *ends)
         rows = [{factor.name: factor.values[index] for factor in factors} for index in known]
         shares = Inputs(rows).shares(means[known]) if len(known) >= FEWEST_DRAWS else {}
-        for name, share in [each for each in shares.items() if each[1] >= 0.2][:1]:
-            text += f". It varies most with {name}, which explains about {percent(round(share, 1))}"
+        for factor, share in [each for each in shares.items() if each[1] >= 0.2][:1]:
+            text += (
+                f". It varies most with {factor}, which explains about {percent(round(share, 1))}"
+            )
         yield text
 
 

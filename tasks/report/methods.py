@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import PurePath
 from typing import NamedTuple
 
 from quorumlab.sim_core.analysis.chance import uses_no_randomness
@@ -154,9 +155,9 @@ def _inputs(outcome: Outcome, config: ExperimentConfig) -> Iterator[str]:
     if columns := settings.columns():
         names = _joined(key.removeprefix("parameters.") for key in columns)
         n_rows = len(next(iter(columns.values())))
-        sources.append(
-            f"{names} (from the {n_rows:,} rows of {str(settings.table).rpartition('/')[2]})"
-        )
+        table = PurePath(str(settings.table))
+        source = table.name if table.suffix else f"the posterior of the calibration {table.name}"
+        sources.append(f"{names} (from {n_rows:,} rows in {source})")
     n_draws = len({record.draw for record in outcome.findings.records})
     same = ", the same in every scenario" * (len(outcome.findings.labels) > 1)
     yield f"Uncertain inputs were {', and '.join(sources)}. We used {n_draws:,} draws{same}, with {_span([settings.seeds], 'run')} for each."

@@ -11,6 +11,7 @@ from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.tasks.outcome import Outcome
+from quorumlab.tasks.report.answers import shown_by
 from quorumlab.tasks.report.methods import methods_of
 from quorumlab.tasks.report.origin import Origin
 from quorumlab.tasks.report.page import MAX_ROWS, ReportData, ReportTable, Row
@@ -93,7 +94,8 @@ def sections_of(
     if outcome.optimisation is not None:
         yield "Optimisation", {"optimisation": gallery.optimisation(outcome.optimisation)}
     if isinstance(config.design, SampledDesign) and subject.report is None:
-        yield from gallery.design_sections(subject.points, subject.records)
+        metrics = shown_by(outcome.findings, config)
+        yield from gallery.design_sections(subject.points, subject.records, metrics)
     else:
         yield from gallery.sections(
             subject.points, subject.records, subject.report, subject.steps_of, config.output.time

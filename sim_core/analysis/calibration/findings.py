@@ -141,7 +141,7 @@ class Calibration:
             f"{kinds} noise" if self.noise else "no noise model (approximate Bayesian computation)"
         )
         return (
-            f"Fitted with {how}, from {self.n_runs:,} runs in {len(self.rounds) + 1} rounds. "
+            f"Fitted with {how}, from {self.n_runs:,} runs. "
             f"They are worth {self.effective_draws:,.0f} independent draws."
         )
 
