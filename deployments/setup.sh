@@ -1,13 +1,13 @@
 #!/bin/sh
 # Create or update .venv from lock files:   deployments/setup.sh LOCK...
-# Uses the newest Python from 3.11 to 3.13 that runs here (or PYTHON); if there is none, uv downloads one.
+# Uses the first of Python 3.13, 3.12, 3.11 and 3.14 that runs here (or PYTHON); if there is none, uv downloads one.
 set -eu
 
 uv=$(command -v uv || echo .uv/bin/uv)
 if ! "$uv" --version >/dev/null 2>&1; then
     echo "set-up 1/4: uv, which installs packages"
     # A command may exist and still fail, as pyenv's shims do.
-    for python in ${PYTHON:-} python3 python3.13 python3.12 python3.11; do
+    for python in ${PYTHON:-} python3 python3.14 python3.13 python3.12 python3.11; do
         "$python" -m venv --clear .uv >/dev/null 2>&1 && break
     done
     if [ ! -x .uv/bin/pip ]; then
@@ -19,7 +19,7 @@ if ! "$uv" --version >/dev/null 2>&1; then
     uv=.uv/bin/uv
 fi
 if ! .venv/bin/python -c "" 2>/dev/null; then
-    for python in ${PYTHON:-3.13 3.12 3.11}; do
+    for python in ${PYTHON:-3.13 3.12 3.11 3.14}; do
         "$uv" venv --quiet --clear --no-python-downloads --python "$python" .venv 2>/dev/null && break
     done
     [ -x .venv/bin/python ] || "$uv" venv --quiet --clear --python "${PYTHON:-3.13}" .venv

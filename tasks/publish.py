@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.machine.fault_points import fault_point
@@ -30,12 +31,14 @@ def publish(
     if not again and made.are_current() and all(r.published for r in ended):
         known = {r.label: r.mlflow_run_id for r in ended if r.mlflow_run_id}
         return replace(outcome, publication=Publication(known))
+    from quorumlab.tasks.mlflow.client import patiently
     from quorumlab.tasks.mlflow.runs import publish_experiment
 
     try:
         with session.stage("publish", "publishing to MLflow"):
             fault_point("publish.begin")
-            runs = publish_experiment(session, outcome, renew=bool(made.new))
+            work = partial(publish_experiment, session, outcome, renew=bool(made.new))
+            runs = patiently(work, session.listener.note)
             session.ledger.set_published(outcome.name, {r.number: runs.get(r.label) for r in ended})
             add_mlflow_runs(session.folder, runs)
             made.note()

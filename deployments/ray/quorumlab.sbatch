@@ -22,12 +22,18 @@ done
 
 is_out_of_time=false driver=
 trap 'is_out_of_time=true; [[ -z $driver ]] || kill -TERM "$driver"' USR1
-trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+export RAY_TMPDIR=/tmp/ray-$SLURM_JOB_ID
+clean_up() {
+    kill $(jobs -p) 2>/dev/null || true
+    srun --overlap --ntasks="$SLURM_JOB_NUM_NODES" rm -rf "$RAY_TMPDIR" 2>/dev/null || rm -rf "$RAY_TMPDIR" || true
+}
+trap clean_up EXIT
 
 # Other jobs may share the nodes: a token, ports and a folder of our own keep the clusters apart.
-port=$(python -c 'import socket; s = socket.socket(); s.bind(("127.0.0.1", 0)); print(s.getsockname()[1])')
+free_ports='import socket; print(*(s.getsockname()[1] for s in [socket.create_server(("127.0.0.1", 0)) for _ in "ab"]))'
+read -r port client_port < <(python -c "$free_ports")
 RAY_AUTH_TOKEN=$(python -c 'import secrets; print(secrets.token_hex(32))')
-export RAY_AUTH_TOKEN RAY_AUTH_MODE=token RAY_TMPDIR=/tmp/ray-$SLURM_JOB_ID
+export RAY_AUTH_TOKEN RAY_AUTH_MODE=token
 address=$(hostname):$port
 common=(--object-store-memory=200000000 --min-worker-port=0 --max-worker-port=0 --dashboard-agent-listen-port=0)
 
@@ -35,9 +41,12 @@ common=(--object-store-memory=200000000 --min-worker-port=0 --max-worker-port=0 
 cpus=${SLURM_CPUS_PER_TASK:-$SLURM_CPUS_ON_NODE}
 memory_mb=${SLURM_MEM_PER_NODE:-$((${SLURM_MEM_PER_CPU:-0} * cpus))}
 offer=(--num-cpus="$cpus")
-((memory_mb == 0)) || offer+=(--memory=$((memory_mb << 20)))
+# Ray itself and the driver need memory too: 2 GB, or a quarter of a small job's.
+reserve_mb=${QUORUMLAB_RESERVE_MB:-$((memory_mb < 8192 ? memory_mb / 4 : 2048))}
+((memory_mb == 0)) || offer+=(--memory=$(((memory_mb - reserve_mb) << 20)))
 
-quorumlab ray start --head --port="$port" --num-cpus=0 --include-dashboard=false "${common[@]}" >/dev/null
+quorumlab ray start --head --port="$port" --ray-client-server-port="$client_port" \
+    --num-cpus=0 --include-dashboard=false "${common[@]}" >/dev/null
 srun --ntasks="$SLURM_JOB_NUM_NODES" --cpus-per-task="$cpus" --kill-on-bad-exit=0 \
     quorumlab ray start --block --address="$address" "${offer[@]}" "${common[@]}" &>>"slurm-$SLURM_JOB_ID-ray.out" &
 

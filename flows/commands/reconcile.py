@@ -7,8 +7,9 @@ runs it again if it can; otherwise it is resumed here.
 from __future__ import annotations
 
 import os
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
@@ -28,7 +29,7 @@ from quorumlab.flows.config.registered import refuse_unregistered
 from quorumlab.flows.environment import prepare_environment, quiet_prefect_console
 from quorumlab.flows.services.prefect_server import expect_server, use_server
 from quorumlab.flows.services.processes import PREFECT, address_of, use_services
-from quorumlab.sim_core.config import OutputConfig, TrackingConfig
+from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import (
     LedgerFailed,
     QuorumlabError,
@@ -50,12 +51,16 @@ if TYPE_CHECKING:  # importing Prefect takes seconds
 
 GRACE_SECONDS = 60.0
 """Time that a flow run may take from its start to its first entry in the ledger."""
-Action = Literal["resume", "publish", "finished", "failed", "crashed", "scheduled"]
+Action = Literal[
+    "resume", "publish", "finished", "failed", "cancelled", "crashed", "scheduled", "stop"
+]
 DONE: dict[Action, str] = {
     "resume": "resumed",
     "publish": "published",
     "finished": "set to completed in Prefect",
     "failed": "set to failed in Prefect",
+    "cancelled": "set to cancelled in Prefect",
+    "stop": "left as interrupted; to continue: quorumlab resume",
     "crashed": "set to crashed in Prefect",
     "scheduled": "scheduled again in Prefect",
 }
@@ -73,9 +78,15 @@ class Repair:
 
 
 def find_repairs(
-    ledger: Ledger, records: Sequence[Record], grace_seconds: float = GRACE_SECONDS
+    ledger: Ledger,
+    records: Sequence[Record],
+    grace_seconds: float = GRACE_SECONDS,
+    was_cancelled: Callable[[str], bool] = lambda _: False,
 ) -> list[Repair]:
-    """Return what to do about Prefect's records, then about the experiments of a workspace."""
+    """Return what to do about Prefect's records, then about the experiments of a workspace.
+
+    An experiment whose flow somebody has cancelled is not started again.
+    """
     experiments = ledger.experiments()
     states = {e.name: state_of(ledger, e) for e in experiments}
     repairs: list[Repair] = []
@@ -88,6 +99,8 @@ def find_repairs(
         action: Action = "crashed"
         if state in ENDED:
             action = "finished" if state == State.FINISHED else "failed"
+        elif record.state == "CANCELLING" or was_cancelled(name):
+            action = "cancelled"
         elif record.is_deployed and name not in scheduled:
             action = "scheduled"
             scheduled.add(name)
@@ -96,7 +109,9 @@ def find_repairs(
             repairs.append(Repair(name, found, action, record))
     for experiment in experiments:
         state = states[experiment.name]
-        if state == State.ABANDONED and experiment.name not in scheduled:
+        if state == State.ABANDONED and was_cancelled(experiment.name):
+            repairs.append(Repair(experiment.name, "its flow was cancelled", "stop"))
+        elif state == State.ABANDONED and experiment.name not in scheduled:
             repairs.append(Repair(experiment.name, "no process works on it", "resume"))
         is_tracked = experiment.config.get("tracking", {}).get("kind") != "off"
         if state in ENDED and is_tracked and (n := _unpublished(ledger, experiment.name)):
@@ -127,6 +142,10 @@ def repair(found: Repair, folder: Path, console: Console) -> str:
 
         correct(found.record, found.action)
         return DONE[found.action]
+    if found.action == "stop":
+        with opened(folder) as (_, ledger):
+            ledger.set_experiment(found.experiment, was=State.RUNNING, state=State.INTERRUPTED)
+        return f"{DONE['stop']} {found.experiment}"
     try:
         config, points = stored_experiment(folder, found.experiment)
         if found.action == "resume":
@@ -158,9 +177,19 @@ def reconcile_workspace(
         WorkspaceError: there is no such workspace.
         ServiceUnavailable: Prefect's server does not answer.
     """
-    records = _prefect_records(existing_workspace(folder).folder)
+    place = existing_workspace(folder).folder
+    records = _prefect_records(place)
+
+    @cache
+    def is_cancelled(name: str) -> bool:
+        if records is None:
+            return False
+        from quorumlab.tasks.prefect.flow_run_states import was_cancelled
+
+        return was_cancelled(place, name)
+
     with opened(folder) as (_, ledger):
-        repairs = find_repairs(ledger, records, grace_seconds)
+        repairs = find_repairs(ledger, records or (), grace_seconds, is_cancelled)
     done = [DONE[r.action] if dry_run else repair(r, folder, console) for r in repairs]
     if repairs:
         headings = ("experiment", "found", "would be" if dry_run else "done")
@@ -182,7 +211,7 @@ def reconcile_workspace(
     return not wrong
 
 
-def _prefect_records(folder: Path) -> list[Record]:
+def _prefect_records(folder: Path) -> list[Record] | None:
     """Return Prefect's records; none without a server that outlives commands."""
     use_services(folder)
     prepare_environment(folder)
@@ -193,13 +222,13 @@ def _prefect_records(folder: Path) -> list[Record]:
     use_server()
     quiet_prefect_console()
     if not get_current_settings().api.url:
-        return []
+        return None
     try:
         expect_server()
     except ServiceUnavailable:
         if os.environ.get("PREFECT_API_URL"):
             raise
-        return []  # only Prefect's profile names it, and `run` does without it too
+        return None  # only Prefect's profile names it, and `run` does without it too
     is_own = get_current_settings().api.url == address_of(folder, PREFECT)
     return open_records(folder, is_own_server=is_own)
 
@@ -232,9 +261,10 @@ def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
     config = stored_config(folder, name)
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:
-        tracking = TrackingConfig(kind="mlflow_server", uri=to, replicates=tracking.replicates)
+        tracking = TrackingConfig(**tracking.model_dump() | {"kind": "mlflow_server", "uri": to})
     tracking_address(tracking, config.workspace)
-    changes = {"tracking": tracking, "output": OutputConfig()}
+    output = config.output.model_copy(update={"tables": True, "plots": True})
+    changes = {"tracking": tracking, "output": output}
     outcome = show_report(name, config.model_copy(update=changes), console)
     if outcome.state not in ENDED:
         raise UserError(f"{name} is running again: publish it when it has ended")

@@ -222,6 +222,8 @@ class TrackingConfig(Frozen):
     kind: Literal["mlflow_local", "mlflow_server", "off"] = "mlflow_local"
     uri: str | None = None
     """URI of the MLflow server. Defaults to MLFLOW_TRACKING_URI."""
+    prefix: str = Field("", pattern=r"^/?([\w@+-][\w@+. -]*/)*[\w@+ -]*$", max_length=200)
+    """Start of the names of MLflow's experiments. Databricks needs a folder, such as `/Shared/`."""
     replicates: bool = False
     """Whether each replicate becomes a child run of its point."""
 

@@ -29,9 +29,15 @@ MAX_SOCKET_PATH = 103
 """Bytes in the path of a socket on macOS. Linux allows four more."""
 MIB = 1 << 20
 CGROUP = Path("/sys/fs/cgroup")
+MEMBERSHIP = Path("/proc/self/cgroup")
 STATUS = Path("/proc/self/status")
-QUOTA_FILES = (("cpu.max",), ("cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"))
-"""Microseconds of processor time per period, in versions 2 and 1 of control groups."""
+QUOTA_FILES = {"": ("cpu.max",), "cpu": ("cpu.cfs_quota_us", "cpu.cfs_period_us")}
+"""Microseconds of processor time per period, by controller. Version 2 of control groups names none."""
+MEMORY_FILES = {
+    "": ("memory.max", "memory.current", "inactive_file"),
+    "memory": ("memory.limit_in_bytes", "memory.usage_in_bytes", "total_inactive_file"),
+}
+"""The limit, the usage, and the line of `memory.stat` with the part of it that is only a cache."""
 
 
 def expect_unix(feature: str) -> None:
@@ -47,15 +53,28 @@ def expect_unix(feature: str) -> None:
         )
 
 
-def usable_processors(cgroup: Path = CGROUP) -> int:
-    """Return how many processors schedulers, `taskset` and containers leave to this process."""
+def allowed_processors() -> set[int]:
+    """Return the numbers of the processors that this process may run on."""
     has_affinity = hasattr(os, "sched_getaffinity")  # only Linux binds processes to processors
-    n_allowed = len(os.sched_getaffinity(0)) if has_affinity else os.cpu_count() or 1
-    for names in QUOTA_FILES:
-        match " ".join(_kernel_file(cgroup / name) for name in names).split():
-            case [quota, period] if quota.isdecimal():  # "max" and -1 mean unlimited
-                return min(n_allowed, math.ceil(int(quota) / int(period)))
-    return n_allowed
+    return os.sched_getaffinity(0) if has_affinity else set(range(os.cpu_count() or 1))
+
+
+def usable_processors(cgroup: Path = CGROUP, membership: Path = MEMBERSHIP) -> int:
+    """Return how many processors schedulers, `taskset` and containers leave to this process."""
+    limits = [len(allowed_processors())]
+    for controller, names in QUOTA_FILES.items():
+        for group in _groups(controller, cgroup, membership):
+            match " ".join(_kernel_file(group / name) for name in names).split():
+                case [quota, period] if quota.isdecimal():  # "max" and -1 mean unlimited
+                    limits.append(math.ceil(int(quota) / int(period)))
+    return min(limits)
+
+
+def _groups(controller: str, cgroup: Path, membership: Path) -> list[Path]:
+    """Return the folders of this process's control group and of those above it. SLURM limits one of them."""
+    lines = (line.split(":", 2) for line in _kernel_file(membership).splitlines())
+    own = next((Path(p) for _, names, p in lines if controller in names.split(",")), Path("/"))
+    return [cgroup / controller / str(path).lstrip("/") for path in (own, *own.parents)]
 
 
 def processor_name() -> str:
@@ -64,12 +83,24 @@ def processor_name() -> str:
     return found[1] if found else platform.processor()
 
 
-def usable_memory_mb(cgroup: Path = CGROUP) -> float:
-    """Return the memory of this machine, or the limit of its container, in MiB."""
+def usable_memory_mb(cgroup: Path = CGROUP, membership: Path = MEMBERSHIP) -> float:
+    """Return the memory of this machine, or the limit of its container or job, in MiB."""
+    return memory_use(cgroup, membership)[1] / MIB
+
+
+def memory_use(cgroup: Path = CGROUP, membership: Path = MEMBERSHIP) -> tuple[int, int]:
+    """Return the bytes that are in use and those that may be: of the container or job, or else the machine."""
     import psutil
 
-    limits = map(_kernel_file, (cgroup / "memory.max", cgroup / "memory/memory.limit_in_bytes"))
-    return min([psutil.virtual_memory().total, *map(int, filter(str.isdecimal, limits))]) / MIB
+    machine = psutil.virtual_memory()
+    used, most = machine.used, machine.total
+    for controller, (limit_file, usage_file, cache_line) in MEMORY_FILES.items():
+        for group in _groups(controller, cgroup, membership):
+            if (limit := _kernel_file(group / limit_file)).isdecimal() and int(limit) < most:
+                cache = re.search(rf"(?m)^{cache_line} (\d+)", _kernel_file(group / "memory.stat"))
+                usage = int(_kernel_file(group / usage_file) or 0)
+                used, most = max(0, usage - (int(cache[1]) if cache else 0)), int(limit)
+    return used, most
 
 
 def resident_mb() -> float:

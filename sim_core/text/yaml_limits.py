@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import io
 import json
+import re
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -16,6 +18,12 @@ import yaml  # type: ignore[import-untyped]
 MAX_BYTES = 10 * 2**20
 MAX_VALUES = 100_000
 MAX_DEPTH = 50
+MISTAKES = {
+    "[\xa0\u2000-\u200b\u202f\u3000]": "has a no-break or other special space, as in text from a web page. Type a plain one",
+    r"^ *\t": "is indented with a tab. Use spaces",
+    r"^ *[\w.]+:[^\s:/]\S*$": "lacks a space after its colon",
+}
+"""What makes the parser fail, often in a later line and in words of its own."""
 
 
 @dataclass
@@ -57,13 +65,26 @@ def open_yaml(file: Path) -> io.StringIO:
     stream = io.StringIO(content.decode(json.detect_encoding(content)))
     stream.name = str(file)  # for the parser's messages
     tally = _Tally()
-    for event in yaml.parse(stream, yaml.SafeLoader):
+    for event in _events(stream):
         try:
             tally.count(event)
         except ValueError as error:
             raise ValueError(f"line {event.start_mark.line + 1}: {error}") from None
     stream.seek(0)
     return stream
+
+
+def _events(stream: io.StringIO) -> Iterator[Any]:
+    """Yield what the parser finds. Where it stumbles over a usual mistake, name that instead."""
+    try:
+        yield from yaml.parse(stream, yaml.SafeLoader)
+    except yaml.MarkedYAMLError as error:
+        last, lines = error.problem_mark.line, stream.getvalue().splitlines()
+        for number in range(min(last, len(lines) - 1), max(-1, last - 3), -1):
+            for pattern, advice in MISTAKES.items():
+                if re.search(pattern, lines[number].partition(" #")[0]):
+                    raise ValueError(f"line {number + 1} {advice}") from error
+        raise
 
 
 class _Tally:

@@ -12,6 +12,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from quorumlab.sim_core.folders.user_folders import private_folder
+from quorumlab.sim_core.text.escaping import for_file
 
 
 def new_folder(owner: object) -> tuple[Path, Callable[[], object]]:
@@ -54,8 +55,11 @@ def remove(path: Path) -> None:
 
 @contextmanager
 def _all_copies() -> Iterator[Path]:
-    """Yield the folder of all copies. Meanwhile, no other process has one that is not yet locked."""
-    parent = private_folder().resolve() / "checkouts"
+    """Yield the folder of this machine's copies. Meanwhile, no other process has one that is not yet locked.
+
+    On a shared disk, other machines may not see our locks, and would take the copies for abandoned.
+    """
+    parent = private_folder().resolve() / f"checkouts-{for_file(os.uname().nodename)}"
     parent.mkdir(exist_ok=True)
     descriptor = _lock(parent, fcntl.LOCK_EX)
     try:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import islice
@@ -22,6 +21,7 @@ from quorumlab.sim_core.analysis.optimisation.trials import best_so_far
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.running_sums import Curve
 from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.machine.operating_system import allowed_processors
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.tasks.charts.points import effects, intervals, over_factors, standings
@@ -249,7 +249,7 @@ def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:
     thinned = history.iloc[:: -(-len(history) // MAX_X_VALUES)]
     panels = {
         "processors in use (% of all)": {
-            "this experiment": thinned["process_tree_cpu_percentage"] / (os.cpu_count() or 1),
+            "this experiment": thinned["process_tree_cpu_percentage"] / len(allowed_processors()),
             "other programs": thinned["other_programs_cpu_percentage"],
         },
         "resident memory (MB)": {

@@ -52,7 +52,9 @@ def _rounds(session: Session, trial: Plan, fit: Fit) -> Iterator[Plan]:
         asked, number = fit.ask(), len(fit.simulated) + 1
         if number == 1 and (fit.noise is None or not is_checked):
             few = Round(asked.replicates[: N_TRIAL_RUNS - 1], asked.draws[: N_TRIAL_RUNS - 1])
-            yield (plan := _registered(session, trial, fit, few, f"trying it in {len(few.draws)} runs"))
+            yield (
+                plan := _registered(session, trial, fit, few, f"trying it in {len(few.draws)} runs")
+            )
             records = _records(session, plan)
             is_checked = is_checked or _check(session, fit, records)
             if fit.noise is None and lacks_randomness(simulated_values(ledger, records, data)):

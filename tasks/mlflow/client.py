@@ -5,12 +5,14 @@ from __future__ import annotations
 import fcntl
 import logging
 import os
+import re
 import sqlite3
 import warnings
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
+from urllib.parse import urlsplit
 
 from sqlalchemy.exc import SADeprecationWarning, SQLAlchemyError
 
@@ -24,9 +26,22 @@ if TYPE_CHECKING:  # importing mlflow takes seconds
     from mlflow import MlflowClient
     from mlflow.entities import Run
 
+RETRIES, PATIENT_RETRIES = "MLFLOW_HTTP_REQUEST_MAX_RETRIES", "7"
+RATE_LIMIT = "the server limits our requests (status 429). Publish again later"
+CAUSES = {
+    r"too many 429|error code 429|REQUEST_LIMIT_EXCEEDED": RATE_LIMIT,
+    r"CERTIFICATE_VERIFY_FAILED": "its certificate is not trusted. Set MLFLOW_TRACKING_SERVER_CERT_PATH",
+    r"SSLError": "it does not speak TLS as expected. Check for http or https in its address",
+    r"too many 5\d\d": "the server answers with errors. See its log",
+    r"Max retries exceeded": "the server does not answer",
+    r"error code 401|UNAUTHENTICATED": "login required. Set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD",
+}
+WITHOUT_SERVER = ("", "file", "sqlite", "postgresql", "mysql", "mssql")
+"""Schemes of the stores that leave it to the client where files go."""
+Result = TypeVar("Result")
 SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
-    "MLFLOW_HTTP_REQUEST_MAX_RETRIES": "3",  # the next command publishes anyway
+    RETRIES: "3",  # the next command publishes anyway
     "MLFLOW_HTTP_REQUEST_TIMEOUT": "30",
     "MLFLOW_SQLALCHEMYSTORE_POOLCLASS": "NullPool",  # else it keeps writing to a deleted file
 }
@@ -80,12 +95,33 @@ def mlflow_client(
             else:
                 yield MlflowClient(tracking_uri=address)
     except (MlflowException, SQLAlchemyError, CommandError, sqlite3.Error, OSError) as error:
-        reason = str(error).strip().partition("\n")[0][:300]
-        if "Max retries exceeded" in reason:
-            reason = "the server does not answer"
-        elif "error code 401" in reason or "UNAUTHENTICATED" in reason:
-            reason = "login required. Set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD"
-        raise failure(place=without_logins(address), reason=without_logins(reason)) from error
+        reason = without_logins(_cause(str(error)))
+        raise failure(place=without_logins(address), reason=reason) from error
+
+
+def _cause(error: str) -> str:
+    """Return why a request has failed. MLflow words most causes alike."""
+    found = (cause for pattern, cause in CAUSES.items() if re.search(pattern, error))
+    return next(found, error.strip().partition("\n")[0][:300])
+
+
+def patiently(work: Callable[[], Result], note: Callable[[str], None]) -> Result:
+    """Do work that can be repeated. If the server limits our requests, go on with longer waits.
+
+    Raises:
+        ServiceUnavailable: as `mlflow_client`.
+    """
+    try:
+        return work()
+    except ServiceUnavailable as error:
+        if RATE_LIMIT not in str(error) or os.environ.get(RETRIES) != SETTINGS[RETRIES]:
+            raise
+    note("MLflow limits our requests, so publishing waits for it, up to four minutes at a time")
+    os.environ[RETRIES] = PATIENT_RETRIES
+    try:
+        return work()
+    finally:
+        os.environ[RETRIES] = SETTINGS[RETRIES]
 
 
 @contextmanager
@@ -118,13 +154,24 @@ def search_runs(client: MlflowClient, experiment_id: str, tag: str, value: str) 
             return runs
 
 
+def has_server(address: str) -> bool:
+    """Return whether an address is that of a service, which decides where files go.
+
+    >>> [has_server(each) for each in ("databricks", "arn:aws:sagemaker:x", "sqlite:///a.db", "runs")]
+    [True, True, False, False]
+    """
+    return (
+        address == "databricks" or urlsplit(address).scheme.partition("+")[0] not in WITHOUT_SERVER
+    )
+
+
 def find_experiment(client: MlflowClient, title: str, workspace: Path) -> str:
     """Return the id of the MLflow experiment with this title; create it if necessary."""
     found = client.get_experiment_by_name(title)
     if found is not None and found.lifecycle_stage == "active":
         return str(found.experiment_id)
-    has_server = client.tracking_uri.startswith("http")  # which decides where files go
-    files = None if has_server else (workspace.absolute() / FILES / title).as_uri()
+    folder = workspace.absolute() / FILES / title.lstrip("/")
+    files = None if has_server(client.tracking_uri) else folder.as_uri()
     if found is not None:  # it holds on to its name, and restoring it revives every deleted run
         client.restore_experiment(found.experiment_id)
         client.rename_experiment(found.experiment_id, f"{title} (deleted, {found.experiment_id})")

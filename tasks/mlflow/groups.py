@@ -51,10 +51,12 @@ def group_of(client: MlflowClient, experiment: Experiment, owner: Owner | None =
 def _groups(experiment: Experiment) -> list[str]:
     config = experiment.config
     title = config.get("experiment", {}).get("title", UNTITLED)
+    prefix = config.get("tracking", {}).get("prefix", "")
     if title != UNTITLED or config["model"] == FIRST_MODEL:
-        return [title]
+        return [prefix + title]
     name = Provenance.of(stored_model(config["model"])).source_of(None, config).short_name
-    return [re.sub(r"[^\w-]+", "-", name).strip("-")[:64] or UNTITLED, UNTITLED]
+    title = re.sub(r"[^\w-]+", "-", name).strip("-")[:64] or UNTITLED
+    return [prefix + title, prefix + UNTITLED]
 
 
 def follow_renames(

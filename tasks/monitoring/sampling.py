@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any
 
 import psutil
 
+from quorumlab.sim_core.machine.operating_system import allowed_processors, memory_use
 from quorumlab.tasks.monitoring.issues import Issue
 
 if TYPE_CHECKING:
@@ -40,7 +41,7 @@ Sample = Mapping[str, float]
 
 
 class ResourceUsage:
-    """Usage of this process, its descendants and the machine; rates are since the previous call."""
+    """Usage of this process, its descendants and its share of the machine; rates are since the previous call."""
 
     def __init__(self) -> None:
         self._root = psutil.Process()
@@ -52,15 +53,15 @@ class ResourceUsage:
         """Return the current usage. Shared memory is counted once per process."""
         processes = self._processes()
         driver, *workers = (rss for rss, _ in processes.values())
-        memory, disk = psutil.virtual_memory(), psutil.disk_usage(os.sep)
+        (used, most), disk = memory_use(), psutil.disk_usage(os.sep)
         return {
             "process_tree_rss_megabytes": driver + sum(workers),
             "driver_rss_megabytes": driver,
             "workers_rss_megabytes": sum(workers),
             "process_tree_processes": float(len(processes)),
             **_handles(processes),
-            "system_memory_usage_megabytes": memory.used / MEGABYTE,
-            "system_memory_usage_percentage": 100 * memory.used / memory.total,
+            "system_memory_usage_megabytes": used / MEGABYTE,
+            "system_memory_usage_percentage": 100 * used / most,
             "disk_usage_megabytes": disk.used / MEGABYTE,
             "disk_usage_percentage": float(disk.percent),
             "disk_available_megabytes": disk.free / MEGABYTE,
@@ -69,7 +70,7 @@ class ResourceUsage:
         }
 
     def _rates(self, spent: dict[psutil.Process, float]) -> dict[str, float]:
-        """Return CPU percentages: of one processor for this process tree, otherwise of all processors."""
+        """Return CPU percentages: of one processor for this process tree, otherwise of those allowed."""
         now, (busy, total) = time.monotonic(), _machine_seconds()
         seconds, all_seconds = now - self._clock, total - self._machine[1]
         if min(seconds, all_seconds) < MIN_RATE_SECONDS:
@@ -105,10 +106,11 @@ def _handles(processes: Iterable[psutil.Process]) -> dict[str, float]:
 
 
 def _machine_seconds() -> tuple[float, float]:
-    """Return the busy and total seconds of all processors."""
-    times = psutil.cpu_times()
-    total = sum(times[:8])  # guest time is already included in user time
-    return total - times.idle - getattr(times, "iowait", 0.0), total
+    """Return the busy and total seconds of the processors that we may use. Other jobs have the rest."""
+    every, allowed = psutil.cpu_times(percpu=True), allowed_processors()
+    ours = [times for number, times in enumerate(every) if number in allowed] or every
+    total = sum(sum(times[:8]) for times in ours)  # guest time is already included in user time
+    return total - sum(times.idle + getattr(times, "iowait", 0.0) for times in ours), total
 
 
 def _traffic() -> dict[str, float]:

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from itertools import islice
 from pathlib import Path
 from typing import Any
 from uuid import UUID
@@ -14,13 +15,15 @@ from prefect.client.schemas.filters import FlowFilter, FlowRunFilter
 from prefect.client.schemas.objects import FlowRun, StateType
 from prefect.client.schemas.sorting import FlowRunSort
 from prefect.context import FlowRunContext
-from prefect.states import AwaitingRetry, Completed, Crashed, Failed
+from prefect.states import AwaitingRetry, Cancelled, Completed, Crashed, Failed
 
 from quorumlab.sim_core.folders.workspace_identity import MARK, provide_identity, read_identity
 
 FLOW = "experiment"
 PAGE = 200
 OPEN = [StateType.RUNNING, StateType.PENDING, StateType.CRASHED, StateType.CANCELLING]
+CANCELLED = [StateType.CANCELLING, StateType.CANCELLED]
+MAX_SEARCHED = 2_000
 REASON = "set by quorumlab reconcile to match the ledger"
 
 
@@ -92,9 +95,25 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
     return records
 
 
-def _open_runs(client: SyncPrefectClient) -> Iterator[FlowRun]:
+def was_cancelled(workspace: Path, name: str) -> bool:
+    """Return whether somebody has cancelled the latest flow run of an experiment, or the one that started it.
+
+    Raises:
+        httpx.HTTPError: the server does not answer.
+    """
+    if (identity := read_identity(workspace)) is None:
+        return False
+    with get_client(sync_client=True) as client:
+        for run in islice(_open_runs(client, list(StateType)), MAX_SEARCHED):
+            if (run.labels or {}).get(MARK) == identity.id and run.parameters.get("name") == name:
+                runs = (run, _parent(client, run, CANCELLED))
+                return any(each and each.state and each.state.type in CANCELLED for each in runs)
+    return False
+
+
+def _open_runs(client: SyncPrefectClient, states: Sequence[StateType] = OPEN) -> Iterator[FlowRun]:
     flows = FlowFilter.model_validate({"name": {"any_": [FLOW]}})
-    open_states = FlowRunFilter.model_validate({"state": {"type": {"any_": OPEN}}})
+    open_states = FlowRunFilter.model_validate({"state": {"type": {"any_": list(states)}}})
     offset = 0
     while runs := client.read_flow_runs(
         flow_filter=flows,
@@ -107,13 +126,15 @@ def _open_runs(client: SyncPrefectClient) -> Iterator[FlowRun]:
         offset += len(runs)
 
 
-def _parent(client: SyncPrefectClient, run: FlowRun) -> FlowRun | None:
-    """Return the parent flow run, if it is also open."""
+def _parent(
+    client: SyncPrefectClient, run: FlowRun, states: Sequence[StateType] = OPEN
+) -> FlowRun | None:
+    """Return the parent flow run, if it is in one of some states."""
     if run.parent_task_run_id is None:
         return None
     parent = client.read_task_run(run.parent_task_run_id).flow_run_id
     outer = client.read_flow_run(parent) if parent is not None else None
-    return outer if outer is not None and outer.state and outer.state.type in OPEN else None
+    return outer if outer is not None and outer.state and outer.state.type in states else None
 
 
 def _workspace_of(parameters: dict[str, Any]) -> Path | None:
@@ -123,14 +144,13 @@ def _workspace_of(parameters: dict[str, Any]) -> Path | None:
 
 
 def correct(record: Record, state: str) -> None:
-    """Set the state of a flow run: `finished`, `failed`, `crashed` or `scheduled`.
+    """Set the state of a flow run: `finished`, `failed`, `cancelled`, `crashed` or `scheduled`.
 
     `crashed` frees its concurrency slots; `scheduled` also lets a worker run it again, under the same id.
     """
     outer = record.ids[-1]
     with get_client(sync_client=True) as client:
-        if state in ("finished", "failed"):
-            kind = Completed if state == "finished" else Failed
+        if kind := {"finished": Completed, "failed": Failed, "cancelled": Cancelled}.get(state):
             for run in record.ids:
                 client.set_flow_run_state(run, kind(message=REASON), force=True)
             return

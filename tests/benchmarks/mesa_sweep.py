@@ -1,7 +1,7 @@
 """One Mesa sweep with quorumlab and with three alternatives: `python -m tests.benchmarks.mesa_sweep`.
 
 Each tool is a whole program in a new folder. It runs the same model on all processors, and keeps two
-metrics of every step. The model is written for Mesa 3.3. Ray Tune and Hydra's launcher need two
+metrics of every step. Ray Tune and Hydra's launcher need two
 packages that quorumlab does not:
 
     python -m pip install --no-deps --target build/rivals hydra-joblib-launcher tensorboardX

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import stat
+import sys
 import warnings
 from collections.abc import Callable
 from contextlib import suppress
@@ -40,6 +41,8 @@ def obstacle_to_fork(sockets_before: set[str]) -> str | None:
         return "this system cannot tell whether a fork is safe"
     if sockets() - sockets_before:
         return "its import opens a socket"
+    if _has_gpu_library():
+        return "it imports a library for GPUs, which do not survive a fork"
     if _n_threads() > 1:
         with warnings.catch_warnings():  # libraries that are ready for a fork end their threads now
             warnings.simplefilter("ignore", DeprecationWarning)
@@ -47,6 +50,13 @@ def obstacle_to_fork(sockets_before: set[str]) -> str | None:
                 os._exit(0)
         os.waitpid(child, 0)
     return "its import starts threads" if _n_threads() > 1 else None
+
+
+def _has_gpu_library() -> bool:
+    """Return whether one is loaded, without asking it for a device: that alone would spoil a fork."""
+    build = getattr(sys.modules.get("torch"), "version", None)
+    is_for_gpus = getattr(build, "cuda", None) or getattr(build, "hip", None)
+    return bool(is_for_gpus) or "/libcuda.so" in _read(Path("/proc/self/maps"))
 
 
 def _n_threads() -> int:

@@ -70,7 +70,7 @@ def test_clean_removes_what_a_kill_leaves(tmp_path, monkeypatch):
     subprocess.run([*again, "executor.num_cpus=1"], check=True)
     expect_delivered_once()
     subprocess.run([*again, "executor.num_cpus=1", "experiment.name=other"], check=True)
-    assert not list(tmp_path.glob("tmp/*/checkouts/*"))
+    assert not list(tmp_path.glob("tmp/*/checkouts-*/*"))
 
 
 def test_rows_that_a_kill_has_cut_off_are_completed():

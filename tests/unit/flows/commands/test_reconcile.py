@@ -59,6 +59,16 @@ def test_repairs_follow_from_the_ledger_and_the_records_of_prefect(ledger: Ledge
             assert [each.action for each in find_repairs(ledger, records)] == actions, state
 
 
+def test_cancelled_flow_stays_cancelled(tmp_path: Path, ledger: Ledger) -> None:
+    ledger.set_experiment("left", state="running")
+    records = [replace(DEPLOYED, state="CANCELLING")]
+    repairs = find_repairs(ledger, records, was_cancelled=lambda name: name == "left")
+    assert [each.action for each in repairs] == ["cancelled", "stop"]
+    repair(repairs[1], tmp_path, Console(quiet=True))
+    assert ledger.experiment("left").state == "interrupted"
+    assert find_repairs(ledger, []) == []
+
+
 def test_record_is_corrected_in_prefect(tmp_path: Path, ledger: Ledger) -> None:
     """`tests/nightly/end_to_end/faults/test_services.py` does this with a real server."""
     (found,) = find_repairs(ledger, [RECORD])

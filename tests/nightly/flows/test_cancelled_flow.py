@@ -1,0 +1,20 @@
+"""`reconcile` leaves an experiment alone whose flow somebody has cancelled."""
+
+import pytest
+from prefect.client.orchestration import get_client
+from prefect.settings import PREFECT_API_URL, temporary_settings
+from prefect.states import Cancelled
+
+
+@pytest.mark.timeout(600)
+def test_cancelled_experiment_is_not_resumed(program, prefect_api):
+    program.environment |= {"PREFECT_API_URL": prefect_api, "QUORUMLAB_FAULT": "commit.rows:1:kill"}
+    settings = ("experiment.name=stopped", "simulation={nodes: 8, steps: 5}", "tracking=off")
+    assert program.run("run", *settings, "executor=inline").returncode < 0
+    del program.environment["QUORUMLAB_FAULT"]
+    assert "resumed" in program.run("reconcile", "--dry-run", "--grace", "0").stdout
+    with temporary_settings({PREFECT_API_URL: prefect_api}), get_client(sync_client=True) as client:
+        (run,) = (each for each in client.read_flow_runs() if each.name == "stopped")
+        client.set_flow_run_state(run.id, Cancelled(), force=True)
+    assert program.run("reconcile", "--grace", "0").returncode == 0
+    assert program.query("SELECT state FROM experiment") == [("interrupted",)]
