@@ -32,9 +32,6 @@ from quorumlab.tasks.simulate import simulate
 from quorumlab.tasks.validate import validate
 from quorumlab.tasks.write_results import write_results
 
-QUICKLY_PUBLISHED = 50
-"""Points that MLflow takes in about a second. With more, the verdicts are shown first."""
-
 
 def run_experiment(
     config: ExperimentConfig,
@@ -91,10 +88,9 @@ def _report(
     results = stages.run(read_results, session, validation, effort)
     search = _search(session.config, results.findings.meanings)
     compared = stages.run(compare_points, session, results, search)
+    session.listener.compared(compared)
     files = stages.run(write_results, session, compared, validation)
     stages.show_results(compared)
-    if session.config.tracking.kind != "off" and len(compared.findings.labels) > QUICKLY_PUBLISHED:
-        session.listener.compared(compared)
     outcome = stages.run(publish, session, compared, files, again=effort is None)
     _announce(session, outcome)
     return outcome

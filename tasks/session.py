@@ -54,7 +54,7 @@ class ProgressListener:
         """Something went wrong, and the experiment continues."""
 
     def compared(self, outcome: Outcome) -> None:
-        """The verdicts are known, and publishing them will take a while."""
+        """The results are validated and compared. Charts and MLflow are still to come."""
 
     def finished(self, outcome: Outcome, session: Session) -> None:
         """The experiment has ended."""

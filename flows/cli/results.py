@@ -12,7 +12,6 @@ from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.machine.operating_system import IS_UNIX, expect_unix
 
 PANEL = "Results"
@@ -155,6 +154,8 @@ def compare(
             report, about = compare_experiments(
                 ledger, experiments, Console(highlight=False), **asked
             )
+    from quorumlab.sim_core.folders.workspace import write_whole  # not for --help: it is slow
+
     if json_file is not None:
         document = json.dumps(for_json({**about, **report.to_json()}), indent=2, allow_nan=False)
         write_whole(json_file, document)

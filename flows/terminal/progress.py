@@ -35,7 +35,7 @@ from quorumlab.flows.terminal.comparison import fits, show_answer, show_percenti
 from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
 from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS, answer_of
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
-from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Report
+from quorumlab.sim_core.analysis.comparison.findings import ALPHA
 from quorumlab.sim_core.analysis.intervals import means_title
 from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.analysis.records import metric_names
@@ -165,23 +165,31 @@ class Terminal(ProgressListener):
         self.console.print("[yellow]warning:[/]", lines)
 
     def compared(self, outcome: Outcome) -> None:
-        """Show the verdicts now, with what speaks against them, and not again at the end."""
-        if outcome.comparison is not None:
-            for text in outcome.findings.warnings:
-                self.warn(text)
-            _show_answer(outcome.comparison, self.console)
-            self._has_answered = True
+        """Show the results and the answer, with what speaks against them."""
+        self._has_answered, console = True, self.console
+        if outcome.optimisation is not None:
+            show_optimisation(outcome.optimisation, console)
+        elif outcome.calibration is not None:
+            show_calibration(outcome.calibration, console)
+        elif outcome.sensitivity is None and not self._is_calibration:
+            for table in results_tables(outcome, console):
+                console.print(table)
+        for text in outcome.warnings:
+            self.warn(text)
+        if outcome.comparison is not None and outcome.counts["finished"]:
+            show_percentiles(outcome.comparison, console)
+            show_answer(answer_of(outcome.comparison), console)
+        elif outcome.answer and not (
+            outcome.optimisation or outcome.calibration or outcome.comparison
+        ):
+            show_answer(outcome.answer, console)
+        console.print()
 
     def finished(self, outcome: Outcome, session: Session) -> None:
-        """Show results, verdicts, and what to do next."""
+        """Show where the results are, and what to do next."""
         self.display.stop()
-        if outcome.optimisation is not None:
-            show_optimisation(outcome.optimisation, self.console)
-        elif not session.config.calibrate.is_set and outcome.sensitivity is None:
-            for table in results_tables(outcome, self.console):
-                self.console.print(table)
-        for text in outcome.findings.warnings:
-            self.warn(text)
+        if not self._has_answered:
+            self.compared(outcome)
         for text in _unreported(outcome, session):
             self.warn(text)
         for line in _notes(outcome, session):
@@ -189,21 +197,11 @@ class Terminal(ProgressListener):
         places = _places(outcome, session)
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
         if outcome.calibration is not None:
-            show_calibration(outcome.calibration, self.console)
-            for text in outcome.calibration.warnings:
-                self.warn(text)
             use = escape(f"uncertainty.table={outcome.name}")
             self.console.print(f"next: run your scenarios with [bold]{use}[/]", highlight=False)
-        is_sampled = isinstance(session.config.design, SampledDesign)
-        if is_sampled and outcome.comparison is None and outcome.answer is not None:
-            self.console.print()
-            show_answer(outcome.answer, self.console)
-        is_drawn = outcome.optimisation is not None or is_sampled
-        if (outcome.comparison or (not is_drawn and len(outcome.findings.labels) > 1)) and (
-            outcome.counts["finished"]
-        ):
-            if (report := outcome.comparison) is not None and not self._has_answered:
-                _show_answer(report, self.console)
+        is_drawn = outcome.optimisation or isinstance(session.config.design, SampledDesign)
+        has_points = not is_drawn and len(outcome.findings.labels) > 1
+        if (outcome.comparison or has_points) and outcome.counts["finished"]:
             command = escape(_command(session, "compare", outcome.name))
             self.console.print(f"next: [bold]{command}[/]", highlight=False, soft_wrap=True)
 
@@ -220,12 +218,6 @@ def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:
                     expect_known("metric", [name], reported, "metrics")
                 except UserError as error:
                     yield str(error)
-
-
-def _show_answer(report: Report, console: Console) -> None:
-    show_percentiles(report, console)
-    console.print()
-    show_answer(answer_of(report), console)
 
 
 def _stopping(outcome: Outcome, until: UntilConfig, batch: int) -> list[str]:
