@@ -17,6 +17,9 @@ from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, 
 if TYPE_CHECKING:  # it imports pandas
     from quorumlab.sim_core.analysis.stored_sensitivity import Sensitivity
 
+ON_LAST_VALUES = "The name of a series stands for its last value"
+"""A model's warning that is not true of a calibration, whose data say which values count."""
+
 
 @dataclass(frozen=True)
 class SimulationEffort:
@@ -81,4 +84,7 @@ class Outcome:
     @property
     def warnings(self) -> list[str]:
         """What speaks against trusting the results."""
-        return [*self.findings.warnings, *(self.calibration.warnings if self.calibration else ())]
+        if self.calibration is None:
+            return self.findings.warnings
+        of_runs = (text for text in self.findings.warnings if not text.startswith(ON_LAST_VALUES))
+        return [*of_runs, *self.calibration.warnings]

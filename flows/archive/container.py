@@ -180,6 +180,17 @@ def _check_sums(archive: zipfile.ZipFile) -> None:
             raise ValueError(f"{shown(entry.filename)} does not match its checksum")
 
 
+def changed_in(archive: zipfile.ZipFile, folder: Path) -> list[str]:
+    """Return the files of an unpacked archive that are not as in the archive, except for its ledger."""
+    sums = (line.partition("  ") for line in archive.read(CHECKSUMS).decode().splitlines())
+    return [
+        name
+        for digest, _, entry in sums
+        if (name := entry.removeprefix(f"{PROJECT}/")) not in (entry, f"{WORKSPACE}/ledger.db")
+        and not ((folder / name).is_file() and sha256_of_file(folder / name) == digest)
+    ]
+
+
 def unpack(archive: zipfile.ZipFile, folder: Path) -> None:
     """Write a `checked` archive into an empty folder. Its manifest comes last, and marks it as whole."""
     for entry in sorted(_entries(archive), key=lambda entry: entry.filename == MANIFEST):

@@ -7,7 +7,7 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from importlib.metadata import version as installed_version
 from pathlib import Path
 
@@ -25,21 +25,29 @@ from quorumlab.sim_core.versions.version import Version, library_differences
 PYTHON = ".venv/bin/python"
 PIN = re.compile(r"[A-Za-z0-9][\w.-]*==[\w.!+]+")
 LIST_PACKAGES = """
-import json
+import json, re
 from importlib import metadata
+plain = lambda name: re.sub("[-_.]+", "-", name).lower()
+every = {plain(package.metadata["Name"]): package for package in metadata.distributions()}
 found = {}
-for package in metadata.distributions():
-    is_release = package.read_text("direct_url.json") is None
+for name, package in every.items():
+    names, own = [name], {}
+    for each in names:
+        is_release = every[each].read_text("direct_url.json") is None
+        own[each] = every[each].version if is_release else None
+        needed = [line for line in every[each].requires or () if "extra" not in line and is_release]
+        names += sorted({plain(re.match("[^ ;<>=!~([]+", line)[0]) for line in needed} & set(every) - set(names))
     for top in {file.parts[0].partition(".")[0] for file in package.files or ()}:
-        found.setdefault(top, {})[package.metadata["Name"]] = package.version if is_release else None
+        found.setdefault(top, {}).update(own)
 print(json.dumps(found))
 """
-"""Prints the packages behind each module. It runs in the model's Python, which may be old."""
+"""Prints the packages behind each module, with those that they need. It runs in the model's Python, which may be old."""
 
 
 def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple[str, str | None]:
     """Return the text of a `requirements.txt` for the models, and their Python. The first experiment wins."""
     lines: dict[str, str] = {}
+    todays: dict[str, str] = {}
     python, asked = None, dict[str, Mapping[str, Mapping[str, str | None]]]()
     for experiment in experiments:
         if (version := version_of(workspace, experiment.first_point)) is None:
@@ -54,10 +62,30 @@ def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple
         if interpreter not in asked:
             asked[interpreter] = _packages_of(str(version.start / interpreter))
         for module, recorded in version.libraries.items():
-            for name, line in _pins(module, recorded, asked[interpreter].get(module, {})).items():
-                lines.setdefault(name, line)
-    head = f"# The libraries that the model imports{f', in Python {python}' if python else ''}"
+            packages = asked[interpreter].get(module, {})
+            lines = _pins(module, recorded, packages) | lines
+            todays |= {
+                name: f"{name}=={today}  # as installed when archived"
+                for name, today in packages.items()
+                if today
+            }
+    lines = todays | lines
+    head = f"# The libraries that the model imports, and those that they need{f', in Python {python}' if python else ''}"
     return "\n".join([head, *sorted(lines.values(), key=str.lower), ""]), python
+
+
+def conflicts_among(experiments: Sequence[Experiment], workspace: Path) -> Iterator[str]:
+    """Yield where experiments ran with other versions of a library than `requirements_of` pins."""
+    pinned: dict[str, str] = {}
+    for experiment in experiments:
+        version = version_of(workspace, experiment.first_point)
+        own = version.libraries if version else {}
+        pinned = own | pinned
+        if changes := library_differences(own, {name: pinned[name] for name in own}):
+            yield (
+                f"{experiment.name} ran with other libraries than later experiments ({', '.join(changes)}). "
+                "An archive has one environment, so its runs may be called different. Archive it by itself"
+            )
 
 
 def _run(*command: str) -> subprocess.CompletedProcess[str]:
@@ -75,12 +103,9 @@ def _pins(module: str, recorded: str, packages: Mapping[str, str | None]) -> dic
     if module == "python":
         return {}
     if RELEASE.fullmatch(recorded):
-        return {module.lower(): f"{module}=={recorded}"}
+        return {re.sub(r"[-_.]+", "-", module).lower(): f"{module}=={recorded}"}
     if packages and all(packages.values()):
-        return {
-            name.lower(): f"{name}=={today}  # as installed when archived"
-            for name, today in packages.items()
-        }
+        return {}
     return {module.lower(): f"# {module}: not from a package index; install it yourself"}
 
 

@@ -15,8 +15,11 @@ SECRET_NAME = re.compile(
 )
 SECRET_TEXT = re.compile(
     rb"PRIVATE KEY-----|://[^/\s:@]{1,200}:[^/\s@{$*]{1,200}@"
-    rb"|(passw(or)?d|secret|api_?key|(access|auth|api)_?token)[\"']? *"
-    rb"([:=] *[\"'][^\"'\s{$]{6,200}[\"']|(: |=)[\w+/-]{8,200}\r?$)",
+    rb"|\b(gh[pousr]_|github_pat_|glpat-|xox[abp]-|sk-|hf_)(?=[\w-]{0,200}\d)[\w-]{20}|\bAKIA[0-9A-Z]{16}\b"
+    rb"|--(passw(or)?d|secret|api-?key|token)[ =](?![{$-])[\w+/-]{6}"
+    rb"|(passw(or)?d|secret|(api|access|secret|private)[_-]?key|(access|auth|api|hub|lab|bot)_?token)[\"']? *"
+    rb"([:=] *[\"'][^\"'\s{$]{6,200}[\"']"
+    rb"|(: |=| = (?=[\w+/-]{0,200}\d))[\w+/-]{8,200}\r?$)",
     re.IGNORECASE | re.MULTILINE,
 )
 
@@ -38,7 +41,7 @@ class LocalPaths:
         every = {Path.home(): "~"} | folders
         self._names = {str(path): name for path, name in every.items() if len(path.parts) > 1}
         starts = "|".join(map(re.escape, sorted(self._names, key=len, reverse=True))) or "$^"
-        self._pattern = re.compile(rf"(?<![\w.~-])({starts})(/|(?![\w.-]))")
+        self._pattern = re.compile(rf"(?<![\w.~<-])({starts})(/|(?![\w.-]))")
 
     def removed(self, value: Any) -> Any:
         """Return text, or JSON-compatible values, without these folders and without logins."""

@@ -72,16 +72,22 @@ class ProjectFiles:
                     f"{shown}: {CONFIDENTIAL}, and the model needs it. Read secrets from the environment and "
                     f"run the experiment again. If it is none, pass --include {shown}"
                 )
-            else:
-                files[name] = file.model_copy(update={"is_copied": False, "sha256": "0" * 64})
+            else:  # runs see it only if the reviewer has one
+                del files[name]
+        withheld = version.files.keys() - files.keys()
+        layout = [
+            Entry(entry.name, Kind.IGNORED) if entry.name in withheld else entry
+            for entry in self._layout(version, root, place)
+        ]
         changes = {
             "root": Path(place),
             "start": Path(),
             "workspace": Path(WORKSPACE),
             "files": files,
+            "others": tuple(sorted({*version.others, *withheld})),
             "named": tuple(name for name in version.named if not os.path.isabs(name)),  # noqa: PTH117
             "outside": {},
-            "layout": tuple(sorted(self._layout(version, root, place))),
+            "layout": tuple(sorted(layout)),
         }
         moved = Version(**version.model_dump() | changes)
         write_whole(
@@ -110,7 +116,7 @@ class ProjectFiles:
         for name, then in hashes.items():
             if (path := absolute(name, self.source)).is_relative_to(self.source):
                 self.add_file(path, str(path.relative_to(self.source)), then)
-            else:
+            elif path.is_file() and not path.is_relative_to("/usr"):  # else the system has it
                 self.left_out[path.name if os.path.isabs(name) else name] = OUTSIDE  # noqa: PTH117
 
     def add_named(self, name: str) -> str:

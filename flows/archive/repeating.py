@@ -28,8 +28,9 @@ from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor
 
 SAMPLE, RUNS_IN_BATCH = 20, 25
-RELATIVE, ABSOLUTE = 1e-6, 1e-12
-"""Numbers that are this close count as equal within rounding."""
+RELATIVE, OF_LARGEST = 1e-6, 1e-12
+"""Numbers count as equal within rounding if they differ by this share of themselves, or of their series'
+largest value."""
 
 
 class Agreement(IntEnum):
@@ -162,9 +163,10 @@ def _of_values(
         then, now = (
             np.append(own, [math.nan] * (n - len(own))) for own in (values, found.get(name, ()))
         )
+        largest = np.abs(then[np.isfinite(then)]).max(initial=0)
         for agreement, (relative, absolute) in (
             (Agreement.EQUAL_WITHIN_ROUNDING, (0, 0)),
-            (Agreement.DIFFERENT, (RELATIVE, ABSOLUTE)),
+            (Agreement.DIFFERENT, (RELATIVE, OF_LARGEST * largest)),
         ):
             is_close = np.isclose(now, then, rtol=relative, atol=absolute, equal_nan=True)
             if agreement > worst[0] and not is_close.all():

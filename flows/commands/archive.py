@@ -14,7 +14,7 @@ from rich.console import Console
 from quorumlab.flows.archive import container
 from quorumlab.flows.archive.container import PROJECT, WORKSPACE, Manifest
 from quorumlab.flows.archive.description import describe
-from quorumlab.flows.archive.environment import requirements_of
+from quorumlab.flows.archive.environment import conflicts_among, requirements_of
 from quorumlab.flows.archive.privacy import LocalPaths, is_secret
 from quorumlab.flows.archive.project import CONFIDENTIAL, MAY_BE_INCLUDED, ProjectFiles
 from quorumlab.flows.archive.settings import portable
@@ -85,6 +85,7 @@ def archive_experiments(
         status.update("packing")
         describe(top, target.name, manifest, study)
         warnings = [*_other_posteriors(experiments, study), *_private_content(top, project.paths)]
+        warnings += conflicts_among(experiments, place.folder)
         container.pack(top, target)
     note_own_files(place.folder, [target.absolute()])
     _say(manifest, warnings, target, console)
@@ -139,7 +140,7 @@ def _copy(ledger: Ledger, experiments: Sequence[Experiment], project: ProjectFil
             for name, path in files.paths(row.run_key, row.horizon).items():
                 content = path.read_bytes()
                 if is_secret(name, content):
-                    project.left_out[f"{name} of some runs"] = CONFIDENTIAL
+                    project.left_out[f"{name} of some runs"] = f"{CONFIDENTIAL}, and is an output"
                     continue
                 if b"\0" not in content and project.paths.are_in(content):
                     content = project.paths.removed(content.decode(errors="replace")).encode()
@@ -201,7 +202,7 @@ def _private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
     )
     if names := [name for name in settings if is_secret(name, files[name].read_bytes())]:
         raise UserError(
-            f"a parameter in {listed(names)} seems to be a password. Let the model read it from the "
+            f"a setting in {listed(names)} seems to hold a password. Let the model read it from the "
             "environment, and run the experiments again"
         )
 

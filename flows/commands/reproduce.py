@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 import shutil
 from collections import Counter
@@ -57,9 +58,9 @@ def reproduce_archive(
     chosen = None if python is None else str(interpreter(python))
     with container.checked(file, max_megabytes) as (archive, manifest):
         _unpack(archive, folder)
-    say(
-        f"{folder}: {listed(manifest.experiments)}, archived on {manifest.created}; checksums match"
-    )
+        changed = container.changed_in(archive, folder)
+    state = f"changed since it was unpacked: {listed(changed)}" if changed else "checksums match"
+    say(f"{folder}: {listed(manifest.experiments)}, archived on {manifest.created}; {state}")
     for name, why in manifest.left_out.items():
         say(f"not in the archive: {name} ({why})")
     project = folder.resolve()
@@ -72,7 +73,8 @@ def reproduce_archive(
         if faults:
             say("different: the stored results have been changed. Nothing was run", "bold red")
         elif no_run:
-            say("verified: the stored results are intact. Nothing was run", "bold green")
+            what = "the runs in the ledger" if changed else "the stored results"
+            say(f"verified: {what} are intact. Nothing was run", "bold green")
         if faults or no_run:
             return not faults
         requirements = project / UNPACKED / container.REQUIREMENTS
@@ -192,8 +194,10 @@ def _repeated(
         try:
             found = repeat(ledger, experiment, rows, partial(progress.advance, task))
         except UserError as error:
-            is_missing = "ModuleNotFoundError" in str(error)
-            advice = "To install the recorded libraries, pass --install" if is_missing else ""
+            version, advice = version_of(ledger.workspace, experiment.first_point), ""
+            if version and re.search("ModuleNotFoundError|ImportError|SyntaxError", str(error)):
+                python = version.libraries.get("python", "3")
+                advice = f"It ran in Python {python}. To get that and the recorded libraries, pass --install"
             reason = str(error).partition(". Use quorumlab run")[0]
             raise UserError(
                 f"{name} cannot be repeated here: {reason}. {advice}".strip()

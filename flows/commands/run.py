@@ -14,6 +14,7 @@ from rich.console import Console
 
 from quorumlab.flows.commands.clean import cleaning_afterwards
 from quorumlab.flows.commands.extend import extended, read_keys
+from quorumlab.flows.config.calibration import change_of_data
 from quorumlab.flows.config.command_line import of_the_study, with_more_command
 from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_prefect_console
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
@@ -141,6 +142,8 @@ def resume_experiment(
     is_whole = all(row.has_result for row in rows)
     if config.calibrate.is_set:  # failed runs are part of its result
         is_whole = stored.state == State.FINISHED
+        if change := change_of_data(config):
+            warn(change)
     if is_as_stored and is_over and is_whole:
         with opened(workspace) as (_, ledger), delivering(ledger.workspace, warn) as delivery:
             deliver_pending(ledger, name, delivery)

@@ -42,6 +42,20 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
     return config.model_copy(update={"calibrate": settings.model_copy(update={"content": content})})
 
 
+def change_of_data(config: ExperimentConfig) -> str | None:
+    """Return a warning if the file of a stored calibration has other observations today."""
+    try:
+        today = with_observations(config, ()).calibrate
+    except UserError:  # it is gone or unreadable, so nobody expects it to count
+        return None
+    if today.identity() == config.calibrate.identity():
+        return None
+    return (
+        f"{today.data} has changed since this calibration began, but it keeps the data that it began "
+        "with. To fit today's data, use quorumlab calibrate with another name"
+    )
+
+
 def expect_calibration(config: ExperimentConfig) -> None:
     """Check that a configuration is that of a calibration.
 

@@ -66,7 +66,7 @@ def simulated_values(
 
 
 def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) -> None:
-    """Check that finished runs report what the data has.
+    """Check that finished runs report what the data has. A single run may lack values by chance.
 
     Raises:
         ConfigurationError: a column is no metric, a step has no value, or a share is none.
@@ -82,7 +82,7 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
         raise ConfigurationError(f"{error}{end} {HOW_TO_CHOOSE}") from error
     values = simulated_values(ledger, records, data)
     for each, column in zip(data, values.T, strict=True):
-        if each.step is not None and np.isnan(column).all():
+        if each.step is not None and np.isnan(column).all() and len(records) > 1:
             raise ConfigurationError(
                 f"{PLACE}: the model reports no {each.metric} at step {each.step} ({fit.data.time} "
                 f"{each.time:g}). Let it run longer, leave the row out, or set calibrate.start and per_step"

@@ -98,6 +98,9 @@ class Observed(Frozen):
     """How its rows meet the steps, in words."""
 
 
+Date = Annotated[str, Field(pattern=r"^(\d{4}-\d\d|\d\d?\.\d\d?\.\d{4})")]
+
+
 class CalibrateConfig(Frozen):
     """Data, priors and budget of `quorumlab calibrate`."""
 
@@ -120,7 +123,7 @@ class CalibrateConfig(Frozen):
     """The columns to fit, or a mapping from columns to metrics. Defaults to all."""
     time: str | None = None
     """The column with times. Defaults to one with a usual name, such as `step`, `day` or `date`."""
-    start: float | str | None = None
+    start: float | Date | None = None
     """The time of the first step. Defaults to that of the first row."""
     per_step: Positive | Literal["hour", "day", "week", "month", "year"] | None = None
     """Length of a step in the time column. Defaults to `output.time.per_step`; for dates, in days."""

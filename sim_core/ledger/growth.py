@@ -69,10 +69,8 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
         ExperimentConflict: anything else differs.
     """
     if existing.key != plan.key and (conflicts := _conflicts(existing, plan, config)):
-        way_out = (
-            ". To extend it with the files that it began with: "
-            f"quorumlab resume {plan.name} experiment.replicates=N"
-        )
+        size = "calibrate.runs" if config.calibrate.is_set else "experiment.replicates"
+        way_out = f". To extend it with the files that it began with: quorumlab resume {plan.name} {size}=N"
         has_other_files = _changed_files(existing, config)
         raise ExperimentConflict(
             f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
@@ -99,9 +97,9 @@ def _conflicts(existing: Experiment, plan: Plan, config: ExperimentConfig) -> li
     if before.experiment.seed != config.experiment.seed:
         conflicts.append(f"experiment.seed was {before.experiment.seed}")
     if before.uncertainty.identity() != config.uncertainty.identity():
-        conflicts.append("its uncertain inputs were others")
+        conflicts.append("it had other uncertain inputs")
     if before.calibrate.identity() != config.calibrate.identity():
-        conflicts.append("its data, priors, noise or batch in calibrate were others")
+        conflicts.append("it had other data, priors, noise or calibrate.batch")
     if before.calibrate.runs > config.calibrate.runs and before.calibrate.is_set:
         conflicts.append(f"it has calibrate.runs={before.calibrate.runs} already")
     if len({getattr(each.design, "seed_per_point", False) for each in (before, config)}) > 1:

@@ -28,7 +28,7 @@ ACCENTS = dict(
 
 
 def for_latex(text: str) -> str:
-    r"""Return LaTeX that shows a text. A sign that needs another font is shown by its number.
+    r"""Return LaTeX that shows a text. A character that needs another font is shown by its number.
 
     >>> print(for_latex("50 % of β_1 in Köln 北"))
     50 \% of $\beta$\_1 in K\"{o}ln {[}U+5317{]}

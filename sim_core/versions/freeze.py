@@ -111,7 +111,7 @@ def freeze(
     parents = {root / parent for name in files for parent in Path(name).parents}
     folders = {root} | listing.folders | parents
     present = {path for folder in folders for path in folder.iterdir() if path.name not in CACHES}
-    commit, is_dirty = commit_of(root)
+    commit, is_dirty = commit_of(root, _names(required, root))
     version = Version(
         root=root,
         start=project.start,

@@ -11,12 +11,15 @@ from pathlib import Path
 from pathspec import GitIgnoreSpec
 
 
-def commit_of(folder: Path) -> tuple[str | None, bool]:
-    """Return the commit of a folder, if any, and whether its tracked files have changed since."""
+def commit_of(folder: Path, needed: Collection[str] = ()) -> tuple[str | None, bool]:
+    """Return the commit of a folder, if any, and whether its tracked files, or `needed` ones, differ."""
     commit = _git(folder, "rev-parse", "--verify", "--quiet", "HEAD")
     if not commit or not _is_in_repository(folder):
         return None, False
-    return commit.strip(), bool(_git(folder, "status", "--porcelain", "--untracked-files=no", "."))
+    if _git(folder, "status", "--porcelain", "--untracked-files=no", "."):
+        return commit.strip(), True
+    tracked = (_git(folder, "ls-files", "-z") or "").split("\0") if needed else ()
+    return commit.strip(), not set(needed) <= set(tracked)
 
 
 def ignored_among(folder: Path, names: Collection[str]) -> set[str]:

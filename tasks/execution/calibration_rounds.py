@@ -97,7 +97,7 @@ def _records(session: Session, plan: Plan) -> list[RunRecord]:
 
 
 def _check(session: Session, fit: Fit, records: Sequence[RunRecord]) -> bool:
-    """Check the data against runs. Return False if none has finished."""
+    """Check the data against runs. Return False if none of them has all values."""
     finished = [record for record in records if record.state == State.FINISHED]
     if not finished:
         return False
@@ -105,4 +105,5 @@ def _check(session: Session, fit: Fit, records: Sequence[RunRecord]) -> bool:
     is_exact = any(record.details.get("uses_no_randomness") for record in finished)
     if fit.noise is None and (is_exact or session.config.comparison.deterministic):
         raise ConfigurationError(NO_RANDOMNESS)
-    return True
+    values = simulated_values(session.ledger, finished, fit.data.observations)
+    return bool(have_values(values).any())

@@ -198,6 +198,9 @@ def _comparison(report: Report, config: ExperimentConfig) -> Iterator[str]:
                 if c.found.p is not None and c.found.test != "equal"
             )
         )
+        metrics = _joined(
+            dict.fromkeys(c.metric for c in report.comparisons if c.found.p is not None)
+        )
         yield (
             f"Differences from {report.baseline} in {metrics} were tested ({tests or 'paired t'} tests) at a family-wise "
             f"level of {report.alpha:g}, with Holm's correction over {_span([report.n_tests], 'test')} (Holm 1979). "

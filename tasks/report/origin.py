@@ -91,7 +91,7 @@ def origin_of(
 
 def _fixed(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
     values = experiment.first_point
-    own = values.get("parameters") if "program" in values else None
+    own = values.get("parameters")
     sections = {key: values[key] for key in config.settings.model_fields.keys() & values.keys()}
     settings = flatten(dict(sorted(sections.items())) if own is None else {"parameters": own})
     varying = {key for point in experiment.points for key in point.get("values", {})}

@@ -2,23 +2,27 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import chain, product
 from pathlib import Path
 
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.latex import for_latex
 from quorumlab.tasks.report.methods import Methods
-from quorumlab.tasks.report.page import ReportData, ReportTable
+from quorumlab.tasks.report.page import ReportData, ReportTable, Row
 
 TABLES_PER_PAGE = 10
 """LaTeX can hold back only a few floating tables."""
+PAGE_WIDTH, PAGE_HEIGHT, GAP = 78, 40, 3
+"""In characters and rows: what fits on a page of an article, and the space between columns."""
 
 
 def write_paper(subject: ReportData, origin: str, folder: Path) -> list[Path]:
     """Write `tables` and `methods` in both formats, and return the files. Each begins with its `origin`."""
     latex = [
         table_in_latex(table) + "\n\\clearpage" * (number % TABLES_PER_PAGE == 0)
-        for number, table in enumerate(subject.tables, 1)
+        for number, table in enumerate(chain.from_iterable(map(in_parts, subject.tables)), 1)
     ]
     texts = {"tables.md": list(map(table_in_markdown, subject.tables)), "tables.tex": latex}
     if subject.methods is not None:
@@ -32,6 +36,23 @@ def write_paper(subject: ReportData, origin: str, folder: Path) -> list[Path]:
 
 def _rows(table: ReportTable) -> list[list[str]]:
     return [list(table.heads), *([row.name, *row.cells] for row in table.rows)]
+
+
+def in_parts(table: ReportTable) -> Iterator[ReportTable]:
+    """Yield a table in parts that each fit on a page. All repeat its first column."""
+    first, *widths = (GAP + max(map(len, column)) for column in zip(*_rows(table), strict=True))
+    groups: list[list[int]] = [[]]
+    for place, width in enumerate(widths):
+        if groups[-1] and first + sum(widths[k] for k in groups[-1]) + width > PAGE_WIDTH:
+            groups.append([])
+        groups[-1].append(place)
+    for number, (group, top) in enumerate(product(groups, range(0, len(table.rows), PAGE_HEIGHT))):
+        rows = table.rows[top : top + PAGE_HEIGHT]
+        yield table._replace(
+            heads=[table.heads[0], *(table.heads[k + 1] for k in group)],
+            rows=[Row(row.name, [row.cells[k] for k in group]) for row in rows],
+            note="continued" if number else table.note,
+        )
 
 
 def _caption(table: ReportTable) -> str:

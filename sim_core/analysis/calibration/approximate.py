@@ -15,6 +15,7 @@ from quorumlab.sim_core.analysis.calibration.mixture import Mixture, fit_mixture
 from quorumlab.sim_core.analysis.calibration.weights import (
     Array,
     Flags,
+    Indices,
     effective_size,
     normalised,
     resampled,
@@ -28,6 +29,7 @@ SURROUNDING = 0.9
 """The data count as among the runs if this share of the runs is not all nearer to their middle."""
 FEWEST_IN_PEAK = 20
 NEIGHBOURS = 3
+FEWEST_FOR_SPREAD = 5
 
 
 @dataclass(frozen=True)
@@ -67,6 +69,23 @@ def regression(points: Array, gaps: Array, weights: Array) -> Regression:
     )
 
 
+def spread_gaps(simulated: Array, observed: Array, series: Sequence[Indices]) -> Array:
+    """Return how much more each series varies than the data do, as logarithms.
+
+    Single values cannot show that: the quietest run is nearest to any noisy data. The columns are the
+    spread of a series' values, of its steps, and of the changes of its steps.
+    """
+    columns = [np.empty((len(simulated), 0))]
+    for places in series:
+        for order in range(3 if len(places) >= FEWEST_FOR_SPREAD else 0):
+            if (seen := np.diff(observed[places], order).std()) > 1e-9 * abs(
+                observed[places]
+            ).max():
+                own = np.diff(simulated[:, places], order).std(axis=1, keepdims=True)
+                columns.append(np.log((own / seen + 0.1) / 1.1))
+    return np.hstack(columns)
+
+
 def scaled(gaps: Array) -> Array:
     """Return gaps in units of their typical size in the latest runs (Prangle 2017)."""
     recent = np.abs(gaps[-max(100, int(RECENT * len(gaps))) :])
@@ -76,13 +95,14 @@ def scaled(gaps: Array) -> Array:
     return np.asarray(np.clip(gaps / typical, -1e6, 1e6))
 
 
-def distances_of(points: Array, gaps: Array) -> Array:
-    """Return how far each run is from the data.
+def distances_of(points: Array, gaps: Array, n_values: int) -> Array:
+    """Return how far each run is from the data. After `n_values` columns follow the `spread_gaps`.
 
     Half of it is in the values themselves. The other half is in the parameters that they suggest, which
     averages the noise of many values away (Fearnhead and Prangle 2012).
     """
-    plain: Array = (gaps**2).mean(axis=1)
+    parts = [part for part in np.hsplit(gaps**2, [n_values]) if part.size]
+    plain: Array = np.mean([part.mean(axis=1) for part in parts], axis=0)
     if gaps.shape[1] <= points.shape[1]:
         return plain
     near = np.argsort(plain, kind="stable")[: min(max(len(plain) // 2, 2), MAX_TRAINED)]
@@ -105,6 +125,10 @@ class Runs:
     log_weights: Array
     """They make the points a sample of the prior."""
     distances: Array
+    choices: Array
+    """For each run, a number for its values of the priors that are lists."""
+    is_movable: Flags
+    """For each coordinate. A list has no order, so nothing lies between its values."""
 
     def nearest(self, wanted: float) -> Array:
         """Return weights for the fewest nearest runs that are worth `wanted` draws; 0 for all others."""
@@ -119,15 +143,16 @@ class Runs:
 def adjusted(runs: Runs, weights: Array, rng: np.random.Generator) -> Array:
     """Move each point to where it would be if its run had met the data (Beaumont et al. 2002).
 
-    Separate peaks get a regression each. Where the model cannot meet the data, points move less.
+    Separate peaks and choices get a regression each. Where the model cannot meet the data, points move less.
     """
     peaks = fit_mixture(runs.points, weights, rng).peaks(runs.points, weights)
+    peaks = peaks + (peaks.max() + 1) * runs.choices
     moved = runs.points.copy()
     for peak in np.unique(peaks[weights > 0]):
         own = (peaks == peak) & (weights > 0)
         if effective_size(weights[own]) >= FEWEST_IN_PEAK:
             found = regression(runs.points[own], runs.gaps[own], weights[own])
-            moved[own] += found.trust * (found.at_data - found.fitted)
+            moved[own] += runs.is_movable * found.trust * (found.at_data - found.fitted)
     return moved
 
 
@@ -141,7 +166,7 @@ def best_adjusted(
     """
     nearest = runs.nearest(sizes[0])
     found = []
-    for size in sizes:
+    for size in sizes if runs.is_movable.all() else sizes[:1]:
         weights = runs.nearest(size)
         points = adjusted(runs, weights, rng)
         mixture = fit_mixture(points, weights, rng)
@@ -152,11 +177,16 @@ def best_adjusted(
 
 
 def smoothed(
-    points: Array, weights: Array, mixture: Mixture, n: int, rng: np.random.Generator
+    points: Array,
+    weights: Array,
+    mixture: Mixture,
+    is_movable: Flags,
+    n: int,
+    rng: np.random.Generator,
 ) -> Array:
     """Return `n` distinct draws with the local means and variances of weighted points (Liu and West 2001)."""
     d = points.shape[1]
-    width = effective_size(weights) ** (-1 / (d + 4))
+    width = is_movable * effective_size(weights) ** (-1 / (d + 4))
     drawn = points[resampled(weights, n, rng)]
     ends = np.cumsum(mixture.memberships(drawn)[0], axis=0)
     parts = (ends[:-1] < rng.random(n)).sum(axis=0)

@@ -13,7 +13,7 @@ from scipy.stats import rankdata
 from quorumlab.sim_core.analysis.calibration.findings import short
 from quorumlab.sim_core.analysis.calibration.fit import Fit, values_of
 from quorumlab.sim_core.analysis.calibration.noise import NoiseModel
-from quorumlab.sim_core.analysis.calibration.sampler import FEWEST_DRAWS
+from quorumlab.sim_core.analysis.calibration.sampler import FEWEST_DRAWS, Posterior
 from quorumlab.sim_core.analysis.calibration.weights import Array, Indices
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
 from quorumlab.sim_core.config.factors import Factor
@@ -28,7 +28,7 @@ LITTLE_LEARNT = 0.8
 MORE_SPREAD = {
     "poisson": "calibrate.noise=negative_binomial",
     "binomial": "calibrate.noise=negative_binomial on a series of expected counts",
-    "normal": "a larger sd, or none, so that it is fitted",
+    "normal": "a larger sd, or leave sd out so that it is fitted",
     "negative_binomial": "a larger dispersion",
 }
 
@@ -109,16 +109,24 @@ def few_draws(fit: Fit) -> Iterator[str]:
         yield f"the posterior rests on few effective draws ({posterior.effective_draws:.0f}). {more}"
     elif posterior.power < 1:
         yield (
-            f"too few effective draws came near the data, so the data were given {percent(posterior.power)} "
-            f"of their weight, and the intervals are probably too wide. {more}. For a random "
-            "model, also try calibrate.noise=none"
+            "too few effective draws came near the data, so the data could not be used in full, and the "
+            f"intervals are probably too wide. {more}. For a random model, also try calibrate.noise=none"
         )
 
 
-def about_parameters(priors: Mapping[str, Factor], draws: Array) -> Iterator[str]:
-    """Yield doubts about single parameters and pairs. `draws` are in normal scores."""
+def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iterator[str]:
+    """Yield doubts about single parameters and pairs."""
+    draws = posterior.draws
     keys, spread = list(priors), draws.std(axis=0)
-    is_ordered = [not isinstance(prior, list) for prior in priors.values()]
+    peaked = [key for k, key in enumerate(keys) if _has_peaks(priors[key], draws[:, k])]
+    if peaked:
+        yield (
+            f"the posterior of {some(list(map(short, peaked)))} has separate peaks, so a mean says little. "
+            "Look at the picture, and narrow the prior if you can rule a peak out"
+        )
+    is_ordered = [
+        not isinstance(prior, list) and key not in peaked for key, prior in priors.items()
+    ]
     ranks = rankdata(draws[:, : len(keys)], axis=0)
     paired = set[int]()
     for a, b in combinations([k for k in range(len(keys)) if is_ordered[k] and spread[k] > 0], 2):
@@ -133,21 +141,34 @@ def about_parameters(priors: Mapping[str, Factor], draws: Array) -> Iterator[str
     open_ = []
     for place, (key, prior) in enumerate(priors.items()):
         own = draws[:, place]
-        if spread[place] > LITTLE_LEARNT and abs(own.mean()) < 0.5 and not _has_gap(own):
+        if key not in peaked and _is_like(prior, own):
             open_ += [] if place in paired else [short(key)]
         elif is_ordered[place] and place not in paired:
             yield from _at_edge(key, prior, own)
-    if open_:
+    if open_ and posterior.power == 1:
         yield (
             f"the data say little about {some(open_)}: the posterior is much like the prior. "
             "Choose that prior with care, or add other data"
         )
 
 
-def _has_gap(scores: Array) -> bool:
-    """Return whether draws avoid much of the prior, as they do between two peaks."""
-    counts, _ = np.histogram(ndtr(scores), bins=10, range=(0, 1))
-    return bool(np.count_nonzero(counts < 0.01 * len(scores)) >= 3)
+def _has_peaks(prior: Factor, scores: Array) -> bool:
+    """Return whether the middle 90 % of the draws leave a wide gap."""
+    if isinstance(prior, list) or getattr(prior, "integer", False):
+        return False
+    middle = np.quantile(ndtr(scores), np.linspace(0.05, 0.95, 91))
+    gaps = np.diff(middle)
+    return bool(gaps.max() > max(0.2 * gaps.sum(), 20 * np.median(gaps)) and np.median(gaps) > 0)
+
+
+def _is_like(prior: Factor, scores: Array) -> bool:
+    """Return whether draws are spread much like their prior."""
+    is_list = isinstance(prior, list)
+    counts, _ = np.histogram(ndtr(scores), len(prior) if isinstance(prior, list) else 10, (0, 1))
+    if is_list:
+        return bool(counts.min() > 0.5 * counts.max())
+    has_gaps = np.count_nonzero(counts < 0.01 * len(scores)) >= 3
+    return bool(scores.std() > LITTLE_LEARNT and abs(scores.mean()) < 0.5 and not has_gaps)
 
 
 def _at_edge(key: str, prior: Factor, scores: Array) -> Iterator[str]:

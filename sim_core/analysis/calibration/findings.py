@@ -40,8 +40,11 @@ class Estimate:
         """Its row in a table with `HEADS`."""
         name = f"{self.key} (noise)" if self.is_noise else short(self.key)
         if self.shares or self.mean is None or self.low is None or self.high is None:
-            likeliest = sorted(self.shares.items(), key=lambda each: -each[1])[:4]
-            chances = ", ".join(f"{value}: {percent(share)}" for value, share in likeliest)
+            likeliest = sorted(self.shares.items(), key=lambda each: -each[1])
+            chances = ", ".join(f"{value}: {percent(share)}" for value, share in likeliest[:4])
+            if rest := [share for _, share in likeliest[4:]]:
+                chances += f", {len(rest)} more: {percent(sum(rest))}"
+            chances = f"chances of {chances}"
             return name, plain(self.mean), chances, f"{len(self.shares)} values"
         half = (self.high - self.low) / 2
         form = f",.{digits_of(half)}f" if 1e-5 < half < 1e9 else ".6g"
@@ -113,7 +116,7 @@ class Calibration:
     def statements(self) -> list[str]:
         """The answer: a sentence for each parameter, and one on the fit."""
         found = [
-            f"{name} is {interval}"
+            f"{name} has {interval}"
             if each.shares
             else f"{name} is {mean} (95 % interval {interval})"
             for each in self.estimates

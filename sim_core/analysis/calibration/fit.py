@@ -14,8 +14,8 @@ from threadpoolctl import threadpool_limits
 from quorumlab.sim_core.analysis.calibration.noise import noise_model
 from quorumlab.sim_core.analysis.calibration.proposals import Proposal
 from quorumlab.sim_core.analysis.calibration.sampler import N_TWINS, Posterior, Sampler
-from quorumlab.sim_core.analysis.calibration.weights import Array, have_values
-from quorumlab.sim_core.config.calibrate import CalibrateConfig
+from quorumlab.sim_core.analysis.calibration.weights import Array, Indices, have_values
+from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation
 from quorumlab.sim_core.config.factors import Factor, values_at
 
 MOST_FRESH_RUNS = 200
@@ -25,6 +25,14 @@ def values_of(priors: Mapping[str, Factor], points: Array) -> dict[str, list[Any
     """Return the values that the first coordinates of points stand for, by key."""
     columns = zip(priors.items(), ndtr(points).T, strict=False)
     return {key: values_at(prior, units.tolist()) for (key, prior), units in columns}
+
+
+def _series(data: Sequence[Observation]) -> list[Indices]:
+    found: dict[str, list[tuple[int, int]]] = {}
+    for place, each in enumerate(data):
+        if each.step is not None:
+            found.setdefault(each.metric, []).append((each.step, place))
+    return [np.array([place for _, place in sorted(own)]) for own in found.values()]
 
 
 @dataclass(frozen=True)
@@ -59,6 +67,8 @@ class Fit:
             n_runs=settings.runs - 1 - self.n_fresh,
             batch=settings.batch,
             seed=seed,
+            series=_series(self.data.observations),
+            lists={k: len(p) for k, p in enumerate(self.priors.values()) if isinstance(p, list)},
             proposals=list(map(Proposal.from_json, proposals)),
         )
         self.simulated: list[Array] = []

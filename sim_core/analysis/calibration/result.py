@@ -42,7 +42,7 @@ def calibration_of(fit: Fit, errors: Sequence[str]) -> Calibration:
             *(islice(doubts.narrow_noise(fit, noise, rng), most) if noise else ()),
             *(islice(doubts.misfits(fit, predicted), most) if len(predicted) else ()),
             *doubts.few_draws(fit),
-            *doubts.about_parameters(fit.settings.factors, posterior.draws),
+            *doubts.about_parameters(fit.settings.factors, posterior),
             *_failures(fit, errors),
         ]
     return Calibration(

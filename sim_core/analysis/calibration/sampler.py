@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 
 import numpy as np
+from scipy.special import ndtr
 
 from quorumlab.sim_core.analysis.calibration import approximate
 from quorumlab.sim_core.analysis.calibration.mixture import fit_mixture
@@ -73,14 +74,21 @@ class Sampler:
         n_runs: int,
         batch: int,
         seed: int,
+        series: Sequence[Indices],
+        lists: Mapping[int, int],
         proposals: Sequence[Proposal] = (),
     ) -> None:
-        """`proposals` are those of an earlier sampler with the same settings. They are not fitted again."""
+        """Prepare the rounds for points with `d` coordinates.
+
+        `series` has the places of each series in `observed`, in the order of time. `lists` says which
+        coordinates choose from a list, and among how many values. `proposals` are those of an earlier
+        sampler with the same settings. They are not fitted again.
+        """
         self.proposals = list(proposals) or [Proposal()]
         self.n_runs, self.sizes = n_runs, round_sizes(n_runs, batch)
         self.sample = Sample(d)
         self._d, self._observed, self._log_likelihood = d, observed, log_likelihood
-        self._seed = seed
+        self._seed, self._series, self._lists = seed, series, lists
         self._results: list[Array] = []
 
     @property
@@ -105,7 +113,8 @@ class Sampler:
         """Take the values of the points that were asked for, a row for each."""
         self.sample.add(self.proposals[len(self._results)], points)
         if self._log_likelihood is None:
-            self._results.append(simulated - self._observed)
+            spreads = approximate.spread_gaps(simulated, self._observed, self._series)
+            self._results.append(np.hstack([simulated - self._observed, spreads]))
         else:
             has_values = have_values(simulated)
             logs = np.full(len(points), -np.inf)
@@ -133,8 +142,16 @@ class Sampler:
         gaps = np.concatenate(self._results)
         has_values = have_values(gaps)
         points, gaps = self.sample.points[has_values], approximate.scaled(gaps[has_values])
-        distances = approximate.distances_of(points, gaps)
-        return approximate.Runs(points, gaps, self.sample.log_weights[has_values], distances)
+        distances = approximate.distances_of(points, gaps, len(self._observed))
+        chosen = np.floor(ndtr(points[:, list(self._lists)]) * list(self._lists.values()))
+        return approximate.Runs(
+            points,
+            gaps,
+            self.sample.log_weights[has_values],
+            distances,
+            choices=np.unique(chosen, axis=0, return_inverse=True)[1].ravel().astype(float),
+            is_movable=~np.isin(np.arange(self._d), list(self._lists)),
+        )
 
     def posterior(self, n: int) -> Posterior:
         """Return `n` draws from the posterior, given the rounds so far."""
@@ -147,7 +164,7 @@ class Sampler:
         points, weights, mixture = approximate.best_adjusted(
             runs, [fewest * times for times in NEIGHBOURHOODS], rng
         )
-        draws = approximate.smoothed(points, weights, mixture, n, rng)
+        draws = approximate.smoothed(points, weights, mixture, runs.is_movable, n, rng)
         has_failed = ~have_values(np.concatenate(self._results))
         if has_failed.any():  # moving and smoothing may have led there
             kept = draws[~approximate.among_failures(draws, self.sample.points, has_failed)]

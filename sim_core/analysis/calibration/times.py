@@ -90,7 +90,7 @@ def times_of(
         name,
         [None if math.isnan(place) else round(place) for place in places],
         [None if math.isnan(time) else time for time in times],
-        f"{reading}. Step 0 is a run's first row in steps.parquet",
+        f"{reading}. Step 0 has the values after the model's first step, not its initial state",
     )
 
 
@@ -104,8 +104,24 @@ def _from_numbers(
         )
     if column.lower() == "step":
         return (times - (start or 0)) / (per_step or 1)
-    first = next(each for each in (start, unit.start, times.min()) if each is not None)
-    return (times - first) / (per_step or unit.per_step)
+    size = 1.0 if per_step and start is not None else _size_of(unit.unit, column, per_step)
+    declared = None if unit.start is None else unit.start * size
+    first = next(each for each in (start, declared, times.min()) if each is not None)
+    return (times - first) / (per_step or unit.per_step * size)
+
+
+def _size_of(unit: str, column: str, per_step: float | None) -> float:
+    """Return the model's unit of time in that of a column, if both are known."""
+    units = {unit, other := column.lower().removesuffix("s")}
+    for sizes in (DAYS, MONTHS):
+        if units <= sizes.keys():
+            return sizes[unit] / sizes[other]
+    if units <= {*DAYS, *MONTHS} and per_step is None:
+        raise ConfigurationError(
+            f"column {shown(column)} counts {other}s, but the model counts {unit}s. Give the length of a "
+            f"step in {other}s with calibrate.per_step, or write dates"
+        )
+    return 1.0
 
 
 def _from_dates(

@@ -34,6 +34,7 @@ FILES = {
     "seen.csv": "metric,value,sd\nprofit,20,1\n",
     "secrets.yaml": "a: hunter2hunter2",
     "settings.ini": "password=hunter2hunter2\n",
+    "aws.cfg": "aws_secret_access_key = hunter2hunter2\n",
     "private.csv": "hunter2hunter2",
     ".gitignore": "private.csv",
     ".env": "KEY=hunter2hunter2",
@@ -106,6 +107,13 @@ def test_changed_model_is_different_or_equal_within_rounding(study, monkeypatch)
         assert (done.code, done.out.splitlines()[-1].partition(":")[0]) == (code, answer), done
 
 
+def test_change_after_unpacking_is_named(study):
+    assert "checksums match" in call("reproduce", str(study[0]), "copy", "--no-run").out
+    Path("copy/workspace/experiments/staff/runs.parquet").unlink()
+    done = call("reproduce", str(study[0]), "copy", "--no-run")
+    assert "changed since it was unpacked: workspace/experiments/staff/runs.parquet" in done.out
+
+
 def test_changed_table_is_different(study):
     entries, name = entries_of(study[0]), "project/workspace/experiments/staff/runs.parquet"
     table = pd.read_parquet(io.BytesIO(entries[name]))
@@ -156,7 +164,7 @@ def test_archive_has_no_secret_and_no_path_of_this_machine(study):
     for text in ("hunter2", str(study[2].parent), str(Path(quorumlab.__file__).parents[3])):
         assert [name for name, content in entries.items() if text.encode() in content] == []
     left_out = json.loads(entries["archive.json"])["left_out"]
-    assert left_out.keys() == {"private.csv", "secrets.yaml", "settings.ini"}
+    assert left_out.keys() == {"aws.cfg", "private.csv", "secrets.yaml", "settings.ini"}
 
 
 def test_public_library_reads_the_metadata(study):

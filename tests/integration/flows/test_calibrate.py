@@ -65,11 +65,14 @@ def test_more_runs_continue_and_give_what_they_would_have_given_at_once():
     slope, start = np.polyfit(range(5), Y, 1)
     assert found.estimates["mean"].tolist() == pytest.approx([start, slope], abs=0.15)
     assert "already" in calibrate("line", "once", NOISE, "calibrate.runs=300").err
-    assert "were others" in calibrate("line", "once", "calibrate.noise=normal").err
+    assert "had other data" in calibrate("line", "once", "calibrate.noise=normal").err
     before = posterior("once")
     Path("workspace/experiments/once/posterior.csv").unlink()
     Path("m.py").unlink()
-    assert call("resume", "once").code == 0
+    for file in Path().glob("*.csv"):
+        file.write_text("day,y\n0,1\n1,2\n")
+    done = call("resume", "once", columns=400)
+    assert (done.code, "keeps the data that it began with" in done.out) == (0, True), done
     assert posterior("once") == before
 
 

@@ -5,9 +5,12 @@ from __future__ import annotations
 import re
 from typing import Any
 
+from quorumlab.flows.archive import container
 from quorumlab.flows.config import overrides, sweeps
 from quorumlab.sim_core.analysis import designs
+from quorumlab.sim_core.analysis.calibration.data import MAX_OBSERVATIONS
 from quorumlab.sim_core.analysis.tables import cells, formats, sizes
+from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import LimitsConfig
 from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.models.external.worker import protocol, report, snapshots, text
@@ -40,6 +43,11 @@ def test_page_has_the_limits_of_the_code() -> None:
         "Override": [overrides.MAX_CHARACTERS, overrides.MAX_NESTING],
         "Sweep": [sweeps.MAX_COMBINATIONS],
         "Design": [designs.MAX_ROWS],
+        "Calibration": [
+            CalibrateConfig.model_json_schema()["properties"]["factors"]["maxProperties"],
+            MAX_OBSERVATIONS,
+        ],
+        "Archive, unpacked": [container.MAX_MEGABYTES, container.MAX_ENTRIES],
         "Experiment": [LimitsConfig().max_runs],
         "Run": [run_row.MAX_STEPS],
         "Built-in model": [bound(SimulationConfig, key) for key in ("nodes", "flows_per_node")],

@@ -12,7 +12,6 @@ import pytest
 from quorumlab.sim_core.analysis.stopping import counts_so_far
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.errors import ExperimentConflict
-from quorumlab.tasks import simulate
 from quorumlab.tasks.execution.rounds import next_round
 from tests.support.commands.inline import heads, run_inline
 
@@ -76,7 +75,7 @@ def test_interrupted_experiment_ends_with_the_same_runs(
             raise KeyboardInterrupt
         return rounds[-1]
 
-    monkeypatch.setattr(simulate, "next_round", interrupted)
+    monkeypatch.setattr("quorumlab.tasks.execution.rounds.next_round", interrupted)
     with pytest.raises(KeyboardInterrupt):
         run_inline(tmp_path, *NAMED, *UNTIL)
     monkeypatch.undo()

@@ -163,7 +163,7 @@ def test_wrong_values_are_refused_by_the_name_of_their_key(
     key: str, subtests: pytest.Subtests
 ) -> None:
     for value in wrong_values(KEYS[key]):
-        if key == "uncertainty.factors" and isinstance(value, dict):
+        if key in ("uncertainty.factors", "calibrate.factors") and isinstance(value, dict):
             continue  # it is a factor
         point = Point(label="wrong", settings=settings_with(key, value))
         with refused(ConfigurationError, key.removesuffix(".kind"), value):

@@ -10,10 +10,10 @@ from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import UserError
 
 
-def read(text, **settings):
+def read(text, unit="step", **settings):
     config = CalibrateConfig(data="data.csv", factors={"a": [1, 2]}, **settings)
     cells = read_cells(text.replace("/", "\n").encode()).with_every_row()
-    found = observed_in(cells, config, TimeConfig()).observations
+    found = observed_in(cells, config, TimeConfig(unit=unit)).observations
     noise_model(found, config.noise)
     return [(each.metric, each.step, each.value, *filter(None, [each.sd])) for each in found]
 
@@ -25,6 +25,8 @@ def read(text, **settings):
         ("Day,a,b/3,5,/4,NA,7/6,8,", {}, [("a", 0, 5), ("b", 1, 7), ("a", 3, 8)]),
         ("day,a/3,5/4,6", {"start": 1}, [("a", 2, 5), ("a", 3, 6)]),
         ("t;a/0,5;1,5/1,5;2,5", {"per_step": 0.5}, [("a", 0, 1.5), ("a", 2, 2.5)]),
+        ("week,a/0,5/3,6", {"unit": "day"}, [("a", 0, 5), ("a", 21, 6)]),
+        ("days,a/7,5/21,6", {"unit": "week"}, [("a", 0, 5), ("a", 2, 6)]),
         ("a/5/6", {}, [("a", 0, 5), ("a", 1, 6)]),
         ("a,b/5,6", {}, [("a", None, 5), ("b", None, 6)]),
         ("date,a/2020-03-01,5/2020-02-28,6", {}, [("a", 0, 6), ("a", 2, 5)]),
@@ -56,6 +58,7 @@ def test_rows_meet_their_steps(text, settings, expected):
     ("text", "settings", "message"),
     [
         ("day,a/1,5/2,-1", {"noise": "poisson"}, "a is -1 at 2"),
+        ("month,a/1,5/2,1", {"unit": "day"}, "counts months, but the model counts days"),
         ("day,a/1,5.5/2,1", {"noise": "negative_binomial"}, "whole numbers"),
         ("day,a,trials/1,5,4/2,1,4", {"noise": "binomial"}, "its 4 trials"),
         ("day,a/1,5/2,1", {"noise": "binomial"}, "number of trials"),

@@ -106,6 +106,30 @@ def test_failed_runs_count_against_their_parameters():
     assert "100 % of the runs with x of 1 or more, and 0 % of the others" in found.warnings[-1]
 
 
+@pytest.mark.parametrize("seed", range(3))
+def test_spread_of_a_series_is_fitted_without_a_likelihood(seed):
+    observed = np.random.default_rng(seed).normal(3, 2, 30)
+    priors = {"mean": {"low": -10, "high": 10}, "sd": {"low": 0.1, "high": 10, "log": True}}
+    found = fitted(
+        lambda v, rng: rng.normal(v[:, :1], v[:, 1:], (len(v), 30)), observed, priors, runs=2000
+    )
+    ends = np.sqrt(30 * observed.var() / stats.chi2.ppf([0.975, 0.025], 29))
+    assert [found.estimates[1].low, found.estimates[1].high] == pytest.approx(ends, rel=0.15)
+    assert found.warnings == ()
+
+
+def test_list_gives_no_chance_to_values_between_those_that_fit():
+    def simulate(values, rng):
+        centres = np.array([0, 10, 0, 20, 0])[values[:, 0].astype(int)]
+        return rng.normal(np.column_stack([centres, values[:, 1]]))
+
+    found = fitted(simulate, [0, 1], {"kind": [0, 1, 2, 3, 4], "x": {"low": -5, "high": 5}})
+    shares = list(found.estimates[0].shares.values())
+    assert shares[1::2] == [0, 0]
+    assert shares[::2] == pytest.approx([1 / 3] * 3, abs=0.12)
+    assert found.warnings == ()
+
+
 def test_good_fit_has_no_warning():
     for seed in range(5):
         observed = 2 + 0.5 * TIMES + np.random.default_rng(seed).normal(0, 1, 30)
@@ -124,6 +148,7 @@ def test_good_fit_has_no_warning():
             {"noise": "none"},
             "misses the data",
         ),
+        (lambda v, _: v**2 + 0 * TIMES, LINE + 40, {"x": normal(0, 5)}, {}, "separate peaks"),
         (line, LINE, LINE_PRIORS, {"runs": 200}, "few effective draws"),
         (line, LINE, LINE_PRIORS | {"b": {"low": 0, "high": 0.48}}, {}, "b lies at the edge"),
         (line, LINE, LINE_PRIORS | {"idle": normal()}, {}, "say little about idle"),

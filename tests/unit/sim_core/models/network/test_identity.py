@@ -49,7 +49,9 @@ def one_change_each(model: BaseModel) -> Iterator[tuple[str, dict[str, Any]]]:
         if isinstance(value, BaseModel):
             for inner, changed in one_change_each(value):
                 yield f"{name}.{inner}", {**whole, name: changed}
-        elif name not in ("kind", "path") and (new := other_value(field, value)) != value:
+        elif (
+            name not in ("kind", "path", "tradeoff") and (new := other_value(field, value)) != value
+        ):
             yield name, {**whole, name: new}
 
 

@@ -1,0 +1,23 @@
+"""Which files seem to hold a secret."""
+
+import pytest
+
+from quorumlab.flows.archive.privacy import is_secret
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("password = madeUp12345", True),
+        ("aws_secret_access_key = madeUp/12345678", True),
+        ("GITHUB_TOKEN: madeUp12345", True),
+        ("t = 'ghp_" + "x1" * 18 + "'", True),
+        ("program: bash m.sh --api-key madeUp12345", True),
+        ("program: bash m.sh --api-key $KEY", False),
+        ("password = read_password", False),
+        ("end_token = 'endoftext'", False),
+        ("risk-adjusted-return-on-capital-2020", False),
+    ],
+)
+def test_secret_is_told_from_ordinary_text(text, expected):
+    assert is_secret("file.txt", text.encode()) == expected
