@@ -172,7 +172,7 @@ def _is_about(message: str, file: ProjectFile, typed: set[str]) -> bool:
     named |= set(re.findall(r"unknown key '([^']+)'", message))
     if f"{file.values.get('program')}: " in message:  # it cannot be loaded
         named.add("program")
-    keys = [f"{key}." for key in file.values]
+    keys = [re.sub(r"^points\.\s+", "points.", f"{key}.") for key in file.values]
     keys += [key.removeprefix("hydra.sweeper.params.").lstrip("+") for key in keys]
     is_set = any(key.startswith(f"{name}.") for name in named - typed for key in keys)
     is_chosen = any(key.endswith(f" /{name}.") for name in named for key in keys)  # in `defaults`

@@ -22,7 +22,7 @@ SALTELLI = ("experiment.name=indices", "design=saltelli", FACTORS)
 def workspace(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return a workspace with a saltelli, a morris and an ordinary experiment."""
     folder = tmp_path_factory.mktemp("designs")
-    run_inline(folder, *SMALL, *SALTELLI, "design.samples=16", "experiment.replicates=4")
+    run_inline(folder, *SMALL, *SALTELLI, "design.samples=8", "experiment.replicates=6")
     morris = ("experiment.name=effects", "design=morris", "design.samples=3", FACTORS)
     run_inline(folder, *SMALL, *morris)
     run_inline(folder, *SMALL, "experiment.name=ordinary")
@@ -43,7 +43,7 @@ def factors_of(found: Any) -> tuple[Any, Any]:
 
 def test_indices_name_the_factor_that_matters(workspace: Path) -> None:
     found = analysed(workspace, "indices", "-m", "messages_sent")
-    assert (found["samples"], found["replicates"]) == (16, 4)
+    assert (found["samples"], found["replicates"]) == (8, 6)
     nodes, cooldown = factors_of(found)
     assert nodes["total"]["value"] > cooldown["total"]["value"]
     assert nodes["total"]["low"] <= nodes["total"]["value"] <= nodes["total"]["high"]

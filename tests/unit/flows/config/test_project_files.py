@@ -110,7 +110,7 @@ def test_habits_from_hydra_get_their_equivalent(override, advice):
         (GLOBAL + "simulation: {nodes: '${size}'}", "simulation.nodes: .*size"),
         (GLOBAL + "experiment: {name: '${oc.env:USER}'}", "experiment.name: oc.env"),
         (GLOBAL + "points: {few: [simulation.node=5]}", "points.few: .*simulation.nodes"),
-        (GLOBAL + "points: {' few': []}", "points. few"),
+        (GLOBAL + "points: {' few': []}", "points.few: .*' few'"),
         (GLOBAL + "points: {few: []}\ncomparison: {baseline: many}", "comparison.baseline"),
         (GLOBAL + "hydra: {sweeper: {params: {simulation.node: '5,6'}}}", "simulation.nodes"),
         (GLOBAL + "defaults: [{override /hydra/launcher: joblib}]", "executor.num_cpus"),
