@@ -212,7 +212,7 @@ def reconcile_workspace(
 
 
 def _prefect_records(folder: Path) -> list[Record] | None:
-    """Return Prefect's records; none without a server that outlives commands."""
+    """Return Prefect's records; None without a server that outlives commands."""
     use_services(folder)
     prepare_environment(folder)
     from prefect.settings import get_current_settings

@@ -136,7 +136,7 @@ def test_uvx_compares_a_csv_file_from_the_checkout(tmp_path: Path) -> None:
     uvx = shutil.which("uvx") or shutil.which("uvx", path=ROOT / ".uv" / "bin")
     if uvx is None:
         pytest.skip("uv is not installed")
-    page = GUIDES / "compare.md"
+    page = GUIDES / "tables.md"
     (table,) = (block.text for block in blocks_of(page) if block.file == "results.csv")
     (argv,) = (argv for argv in commands_of(page) if "results.csv" in argv)
     (tmp_path / "results.csv").write_text(table)
