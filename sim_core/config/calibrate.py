@@ -27,11 +27,11 @@ class Noise(Frozen):
 
     kind: Literal["normal", "poisson", "negative_binomial", "binomial"]
     sd: Annotated[Factor, BeforeValidator(_spread)] | None = None
-    """For `normal`: a number, or a prior. Defaults to the data's `sd`, or else is fitted."""
+    """For `normal`: a number, or a prior. The data's `sd` wins. Without either, it is fitted."""
     dispersion: Annotated[Factor, BeforeValidator(_spread)] | None = None
     """For `negative_binomial`: the variance is mean + dispersion x mean². A number, or a prior."""
     trials: int | None = Field(None, ge=1)
-    """For `binomial`: how many were examined. Defaults to the data's `trials`."""
+    """For `binomial`: how many were examined. The data's `trials` win."""
 
     @model_validator(mode="before")
     @classmethod
