@@ -8,7 +8,6 @@ import pytest
 
 from quorumlab.flows.api import load
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.tasks import simulate
 from quorumlab.tasks.execution.rounds import next_round
 from quorumlab.tasks.mlflow.content import describe_experiment
 from tests.support.commands.inline import call, heads, run_inline
@@ -42,7 +41,7 @@ def test_replicates_go_to_the_points_that_can_win_also_after_an_interruption(tmp
         raise KeyboardInterrupt
 
     with monkeypatch.context() as patch:
-        patch.setattr(simulate, "next_round", interrupted)
+        patch.setattr("quorumlab.tasks.execution.rounds.next_round", interrupted)
         with pytest.raises(KeyboardInterrupt):
             run_inline(tmp_path / "other", *POINTS, UNTIL)
     assert heads(run_inline(tmp_path / "other", *POINTS, UNTIL)) == heads(outcome)
@@ -77,7 +76,9 @@ def test_verdict_on_a_grid_starts_with_the_answer_and_fits_one_screen(tmp_path):
     ]  # fmt: skip
     (file := tmp_path / "grid.csv").write_text("\n".join(["a,b,seed,cost", *rows]))
     options = ("--point=a,b", "--seed=seed", "--metric=cost:lower", f"--html={tmp_path}/page.html")
-    *lines, _ = call("compare", str(file), *options, columns=80).out.splitlines()
+    reading, *lines, _ = call("compare", str(file), *options, columns=80).out.splitlines()
+    assert reading == "each row is one run; 12 points with 10 runs each"
+    lines = lines[not lines[0] :]
     assert lines[0].startswith("• 2,3 has the lowest mean cost")
     assert len(lines) <= 23
     assert max(map(len, lines)) <= 80

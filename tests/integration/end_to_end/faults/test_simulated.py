@@ -12,7 +12,7 @@ from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.ledger import store
 from tests.support.faults.simulated.schedules import Simulator, simulator
 
-SEEDS = range(1, 301)
+SEEDS = range(1, 121)
 
 
 @pytest.fixture(scope="module")

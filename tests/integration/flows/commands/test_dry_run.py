@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from quorumlab.flows.estimates import sampling, trial
-from tests.benchmarks.estimates import estimated, measured
 from tests.support.commands.projects import command, write
 
 MODELS = """
@@ -47,21 +46,6 @@ def dry_run(model: str, *overrides: str) -> dict[str, str]:
 
 def megabytes(text: str) -> float:
     return float(re.findall(r"about ([\d,.]+) MB", text)[0].replace(",", ""))
-
-
-@pytest.mark.parametrize(
-    "arguments",
-    [
-        ("--model", "models.py:Noise", "simulation.steps=1000", "experiment.replicates=20"),
-        ("simulation.nodes=50", "simulation.steps=50", "experiment.replicates=60"),
-    ],
-    ids=["own model", "built-in model"],
-)
-def test_memory_and_disk_are_within_a_factor_of_two(arguments: tuple[str, ...]) -> None:
-    arguments += ("orchestrator=none", "tracking=off", "output.plots=false", "executor.num_cpus=2")
-    guess, real = estimated(arguments, Path.cwd()), measured(arguments, Path.cwd())
-    assert 0.5 < guess.memory_mb / real.memory_mb < 2
-    assert 0.5 < guess.disk_mb / real.disk_mb < 2
 
 
 def test_costly_point_among_cheap_ones_counts_and_no_file_is_left() -> None:

@@ -68,7 +68,7 @@ def test_mistyped_declaration_gets_a_warning_and_verdicts_say_what_they_cover():
     )
     assert "metrics: no metric 'cots': did you mean cost" in shown
     assert "no metric 'wait'" not in shown
-    assert "Other metrics, compared with speed-1" in shown
+    assert "speed-6 is higher in cost: 5.92 vs 0.5 with speed-1" in shown
 
 
 def test_compare_refuses_two_versions_of_a_program_but_not_two_programs():
@@ -102,7 +102,7 @@ def test_peak_and_length_of_runs_that_end_alike():
 
 def test_labels_show_the_sign_and_those_without_it_still_resolve():
     shown = run("shop", "a", "parameters.speed=-2,1,2", "comparison.baseline=speed-2-3")
-    assert "Compared with speed-2," in shown.replace(":", ",")
+    assert "speed-1 is lower in cost: 0.5 vs 1.75 with speed-2" in shown
     assert load("a").runs["label"].unique().tolist() == ["speed--2", "speed-1", "speed-2"]
     assert set(load("a").compare("speed-2-1")["baseline"]) == {"speed--2"}
 
