@@ -12,7 +12,7 @@ from itertools import groupby
 import numpy as np
 
 from quorumlab.flows.archive.environment import own_differences, with_todays_libraries
-from quorumlab.flows.commands.inspect import stored_plan
+from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.config.experiment import ExecutorConfig
 from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.store import Ledger

@@ -13,21 +13,20 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
+from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.errors import CheckpointMismatch, UserError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
 from quorumlab.sim_core.ledger.retention import damage
-from quorumlab.sim_core.ledger.row_checks import label_of, model_of, stored_points
+from quorumlab.sim_core.ledger.row_checks import label_of, model_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import ABSENT, stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.draws import DRAWN
-from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -210,19 +209,6 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
     else:
         console.print("[green]ledger verified[/]")
     return not broken
-
-
-def stored_plan(ledger: Ledger, experiment: Experiment) -> Plan:
-    """Return the plan of an experiment, including every replicate in the ledger."""
-    rows = ledger.runs_of(experiment.name)
-    replicates = Counter(row.point for row in rows)
-    counts = [replicates[index] for index in range(len(experiment.points))]
-    config, points = stored_points(experiment)
-    config = config.model_copy(update={"workspace": ledger.workspace})
-    if not config.calibrate.is_set:
-        return plan_runs(config, points, counts)
-    draws = {row.replicate: row.config[DRAWN] for row in rows}
-    return plan_runs(config, points, draws=[draws.get(n, {}) for n in range(max(draws) + 1)])
 
 
 def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:

@@ -68,19 +68,22 @@ def test_single_point_with_identical_replicates_says_so(tmp_path, monkeypatch):
     assert "identical results" in warning
 
 
-def test_verdict_on_a_grid_starts_with_the_answer_and_fits_one_screen(tmp_path):
+def test_verdict_on_a_grid_starts_with_the_answer_and_fits_one_screen(tmp_path, monkeypatch):
     rng = random.Random(0)
     rows = [
         f"{a},{b},{seed},{100 + 4 * (a - 2) ** 2 + 2 * (b - 3) ** 2 + rng.gauss(seed, 1)}"
         for a in (1, 2, 3) for b in (1, 2, 3, 4) for seed in range(10)
     ]  # fmt: skip
-    (file := tmp_path / "grid.csv").write_text("\n".join(["a,b,seed,cost", *rows]))
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "grid.csv").write_text("\n".join(["a,b,seed,cost", *rows]))
     options = ("--point=a,b", "--seed=seed", "--metric=cost:lower", f"--html={tmp_path}/page.html")
-    reading, *lines, _ = call("compare", str(file), *options, columns=80).out.splitlines()
+    reading, question, *lines, _ = call(
+        "compare", "grid.csv", *options, columns=80
+    ).out.splitlines()
     assert reading == "each row is one run; 12 points with 10 runs each"
-    lines = lines[not lines[0] :]
+    assert question == "grid.csv: Which point is best?"
     assert lines[0].startswith("• 2,3 has the lowest mean cost")
-    assert len(lines) <= 23
+    assert len(lines) <= 24
     assert max(map(len, lines)) <= 80
     page = (tmp_path / "page.html").read_text()
-    assert page.index("2,3 has the lowest") < page.index("<svg") < page.index("a matters")
+    assert page.index("2,3 has the lowest") < page.index("a matters") < page.index("<svg")

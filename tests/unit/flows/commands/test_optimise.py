@@ -10,11 +10,11 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from quorumlab.flows.commands.inspect import stored_plan
 from quorumlab.flows.commands.optimise import named, points_so_far
 from quorumlab.flows.commands.run import stored_experiment
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.experiment import run_experiment
+from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.ledger.access import opened
