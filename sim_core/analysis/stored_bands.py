@@ -22,6 +22,8 @@ MAX_SERIES, MAX_POINTS, MAX_STEPS, FEWEST_STEPS = 3, 8, 1_000, 50
 MAX_VALUES = 5_000_000
 """Of one series in memory. Beyond that, only every few steps are used; all runs always are."""
 MAX_SIZE = 1e150
+SAMPLED_RUNS = 200
+"""If so many runs, spread over all, have a single value, the metric is taken for no series."""
 
 
 def with_bands(
@@ -72,7 +74,8 @@ def read_bands(
     most = min(MAX_STEPS, max(FEWEST_STEPS, MAX_VALUES // len(runs)))
     n_steps = max(run.horizon for run in runs)
     if n_steps == 1:  # a function's lists may have any length
-        n_steps = max(len(own.get(key, ())) for _, own in series_of(ledger, runs, [key]))
+        n_steps = _longest(ledger, runs[:: max(1, len(runs) // SAMPLED_RUNS)], key)
+        n_steps = _longest(ledger, runs, key) if n_steps > 1 else n_steps
     if n_steps < 2:
         return None
     steps = np.unique(np.linspace(0, n_steps - 1, min(n_steps, most)).round().astype(int))
@@ -91,6 +94,10 @@ def read_bands(
         for x, own in draws.items()
     }
     return bands_of(name, steps.astype(np.float64), points, means, baseline, alpha, time)
+
+
+def _longest(ledger: Ledger, runs: Sequence[RunRecord], key: str) -> int:
+    return max(len(own.get(key, ())) for _, own in series_of(ledger, runs, [key]))
 
 
 def _carried(values: Values, length: int, horizon: int, n_steps: int) -> Values:
