@@ -75,7 +75,7 @@ def test_a_ledger_that_anybody_may_write_is_noticed(simulated: Simulator) -> Non
         return {key: row | {"epoch": Anybody(row["epoch"])} for key, row in rows.items()}
 
     def try_all() -> None:
-        for seed in SEEDS:
+        for seed in range(SEEDS.stop, 2000):  # about one schedule in a hundred notices it
             simulated.try_schedule(seed)
 
     with (

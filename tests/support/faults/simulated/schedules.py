@@ -136,7 +136,7 @@ class Simulator:
                     *reconcile.stored_experiment(folder, name)
                 ),
                 "refuse_unregistered": lambda *_: None,
-                "_prefect_records": lambda _: [],
+                "_prefect_records": lambda _: None,
             },
             register: {"time": clock, "describe_environment": dict},
             store: {"time": clock},
