@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import importlib
 import threading
+from collections.abc import Callable, Iterator
+from functools import partial
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.runs.plan import Plan
@@ -11,37 +13,49 @@ from quorumlab.tasks.charts.drawing import start_engine
 from quorumlab.tasks.report.page import template
 from quorumlab.tasks.validate import uses_great_expectations
 
-_threads: list[threading.Thread] = []
+_threads: list[tuple[threading.Thread, threading.Event]] = []
 
 
 def begin_warm_up(config: ExperimentConfig, plan: Plan) -> None:
     """Warm up in the background."""
-    _threads.append(threading.Thread(target=_warm_up, args=(config, plan), daemon=True))
-    _threads[-1].start()
+    stop = threading.Event()
+
+    def warm_up() -> None:
+        for step in _steps(config, plan):
+            if not stop.is_set():
+                step()
+
+    thread = threading.Thread(target=warm_up, daemon=True)
+    _threads.append((thread, stop))
+    thread.start()
 
 
 def finish_warm_up() -> None:
-    """Wait for the imports. Two threads that import one package may each find half of it."""
+    """Wait for the current step, since two threads that import one package may each find half of it.
+
+    The other steps are skipped, so that the verdict does not wait for what charts and MLflow need.
+    """
     while _threads:
-        _threads.pop().join()
+        thread, stop = _threads.pop()
+        stop.set()
+        thread.join()
 
 
-def _warm_up(config: ExperimentConfig, plan: Plan) -> None:
-    """Import the libraries of later stages, and start what draws the charts."""
+def _steps(config: ExperimentConfig, plan: Plan) -> Iterator[Callable[[], object]]:
+    """Yield what imports the libraries of later stages, and what starts drawing the charts."""
     has_tables, is_compared = config.output.tables, len(plan.labels) > 1
     needed = {  # in the order of their use
         "great_expectations": uses_great_expectations(config),
+        "scipy.special": has_tables,
         "pandas": has_tables,
         "pyarrow.parquet": has_tables,
-        "scipy.special": has_tables,
-        "scipy.stats": has_tables and is_compared,  # for the bootstrap in comparison.json
         "altair": config.output.plots,
         "mlflow": config.tracking.kind != "off",
         "mlflow.store.tracking.sqlalchemy_store": config.tracking.kind == "mlflow_local",
     }
     for library in filter(needed.get, needed):
-        importlib.import_module(library)
+        yield partial(importlib.import_module, library)
     if has_tables and is_compared:
-        template()
+        yield template
     if config.output.plots:
-        start_engine()
+        yield start_engine

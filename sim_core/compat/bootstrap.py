@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import warnings
 from collections.abc import Mapping
-from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -18,28 +16,32 @@ UNDEFINED: Mapping[str, float | None] = {"bootstrap_low": None, "bootstrap_high"
 def bootstrap_fields(
     values: NDArray[np.float64], baseline: NDArray[np.float64], alpha: float, *, is_paired: bool
 ) -> Mapping[str, float | None]:
-    """Return the BCa interval (Efron 1987) of the difference of the means."""
+    """Return the BCa interval (Efron 1987) of the difference of the means.
+
+    It equals that of `scipy.stats.bootstrap`, whose import would add a fifth to a small experiment.
+    """
     if not all(MIN_VALUES <= len(sample) <= MAX_VALUES for sample in (values, baseline)):
         return UNDEFINED
-    from scipy import stats
+    from scipy.special import ndtr, ndtri
 
-    with warnings.catch_warnings():  # what is degenerate or overflows comes back as NaN
-        warnings.simplefilter("ignore", RuntimeWarning)
-        samples: Any = (values - baseline,) if is_paired else (values, baseline)
-        if not any(np.ptp(sample) for sample in samples):
+    with np.errstate(all="ignore"):  # what is degenerate or overflows comes back as NaN
+        terms = [values - baseline] if is_paired else [values, -baseline]
+        if not any(np.ptp(term) for term in terms):
             return UNDEFINED
-        statistic: Any = np.mean if is_paired else _difference_of_means
-        bounds = stats.bootstrap(
-            samples,
-            statistic,
-            n_resamples=RESAMPLES,
-            confidence_level=1 - alpha,
-            rng=np.random.default_rng(SEED),
-        ).confidence_interval
+        numbers = np.random.default_rng(SEED)
+        resampled = np.sum(
+            [x[numbers.integers(len(x), size=(RESAMPLES, len(x)))].mean(axis=1) for x in terms],
+            axis=0,
+        )
+        observed = sum(term.mean() for term in terms)
+        bias = ndtri(((resampled < observed).mean() + (resampled <= observed).mean()) / 2)
+        influences = np.concatenate([(term - term.mean()) / len(term) for term in terms])
+        acceleration = (influences**3).sum() / (6 * (influences**2).sum() ** 1.5)
+        z = bias + ndtri([alpha / 2, 1 - alpha / 2])
+        levels = ndtr(bias + z / (1 - acceleration * z))
+        if np.isnan(levels).any():
+            return UNDEFINED
+        bounds = np.quantile(resampled, levels)
     if not np.isfinite(bounds).all():
         return UNDEFINED
-    return {"bootstrap_low": float(bounds.low), "bootstrap_high": float(bounds.high)}
-
-
-def _difference_of_means(values: Any, baseline: Any, axis: int = -1) -> Any:
-    return np.mean(values, axis=axis) - np.mean(baseline, axis=axis)
+    return {"bootstrap_low": float(bounds[0]), "bootstrap_high": float(bounds[1])}

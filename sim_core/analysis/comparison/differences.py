@@ -109,13 +109,15 @@ def p_of_lead(values: Values, others: Values, *, is_paired: bool, is_binary: boo
     >>> round(p_of_lead(a, b, is_paired=True, is_binary=False), 4)
     0.0371
     """
-    from scipy import special, stats
+    from scipy import special
 
     if min(len(values), len(others)) < 2:
         return 1.0
     if is_binary and is_paired:
         return float(special.bdtr(int((values < others).sum()), int((values != others).sum()), 0.5))
     if is_binary:
+        from scipy import stats
+
         return float(stats.fisher_exact(_counts(values, others), alternative="greater").pvalue)
     scale = scale_of(values, others)
     values, others = values / scale, others / scale

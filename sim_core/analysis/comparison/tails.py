@@ -123,19 +123,17 @@ class Tails:
         return tail.skew > SKEWED and self._is_odd(tail.label)
 
     def _is_not_normal(self, label: str) -> bool:
-        from scipy import stats
-
         values = self._points[label]
         if len(values) < MIN_FOR_SHAPE or is_constant(values + 4):
             return False
+        from scipy import stats
+
         standard = (values - values.mean()) / values.std()
         level = FALSE_ALARMS / len(self._points)
         return bool(stats.shapiro(standard[:MAX_FOR_SHAPE]).pvalue < level)
 
     def _may_be_long(self, label: str, other: str, side: int) -> bool:
         """Return whether weaker signs point to a long tail, where missing it would matter most."""
-        from scipy import stats
-
         values = side * self._points[label]
         if self._tail(label, side).skew <= 0:
             return False
@@ -144,6 +142,8 @@ class Tails:
             return bool(np.median(values) < values.mean())
         if len(values) < MIN_FOR_SKEW or values.std() <= UNEQUAL_SPREAD * self._points[other].std():
             return False
+        from scipy import stats
+
         return bool(stats.skewtest(values, alternative="greater").pvalue < SKEW_LEVEL)
 
     def _two_groups(self, evidence: Evidence, least: float) -> str:

@@ -7,11 +7,11 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.runs.plan import plan_runs
 
 
-def test_later_stages_wait_for_the_imports(tmp_path, monkeypatch):
+def test_later_stages_wait_for_the_current_import_alone(tmp_path, monkeypatch):
     events, simulated = [], threading.Event()
     simulate, validate = experiment.simulate, experiment.validate
 
-    def slow_imports(*_):
+    def slow_import():
         simulated.wait()
         threading.Event().wait(0.3)
         events.append("imported")
@@ -26,7 +26,8 @@ def test_later_stages_wait_for_the_imports(tmp_path, monkeypatch):
         events.append("validate")
         return validate(*arguments)
 
-    monkeypatch.setattr(warm_up, "_warm_up", slow_imports)
+    steps = [slow_import, lambda: events.append("not needed yet")]
+    monkeypatch.setattr(warm_up, "_steps", lambda *_: steps)
     monkeypatch.setattr(experiment, "simulate", simulate_and_tell)
     monkeypatch.setattr(experiment, "validate", tell_and_validate)
     config, points = compose_experiment(
