@@ -1,4 +1,4 @@
-"""Keep Ray from contacting anything outside the cluster.
+"""Keep Ray from contacting anything outside the cluster, and from writing to the terminal.
 
 Even with usage statistics off, the API server of a head node asks the metadata addresses of three clouds
 unless `~/ray_bootstrap_config.yaml` exists. After `ray start` it also reports that statistics are off.
@@ -6,6 +6,7 @@ unless `~/ray_bootstrap_config.yaml` exists. After `ray start` it also reports t
 
 from __future__ import annotations
 
+import logging
 import os
 import site
 from collections.abc import Iterator
@@ -41,6 +42,27 @@ def quiet_ray() -> Iterator[None]:
         yield
     finally:
         services.start_ray_process = start
+
+
+@contextmanager
+def messages_to(log: logging.Logger) -> Iterator[None]:
+    """Log what Ray would print in this block, such as the state dump of a node that has died.
+
+    `log_to_driver=False` does not cover these messages, so this replaces Ray's private function.
+    """
+    import ray._private.worker
+
+    worker: Any = ray._private.worker  # noqa: SLF001
+    printing = worker.print_to_stdstream
+
+    def log_lines(data: dict[str, Any], **_: object) -> None:
+        log.info("Ray: %s", "\n".join(data["lines"]))
+
+    worker.print_to_stdstream = log_lines
+    try:
+        yield
+    finally:
+        worker.print_to_stdstream = printing
 
 
 def token_file() -> Path:

@@ -38,7 +38,7 @@ from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.text.messages import listed, shortened, without_logins
 from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, Executor
-from quorumlab.tasks.execution.quiet_ray import quiet_ray, token_file
+from quorumlab.tasks.execution.quiet_ray import messages_to, quiet_ray, token_file
 from quorumlab.tasks.execution.ray_capacity import Capacity
 from quorumlab.tasks.execution.ray_worker import PACKED, LacksLibraries, program, simulate_on_node
 from quorumlab.tasks.monitoring.logs import LogTarget
@@ -92,7 +92,9 @@ def ray_executor(
     if handler is not None and threading.current_thread() is threading.main_thread():
         signal.signal(signal.SIGTERM, handler)  # Ray has replaced it
     try:
-        yield RayExecutor(config, log, is_local=config.kind == "ray_local", needs=needs, warn=warn)
+        is_local = config.kind == "ray_local"
+        with messages_to(LOG):
+            yield RayExecutor(config, log, is_local=is_local, needs=needs, warn=warn)
     finally:
         sys.modules["ray"].shutdown()
 

@@ -190,11 +190,16 @@ class ModelProcess:
     def appending(self) -> set[str]:
         """Return the files that the process and its descendants have open to append. Only Linux tells."""
         paths = set()
-        with suppress(psutil.NoSuchProcess):
-            for process in psutil.Process(self._process.pid).children(recursive=True):
-                with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
-                    paths |= {f.path for f in process.open_files() if "a" in getattr(f, "mode", "")}
+        for process in self._descendants():
+            with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+                paths |= {f.path for f in process.open_files() if "a" in getattr(f, "mode", "")}
         return paths
+
+    def _descendants(self) -> list[psutil.Process]:
+        with suppress(psutil.NoSuchProcess):
+            if self._process.poll() is None:
+                return psutil.Process(self._process.pid).children(recursive=True)
+        return []
 
     def printed(self, most: int) -> bytes:
         """Return the last bytes that the model has printed during this run."""
@@ -222,6 +227,9 @@ class ModelProcess:
         """Kill the process and its descendants."""
         if self._output.closed:  # the PID may have been reused
             return
+        for process in self._descendants():  # they may have left the process group
+            with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
+                process.kill()
         with suppress(ProcessLookupError, PermissionError):  # macOS: only zombies are left
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()

@@ -10,8 +10,6 @@ import gc
 import json
 import os
 import resource
-import select
-import signal
 import sys
 import tempfile
 import time
@@ -33,13 +31,12 @@ from .libraries import copy, import_from_copy
 from .loading import ImportedTwice
 from .protocol import PRINTED, WORKER, Values, format_error
 from .target import Target
+from .watcher import exit_like, start_watcher
 
 ANSWERED, ALMOST_ANSWERED = 117, 118
 """Exit codes of a run's process, see `answer_and_exit`. A model may itself exit with 0."""
 OWN_FILES = 2
 """Standard output and error, which go to a file."""
-REMOVE = 'sleep 1; chmod -R u+rwx "$0"; rm -rf "$0"'
-"""Neither command follows the links in a folder."""
 ONCE, UNLOADED = "--once", "--unloaded"
 """Modes of a worker that has replaced another: it answers one request, or never imports the model."""
 SEVERAL_SECONDS = 0.25
@@ -72,7 +69,6 @@ def main(target: str, mode: str = "") -> None:
             answer_and_stay(model, request, responses)
         else:
             isolate(model, request, responses)
-    remove_copy()
 
 
 def isolate(model: Target, request: Values, responses: IO[bytes]) -> None:
@@ -190,47 +186,3 @@ def cpu_seconds() -> float:
     """Return the CPU time of this process and its finished children."""
     children = resource.getrusage(resource.RUSAGE_CHILDREN)
     return time.process_time() + children.ru_utime + children.ru_stime
-
-
-def start_watcher() -> None:
-    """Go on in a child. The parent exits like it, or kills the process group when stdin is closed.
-
-    This needs a separate process, because compiled code can hold the GIL and block a thread.
-    """
-    child = os.fork()
-    if child == 0:
-        return
-
-    def exit_if_ended(*_: object) -> None:
-        ended, status = os.waitpid(child, os.WNOHANG)
-        if ended:
-            exit_like(status)
-
-    os.close(1)
-    signal.signal(signal.SIGCHLD, exit_if_ended)
-    exit_if_ended()
-    closed = select.poll()
-    closed.register(0, select.POLLHUP)
-    while not closed.poll():  # macOS also returns, with nothing, while a request is unread
-        time.sleep(0.01)
-    remove_copy()
-    os.killpg(0, signal.SIGKILL)
-
-
-def remove_copy() -> None:
-    """Have the private copy removed after this process group has ended, since the engine has died."""
-    if top := copy().get("top"):
-        import subprocess  # it imports `threading`, which slows every fork
-
-        quiet = subprocess.DEVNULL
-        command = ["/bin/sh", "-c", REMOVE, top]
-        subprocess.Popen(command, stdin=quiet, stdout=quiet, stderr=quiet, start_new_session=True)  # noqa: S603
-
-
-def exit_like(status: int) -> NoReturn:
-    """End with the exit code or signal of a child."""
-    if os.WIFSIGNALED(status):
-        with suppress(OSError):  # SIGKILL cannot be set
-            signal.signal(os.WTERMSIG(status), signal.SIG_DFL)
-        os.kill(os.getpid(), os.WTERMSIG(status))
-    os._exit(os.WEXITSTATUS(status))

@@ -152,6 +152,7 @@ def test_cluster_without_the_project_loses_a_node_and_gives_the_local_results(pr
         output, errors = process.communicate(timeout=PATIENCE_SECONDS)
     assert process.returncode == 0, output + errors
     assert "on 2 nodes" in output
+    assert "(raylet)" not in output + errors
     run(project, *study, *QUICK, f"workspace={tmp_path}")
     (project.folder / "held.py").unlink()
     spread, local = (

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
@@ -181,6 +182,28 @@ list(simulate(plan.runs[0].spec))
     engine.kill()
     engine.wait()
     assert not psutil.wait_procs([model], timeout=60)[1]
+
+
+@pytest.mark.parametrize("end", ["pass", "os._exit(3)", "1 / 0", "os.kill(engine, 9)"])
+def test_child_in_a_session_of_its_own_ends_with_the_command(run: Run, tmp_path: Path, end) -> None:
+    code = f"""
+import os
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.config.overrides import choose_model, quoted
+from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.sim_core.runs.simulate import simulate
+how = "import subprocess; child = subprocess.Popen(['sleep', '100'], start_new_session=True); "
+how += "print(child.pid, file=open('{tmp_path}/pid', 'a'), flush=True); "
+how += f"engine = {{os.getpid()}}; {end}"
+plan = plan_runs(*compose_experiment([*choose_model("herd.py:Herd"), "parameters.how=" + quoted(how)]))
+list(simulate(plan.runs[0].spec))
+"""
+    subprocess.run([sys.executable, "-c", code], cwd=tmp_path, check=False, capture_output=True)
+    children = []
+    for pid in (tmp_path / "pid").read_text().split():
+        with suppress(psutil.NoSuchProcess):
+            children.append(psutil.Process(int(pid)))
+    assert not psutil.wait_procs(children, timeout=30)[1]
 
 
 def test_changed_code_makes_new_runs_and_a_changed_comment_none(run: Run, tmp_path: Path) -> None:

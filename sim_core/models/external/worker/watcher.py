@@ -1,0 +1,112 @@
+"""The first process of a worker. It ends whatever a model has started, even if the engine dies."""
+
+from __future__ import annotations
+
+import os
+import select
+import signal
+import time
+from contextlib import suppress
+from pathlib import Path
+from typing import NoReturn
+
+from .libraries import copy
+
+REMOVE = 'sleep 1; chmod -R u+rwx "$0"; rm -rf "$0"'
+"""Neither command follows the links in a folder."""
+PR_SET_CHILD_SUBREAPER = 36
+
+
+def start_watcher() -> None:
+    """Go on in a child. The parent exits like it, or kills all descendants when stdin is closed.
+
+    This needs a separate process, because compiled code can hold the GIL and block a thread.
+    """
+    child = os.fork()
+    if child == 0:
+        return
+    os.close(1)
+    adopt_orphans()
+
+    def exit_if_ended(*_: object) -> None:
+        try:
+            ended, status = os.waitpid(-1, os.WNOHANG)
+            while ended not in (0, child):  # an adopted process
+                ended, status = os.waitpid(-1, os.WNOHANG)
+        except ChildProcessError:  # this call has interrupted the one that saw the end
+            return
+        if ended:
+            if is_abandoned(0):
+                end_all()
+            kill_descendants()
+            exit_like(status)
+
+    signal.signal(signal.SIGCHLD, exit_if_ended)
+    exit_if_ended()
+    while not is_abandoned(None):  # macOS also returns, with nothing, while a request is unread
+        time.sleep(0.01)
+    end_all()
+
+
+def is_abandoned(timeout: int | None) -> bool:
+    """Return whether the engine has closed stdin."""
+    closed = select.poll()
+    closed.register(0, select.POLLHUP)
+    return bool(closed.poll(timeout))
+
+
+def adopt_orphans() -> None:
+    """Become the parent of descendants whose parent has ended. Only Linux offers that."""
+    with suppress(ImportError, AttributeError, OSError):
+        import ctypes
+
+        ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+
+
+def end_all() -> None:
+    """Kill the descendants and this process, and have the private copy removed."""
+    kill_descendants()
+    if top := copy().get("top"):
+        import subprocess  # it imports `threading`, which slows every fork
+
+        quiet = subprocess.DEVNULL
+        command = ["/bin/sh", "-c", REMOVE, top]
+        subprocess.Popen(command, stdin=quiet, stdout=quiet, stderr=quiet, start_new_session=True)  # noqa: S603
+    os.killpg(0, signal.SIGKILL)
+
+
+def kill_descendants() -> None:
+    """Kill the children, then the orphans that this leaves, which may have left the process group."""
+    signal.signal(signal.SIGCHLD, signal.SIG_DFL)
+    out_of_reach: set[int] = set()
+    while found := children() - out_of_reach:
+        out_of_reach |= {pid for pid in found if not kill_child(pid)}
+
+
+def kill_child(pid: int) -> bool:
+    """Kill a child and wait for its end. Return False if it has become another user's."""
+    try:
+        os.kill(pid, signal.SIGKILL)
+    except PermissionError:
+        return False
+    os.waitpid(pid, 0)
+    return True
+
+
+def children() -> set[int]:
+    """Return the children of this process; none on a system without /proc."""
+    found = set()
+    for path in Path("/proc").glob("[0-9]*"):
+        with suppress(OSError, IndexError):  # the process has ended
+            if int((path / "stat").read_bytes().rpartition(b")")[2].split()[1]) == os.getpid():
+                found.add(int(path.name))
+    return found
+
+
+def exit_like(status: int) -> NoReturn:
+    """End with the exit code or signal of a child."""
+    if os.WIFSIGNALED(status):
+        with suppress(OSError):  # SIGKILL cannot be set
+            signal.signal(os.WTERMSIG(status), signal.SIG_DFL)
+        os.kill(os.getpid(), os.WTERMSIG(status))
+    os._exit(os.WEXITSTATUS(status))
