@@ -95,6 +95,7 @@ def prepare_process() -> None:
         raise UserError("the current folder was deleted. Change to another one with cd") from None
     os.environ.pop("PYTHONIOENCODING", None)  # child processes write to logs, not to the terminal
     correct_inherited_settings()
+    os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")  # its idle threads spin, and workers wait
     gc.set_threshold(100_000, 20, 20)  # collecting garbage takes an eighth of the time of imports
     # SQLite gives up the interpreter for each row, and a busy thread keeps it for this long.
     sys.setswitchinterval(0.0005)

@@ -6,9 +6,7 @@ import pandas as pd
 import pytest
 
 from tests.support.commands.program import Program
-from tests.support.docs.pages import README, ROOT, assert_output_is_shown, follow_page
-
-GUIDES = ROOT / "docs" / "guides"
+from tests.support.docs.pages import README, assert_output_is_shown, follow_page
 
 
 def test_first_run_ends_with_the_verdicts_of_the_readme(program: Program) -> None:
@@ -26,8 +24,3 @@ def test_commands_of_the_readme_work(program: Program) -> None:
     # In an M/M/1 queue with one arrival per unit of time, the mean wait is 1 / (speed * (speed - 1)).
     assert waits["fast"] == pytest.approx(1 / (1.5 * 0.5), rel=0.25)
     assert waits["slow"] == pytest.approx(1 / (1.2 * 0.2), rel=0.35)
-
-
-def test_page_on_own_models_ends_with_the_verdict_that_it_shows(program: Program) -> None:
-    page = GUIDES / "your-own-model.md"
-    assert_output_is_shown(page, follow_page(program, page))

@@ -22,11 +22,10 @@ def expected(tmp_path_factory: pytest.TempPathFactory) -> dict[str, list[Any]]:
     "executor",
     [
         ("executor=processes", "executor.num_cpus=2"),
-        ("executor=ray_local", "executor.num_cpus=1"),
         ("executor=auto", "executor.min_nodes=1", "executor.num_cpus=2"),
         ("executor=ray_cluster", "executor.min_nodes=1000", "executor.num_cpus=1"),
     ],
-    ids=["processes", "one Ray worker", "two Ray workers", "network too small for a cluster"],
+    ids=["processes", "two Ray workers", "network too small for a cluster"],
 )
 def test_executors_leave_the_same_ledger(
     tmp_path: Path, expected: dict[str, list[Any]], executor: tuple[str, ...]

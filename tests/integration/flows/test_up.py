@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-import json
 import os
 import signal
 import subprocess
-from pathlib import Path
 
 import httpx
 import psutil
@@ -14,8 +12,6 @@ import pytest
 
 from quorumlab.dashboard.components import links
 from quorumlab.flows.services import processes
-from tests.support.commands.program import Program
-from tests.support.services.ports import free_port
 from tests.support.services.workspace_services import Services
 
 NAMES = {"Prefect", "MLflow", "worker", "dashboard"}
@@ -97,18 +93,6 @@ def test_second_up_replaces_what_has_died(services: Services) -> None:
     assert set(after) == NAMES
     changed = {name for name in NAMES if after[name] != before[name]}
     assert changed == {"Prefect", "worker"}, "those that use the server, too"
-
-
-def test_service_that_does_not_start_says_why_and_leaves_nothing_behind(tmp_path: Path) -> None:
-    program = Program(tmp_path)
-    program.workspace.mkdir()
-    (program.workspace / "prefect.db").write_text("no database")
-    failed = program.run(
-        "up", "--prefect-port", str(free_port()), "--mlflow-port", str(free_port())
-    )
-    assert failed.returncode == 3
-    assert "file is not a database" in failed.stderr
-    assert json.loads((program.workspace / "services.json").read_text()) == []
 
 
 @pytest.mark.parametrize("is_ours", [True, False])

@@ -38,8 +38,8 @@ from tests.support.services.workspace_services import Services
 pytestmark = pytest.mark.timeout(3_600)
 GUIDES = ROOT / "docs" / "guides"
 SERVICES = GUIDES / "services.md"
-TESTED_ELSEWHERE = (README, GUIDES / "your-own-model.md", SERVICES)
-"""The first two by tests/integration/docs, the last by its own test below."""
+TESTED_ELSEWHERE = (README, SERVICES)
+"""The first by tests/integration/docs, the second by its own test below."""
 RUN = [
     page
     for page in PAGES

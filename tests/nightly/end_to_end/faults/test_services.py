@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import signal
 import subprocess
 from collections.abc import Callable, Iterator
@@ -261,3 +262,15 @@ def test_mlflow_may_go_away(tmp_path: Path, undisturbed: dict[str, Any], point: 
         assert_undisturbed(program, undisturbed, database)
     finally:
         kill_everything(mlflow)
+
+
+def test_service_that_does_not_start_says_why_and_leaves_nothing_behind(tmp_path: Path) -> None:
+    program = Program(tmp_path)
+    program.workspace.mkdir()
+    (program.workspace / "prefect.db").write_text("no database")
+    failed = program.run(
+        "up", "--prefect-port", str(free_port()), "--mlflow-port", str(free_port())
+    )
+    assert failed.returncode == 3
+    assert "file is not a database" in failed.stderr
+    assert json.loads((program.workspace / "services.json").read_text()) == []

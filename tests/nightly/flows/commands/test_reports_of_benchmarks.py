@@ -40,3 +40,20 @@ def test_whole_program_is_measured(tmp_path: Path) -> None:
         ("tiny_alone", 1.0),
         ("insert", 1.0),
     ]
+
+
+def test_shape_is_measured_beside_a_pool_and_logged(tmp_path: Path) -> None:
+    program = Program(tmp_path)
+    quick = ("orchestrator=none", "tracking=off", "output.plots=false")
+    options = ("--scale", "0.002", "--repeat", "1", "--output", "one.json")
+    done = program.run("benchmark", "shape_points", *quick, *options)
+    assert done.returncode == 0, done.stderr
+    ours, pool = json.loads((tmp_path / "one.json").read_text())["results"]
+    assert ours["name"] == f"shape_points x0.002 {' '.join(quick)}"
+    assert ours["ratio"]["to"] == pool["name"] == "pool_points x0.002"
+    assert ours["disk_mb"] > pool["disk_mb"] > 0
+    with closing(sqlite3.connect(program.workspace / "mlflow.db")) as tracking:
+        logged = dict(tracking.execute("SELECT key, value FROM metrics").fetchall())
+    for figure in ("driver_seconds", "peak_rss_mb", "disk_mb"):
+        assert logged[f"{pool['name']}.{figure}"] == pool[figure]
+    assert [v for k, v in logged.items() if k.endswith(".ratio")] == [ours["ratio"]["median"]]
