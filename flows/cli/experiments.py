@@ -38,6 +38,9 @@ PythonOption = Annotated[
     Path | None,
     Option(help="Python interpreter or environment for your model. Default: the active one."),
 ]
+ResultsOption = Annotated[
+    Path | None, Option("--workspace", help="Folder for all results, as with workspace=FOLDER.")
+]
 ConfigNameOption = Annotated[
     str,
     Option(
@@ -93,6 +96,7 @@ def run(
     ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
+    workspace: ResultsOption = None,
     config_name: ConfigNameOption = "config",
     config_path: ConfigPathOption = None,
     config_dir: ConfigDirOption = None,
@@ -108,10 +112,8 @@ def run(
     Common keys: experiment.name, experiment.replicates, simulation.steps.
     Add [bold]--cfg job[/] to print all keys with their values.
     """
-    from quorumlab.flows.config.overrides import choose_model
-
     context.with_resource(searching(config_path, config_dir))
-    overrides = [*choose_model(model, python), *context.args]
+    overrides = _overrides(context, model, python, workspace)
     if any(word.split("=")[0] in PASSED_TO_HYDRA for word in overrides):
         _show_configuration(overrides, config_name, multirun=multirun)
         return
@@ -126,6 +128,16 @@ def run(
         from quorumlab.flows.commands.run import launch_experiment
 
         launch_experiment(config, points)
+
+
+def _overrides(
+    context: typer.Context, model: str | None, python: Path | None, workspace: Path | None
+) -> list[str]:
+    """Return the KEY=VALUE words of a command, and those that its options stand for."""
+    from quorumlab.flows.config.overrides import choose_model
+
+    folder = [] if workspace is None else [f"workspace={workspace}"]
+    return [*choose_model(model, python), *folder, *context.args]
 
 
 def _show_configuration(arguments: list[str], config_name: str, *, multirun: bool) -> None:
@@ -160,6 +172,7 @@ def optimise(
     ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
+    workspace: ResultsOption = None,
     config_name: ConfigNameOption = "config",
     config_path: ConfigPathOption = None,
     config_dir: ConfigDirOption = None,
@@ -170,10 +183,9 @@ def optimise(
     Repeat the command to resume. Raise optimise.trials to search further.
     """
     from quorumlab.flows.commands.optimise import optimise as run_optimisation
-    from quorumlab.flows.config.overrides import choose_model
 
     context.with_resource(searching(config_path, config_dir))
-    overrides = [*choose_model(model, python), *context.args]
+    overrides = _overrides(context, model, python, workspace)
     run_optimisation(overrides, config_name=config_name, as_json=as_json)
 
 
@@ -192,6 +204,7 @@ def calibrate(
     ] = False,
     model: ModelOption = None,
     python: PythonOption = None,
+    workspace: ResultsOption = None,
     config_name: ConfigNameOption = "config",
     config_path: ConfigPathOption = None,
     config_dir: ConfigDirOption = None,
@@ -202,10 +215,9 @@ def calibrate(
     Repeat the command to resume. Raise calibrate.runs to continue.
     """
     from quorumlab.flows.commands.calibrate import calibrate as run_calibration
-    from quorumlab.flows.config.overrides import choose_model
 
     context.with_resource(searching(config_path, config_dir))
-    overrides = [*choose_model(model, python), *context.args]
+    overrides = _overrides(context, model, python, workspace)
     run_calibration(overrides, config_name=config_name, as_json=as_json, dry_run=dry_run)
 
 

@@ -23,7 +23,7 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiments import in_parts
 from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
-from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point, plan_runs
@@ -105,6 +105,8 @@ def _model_lines(plan: Plan, trials: Mapping[int, Trial]) -> list[Note]:
     configs = plan.examples
     model, lines = load_model(configs[first].model), notes_on(trials[first], configs[first])
     lines += [line for point in others for line in model.notes_on(configs[point])]
+    if plan.runs[0].spec.drawn:  # replicates differ in their draws
+        lines = [line for line in lines if line != SEED_HAS_NO_EFFECT]
     return list(dict.fromkeys(lines))
 
 

@@ -42,6 +42,11 @@ class Note(NamedTuple):
         return f"WARNING: {self.text}" if self.is_warning else self.text
 
 
+SEED_HAS_NO_EFFECT = Note(
+    "check", "another seed changes nothing, so all replicates may be identical", is_warning=True
+)
+
+
 class Model(ABC):
     """Base class of models. A subclass sets `name` and `settings`, and implements `start`."""
 

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.simulation import (
     ExecutionOptions,
     Metrics,
@@ -107,8 +107,7 @@ def _seed_note(one: Progress, other: Progress) -> Note:
     if one.details.get("reproducible") is False:
         return Note("check", "two runs with the same seed differ", is_warning=True)
     if _numbers(one) == _numbers(other):
-        text = "another seed changes nothing, so all replicates may be identical"
-        return Note("check", text, is_warning=True)
+        return SEED_HAS_NO_EFFECT
     is_checked = "reproducible" in one.details
     return Note("check", "two runs with the same seed agree" if is_checked else "not checked")
 

@@ -194,3 +194,8 @@ def test_report_and_methods_say_what_was_run(tmp_path):
     assert numbers == ["3", "7", "43", "0.02", "2", "1979", "98"]
     assert commit[:7] in call("status").out
     assert call("status", "e").out.splitlines()[1].endswith(commit)
+    write({"new.py": MODEL})
+    new = ("--model", "new.py:shop", "parameters.staff=1,2", "output.tables=true")
+    ran("-m", *new, name="untracked")
+    page = Path("workspace/experiments/untracked/report.html").read_text()
+    assert f"{commit} with uncommitted changes" in page

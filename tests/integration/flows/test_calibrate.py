@@ -7,7 +7,7 @@ import pytest
 
 import quorumlab
 from tests.support.commands.inline import call
-from tests.support.commands.projects import write
+from tests.support.commands.projects import command, write
 
 MODELS = """
 import random
@@ -88,3 +88,15 @@ def test_data_that_does_not_suit_the_model_is_named_before_the_first_round():
         assert (done.code, message in done.err) == (2, True), done.err
         assert "round 1" not in done.out
     assert calibrate("noisy", "fit", "calibrate.runs=200").code == 0
+
+
+def test_dry_run_accepts_a_model_without_chance_and_the_option_for_the_workspace():
+    write(
+        {"exact.py": "def f(a=1.0, seed=0): return {'y': a}", "y.csv": "metric,value,sd\ny,2,1\n"}
+    )
+    fit = ("calibrate.data=y.csv", "calibrate.factors={parameters.a: {low: 0, high: 4}}")
+    done = call("calibrate", "--model", "exact.py:f", *fit, "--dry-run")
+    assert (done.code, "identical" in done.out) == (0, False), done
+    assert "identical" in call("run", "--model", "exact.py:f", "--dry-run").out
+    done = command("exact.py:f", "--workspace", "it's, here")
+    assert (done.code, Path("it's, here/ledger.db").exists()) == (0, True), done
