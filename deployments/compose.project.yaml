@@ -5,7 +5,9 @@ x-project: &project
   volumes: ["${PROJECT_FOLDER:?is not set, see compose.env.example}:/project:ro"]
 
 services:
-  register: *project
+  register: # --replace, because an earlier `up` without the project has registered /app
+    <<: *project
+    command: [python, -m, quorumlab.flows.services.register, --replace]
   worker: *project
   ray-worker: # gets the model through Ray, but needs its libraries and large inputs
     <<: *project

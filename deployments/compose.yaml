@@ -40,7 +40,7 @@ services:
     <<: *hardened
     image: postgres:17-bookworm
     user: "999:999"
-    tmpfs: [/tmp, "/var/run/postgresql:mode=1777"]
+    tmpfs: [/tmp]
     shm_size: 256m
     mem_limit: 1g
     cpus: 2
@@ -53,6 +53,7 @@ services:
       DASHBOARD_DATABASE_PASSWORD: ${DASHBOARD_DATABASE_PASSWORD:?is not set, see compose.env.example}
     volumes:
       - postgres:/var/lib/postgresql/data
+      - socket:/run/postgresql # under Podman, only root could write to a tmpfs here
       - ./kubernetes/base/databases.sh:/docker-entrypoint-initdb.d/databases.sh:ro
     healthcheck: # over TCP, which opens only after the databases are created
       test: [CMD, pg_isready, --host, 127.0.0.1, --username, postgres]
@@ -144,6 +145,7 @@ networks:
 
 volumes:
   postgres: {}
+  socket: {}
   prefect: {}
   artifacts: {}
   workspace: {}
