@@ -10,6 +10,7 @@ import json
 import re
 import secrets
 import tempfile
+import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -106,7 +107,9 @@ def test_kubectl_creates_workloads_and_their_secrets(shell: Shell, commands: str
         assert created[client]["DATABASE_PASSWORD"] == created["postgres"][key]
 
 
-def test_compose_runs_an_experiment_and_backs_it_up(shell: Shell, commands: str) -> None:
+@pytest.fixture
+def compose(shell: Shell) -> Iterator[None]:
+    """Give the services free ports and the reader an editor, and remove the services at the end."""
     shell.require("docker info", "docker compose version")
     file = shell.folder / "deployments" / "compose.yaml"
     file.write_text(
@@ -114,16 +117,43 @@ def test_compose_runs_an_experiment_and_backs_it_up(shell: Shell, commands: str)
     )
     (shell.folder / "editor.py").write_text(EDITOR)
     shell.environment["EDITOR"] = "python3 editor.py"
-    try:
-        shell.run(commands)
-        restore = "pg_restore --data-only --table experiment --file - < ledger.dump"
-        assert "liars" in shell.run(f"{COMPOSE} exec -T postgres {restore}")
-        running = shell.run(f"{COMPOSE} ps --services --status running").split()
-        assert set(running) == {"postgres", "prefect", "mlflow", "worker", "dashboard"}
-    finally:
-        print(shell.attempt(f"{COMPOSE} logs --tail 30").stdout)
-        shell.attempt(f"{COMPOSE} down --volumes")
-        shell.attempt("docker rmi --no-prune quorumlab:$QUORUMLAB_TAG")
+    yield
+    print(shell.attempt(f"{COMPOSE} logs --tail 30").stdout)
+    shell.attempt(f"{COMPOSE} down --volumes")
+    for image in ("fishery", "quorumlab"):
+        shell.attempt(f"docker rmi --no-prune {image}:$QUORUMLAB_TAG")
+
+
+@pytest.mark.usefixtures("compose")
+def test_compose_runs_an_experiment_and_backs_it_up(shell: Shell, commands: str) -> None:
+    shell.run(commands)
+    restore = "pg_restore --data-only --table experiment --file - < ledger.dump"
+    assert "liars" in shell.run(f"{COMPOSE} exec -T postgres {restore}")
+    running = shell.run(f"{COMPOSE} ps --services --status running").split()
+    assert set(running) == {"postgres", "prefect", "mlflow", "worker", "dashboard"}
+
+
+@pytest.mark.usefixtures("compose")
+def test_compose_runs_a_project(shell: Shell, commands: str) -> None:
+    """The services first start without the project, as they do for a reader of the whole page."""
+    project = shell.folder / "fishery"
+    shell.run(f"""
+        quorumlab init {project}
+        echo inflection==0.5.1 > {project}/requirements.txt
+        echo 'import inflection' >> {project}/model.py
+        echo TOKEN=private > {project}/.env
+        cp deployments/compose.env.example deployments/compose.env
+        $EDITOR deployments/compose.env
+        printf 'PROJECT_FOLDER={project}\\nPROJECT_IMAGE=fishery\\n' >> deployments/compose.env
+        {COMPOSE} up --detach --build
+    """)
+    tagged = re.sub(r":\d+\.\d+\.\d+\b", ":$QUORUMLAB_TAG", commands)
+    shell.run(tagged.replace("/srv/fishery", str(project)))
+    assert zipfile.is_zipfile(shell.folder / "quotas.zip")
+    assert "nightly-example" in shell.run(f"{COMPOSE} logs register")
+    copied = shell.run("docker run --rm fishery:$QUORUMLAB_TAG ls -A /project").split()
+    assert "model.py" in copied
+    assert ".env" not in copied
 
 
 def test_image_is_built_and_pushed(shell: Shell, commands: str) -> None:
