@@ -87,8 +87,9 @@ def archive_experiments(
         warnings = [*_other_posteriors(experiments, study), *_private_content(top, project.paths)]
         warnings += conflicts_among(experiments, place.folder)
         container.pack(top, target)
+        names = _project_files(top / PROJECT)
     note_own_files(place.folder, [target.absolute()])
-    _say(manifest, warnings, target, console)
+    _say(manifest, names, warnings, target, console)
 
 
 def _calibration_of(experiment: Experiment) -> str | None:
@@ -207,9 +208,22 @@ def _private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
         )
 
 
-def _say(manifest: Manifest, warnings: Sequence[str], target: Path, console: Console) -> None:
+def _project_files(project: Path) -> list[str]:
+    """Return the user's own files in an archive. A folder stands for what is in it."""
+    entries = sorted(path for path in project.iterdir() if path.name != WORKSPACE)
+    return [path.name + "/" * path.is_dir() for path in entries]
+
+
+def _say(
+    manifest: Manifest,
+    names: Sequence[str],
+    warnings: Sequence[str],
+    target: Path,
+    console: Console,
+) -> None:
     size = target.stat().st_size / 1e6
     lines = [f"{target}: {listed(manifest.experiments)}; {size:,.1f} MB"]
+    lines += [f"from your project: {', '.join(names)}"] if names else []
     left_out = list(manifest.left_out.items())
     lines += [f"left out {name}: {why}" for name, why in left_out[:MAX_NAMED]]
     if left_out[MAX_NAMED:]:

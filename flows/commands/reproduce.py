@@ -188,7 +188,8 @@ def _repeated(
     if not rows:
         _say(console, f"{name}: no run has a result to repeat")
         return Repetition([])
-    _say(console, f"{name}: repeating {len(rows):,} of {len(finished):,} runs", "dim")
+    more = " (--all repeats every run)" * (len(rows) < len(finished))
+    _say(console, f"{name}: repeating {len(rows):,} of {len(finished):,} runs{more}", "dim")
     with Progress(console=console, transient=True, disable=not console.is_terminal) as progress:
         task = progress.add_task("", total=len(rows))
         try:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, repeat
 from pathlib import PurePath
 from typing import NamedTuple
 
@@ -42,11 +43,13 @@ def methods_of(outcome: Outcome, config: ExperimentConfig, origin: Origin) -> Me
         sentences += _calibration(outcome, config)
     else:
         sentences += [
-            *_points(outcome, config),
+            *_points(outcome, config, origin),
             *_replicates(outcome, config),
             *_inputs(outcome, config),
         ]
         sentences += _analysis(outcome, config)
+    if 0 < len(origin.fixed) <= MAX_NAMED:
+        sentences.append(f"All runs had {_settings(origin.fixed)}.")
     if n_lost := origin.planned - origin.finished:
         fate = "counted against their parameters" if outcome.calibration else "were left out"
         sentences.append(f"Of {origin.planned:,} runs, {n_lost:,} gave no result and {fate}.")
@@ -99,7 +102,17 @@ def _factors(factors: Mapping[str, Factor]) -> str:
     )
 
 
-def _points(outcome: Outcome, config: ExperimentConfig) -> Iterator[str]:
+def _settings(values: Mapping[str, str]) -> str:
+    return _joined(f"{key} = {value}" for key, value in values.items())
+
+
+def _scenario(label: str, values: Mapping[str, str]) -> str:
+    """Return a label, with the values that it does not show."""
+    is_shown = all(f"{key.rpartition('.')[2]}-{value}" in label for key, value in values.items())
+    return label if is_shown else f"{label} ({_settings(values)})"
+
+
+def _points(outcome: Outcome, config: ExperimentConfig, origin: Origin) -> Iterator[str]:
     labels, design = outcome.findings.labels, config.design
     if (search := outcome.optimisation) is not None:
         space = {key: bounded(factor) for key, factor in config.optimise.factors.items()}
@@ -119,9 +132,12 @@ def _points(outcome: Outcome, config: ExperimentConfig) -> Iterator[str]:
         yield f"We sampled {_factors(factors)} {SAMPLES[design.kind]}: {design.samples:,} samples, which gave {len(labels):,} distinct points."
     elif design.kind == "one_at_a_time":
         ends = {key: bounded(factor) for key, factor in design.factors.items()}
-        yield f"We changed one factor at a time, in {len(labels):,} points: {_factors(ends).replace('uniform ', '')}."
+        yield f"We changed one factor at a time, in {len(labels):,} points: {_factors(ends).replace('uniform ', '').replace('(one of ', '(')}."
+        if origin.varied:
+            yield f"The base point had {_settings(origin.varied[0])}."
     elif len(labels) > 1:
-        yield f"We compared {len(labels):,} scenarios: {_joined(labels, '; ' if ',' in ''.join(labels) else ', ')}."
+        named = list(map(_scenario, labels, chain(origin.varied, repeat({}))))
+        yield f"We compared {len(labels):,} scenarios: {_joined(named, '; ' if ',' in ''.join(labels) else ', ')}."
 
 
 def _replicates(outcome: Outcome, config: ExperimentConfig) -> Iterator[str]:
@@ -187,9 +203,9 @@ def _comparison(report: Report, config: ExperimentConfig) -> Iterator[str]:
         _joined(dict.fromkeys(c.metric for c in report.comparisons)),
     )
     if report.is_last_step:
-        yield "A series counts with its last value, unless another summary is named."
+        yield "Outcomes were measured at the last step, unless another summary is named."
     if report.uncertainty is not None and report.comparisons:
-        yield f"For {metrics}, we report the mean difference from {report.baseline}, the central {level} of the differences over the draws, and the share of draws that agree in sign."
+        yield f"For {metrics}, we report the mean difference from {report.baseline}, the central {level} of the differences over the draws, and the shares of draws in which the difference was negative and positive."
     elif report.n_tests:
         tests = _joined(
             dict.fromkeys(

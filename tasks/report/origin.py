@@ -35,6 +35,8 @@ class Origin(NamedTuple):
     command: str = ""
     fixed: Mapping[str, str] = {}
     """The parameters that are the same in all runs."""
+    varied: Sequence[Mapping[str, str]] = ()
+    """The others, for each point."""
 
     @property
     def model(self) -> str:
@@ -86,6 +88,7 @@ def origin_of(
         date_of(experiment),
         config.output.command,
         _fixed(experiment, config),
+        [_in_words(point.get("values", {})) for point in experiment.points],
     )
 
 
@@ -100,10 +103,19 @@ def _fixed(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
         *config.uncertainty.columns(),
         *config.calibrate.factors,
     }
+    return _in_words(
+        {
+            key: v
+            for key, v in settings.items()
+            if key not in varying and key != "model" and (v is not None or own is not None)
+        }
+    )
+
+
+def _in_words(settings: Mapping[str, Any]) -> dict[str, str]:
     return {
         key.removeprefix("parameters."): shortened(
             v if isinstance(v, str) else json.dumps(v), MAX_VALUE
         )
         for key, v in settings.items()
-        if key not in varying and key != "model" and (v is not None or own is not None)
     }

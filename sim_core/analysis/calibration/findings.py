@@ -141,11 +141,13 @@ class Calibration:
             [kind.replace("_", " ") for kind in dict.fromkeys(self.noise.values())] or [""]
         )
         how = (
-            f"{kinds} noise" if self.noise else "no noise model (approximate Bayesian computation)"
+            f"{kinds} noise"
+            if self.noise
+            else "the model's own randomness as the only noise (approximate Bayesian computation)"
         )
         return (
             f"Fitted with {how}, from {self.n_runs:,} runs. "
-            f"They are worth {self.effective_draws:,.0f} independent draws."
+            f"The result is as precise as {self.effective_draws:,.0f} independent draws."
         )
 
     def to_json(self) -> dict[str, Any]:

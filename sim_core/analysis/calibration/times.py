@@ -90,7 +90,7 @@ def times_of(
         name,
         [None if math.isnan(place) else round(place) for place in places],
         [None if math.isnan(time) else time for time in times],
-        f"{reading}. Step 0 has the values after the model's first step, not its initial state",
+        f"{reading}. Step 0 is the model after its first step",
     )
 
 

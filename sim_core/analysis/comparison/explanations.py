@@ -145,7 +145,7 @@ def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
     if report.uncertainty is not None and report.comparisons:
         return [
             f"( ): the central {percent(1 - report.alpha)} of the draws.",
-            f"lower in, higher in: share of the draws. A verdict needs {percent(1 - report.alpha)} of those that differ.",
+            f"lower in, higher in: share of the draws. A verdict needs the same direction in {percent(1 - report.alpha)} of the draws that are not ties.",
         ]
     if not report.n_tests:
         return []

@@ -13,6 +13,8 @@ from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
 MAX_CURVES, MAX_SPANS, MAX_INPUTS = 3, 3, 3
 NOTABLE = 0.05
 """An input is named from this share on."""
+MUCH = 0.2
+"""Share of the variance below which the inputs together explain little."""
 FEW_DRAWS = 1_000
 
 
@@ -55,7 +57,11 @@ def on_inputs(report: Report) -> Iterator[str]:
         named = _named(
             {key: percent(share) for key, share in each.shares.items() if share >= NOTABLE}
         )
-        yield f"{between if each.baseline else each.metric} varies most with {named}"
+        subject = between if each.baseline else each.metric
+        if sum(each.shares.values()) < MUCH:
+            yield f"no single input explains much of {subject}; the most is {named}"
+        else:
+            yield f"{subject} varies most with {named}"
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
     if worth is not None and not is_priced:
         known = "all inputs and chance" if found.has_own_chance else "all inputs"
@@ -81,21 +87,23 @@ def on_ranges(report: Report) -> Iterator[str]:
     """Yield what ranges and chances mean, and how exact they are."""
     if (found := report.uncertainty) is None:
         return
-    text = f"Ranges and chances are over {found.n_draws:,} draw{'s' * (found.n_draws > 1)} of the uncertain inputs"
+    text = f"Ranges and percentages are over {found.n_draws:,} draw{'s' * (found.n_draws > 1)} of the uncertain inputs"
     spreads = [(c, c.spread) for c in report.comparisons if c.spread and c.spread.sd_chance]
     if found.seeds > 1:
-        yield f"{text}, each the mean of {found.seeds} seeds. That leaves some of the model's own chance in them."
+        yield f"{text}, each the mean of {found.seeds} seeds. That leaves some of the model's randomness in them."
         for c, spread in spreads[:1]:
             yield (
                 f"In single runs, the difference in {c.metric} of {c.point} varies by "
                 f"{plain(spread.sd_inputs)} through the inputs, and by {plain(spread.sd_chance)} "
-                "through chance (standard deviations)."
+                "through randomness (standard deviations)."
             )
     elif found.has_own_chance:
-        yield f"{text}, and include the model's own chance. To tell the two apart, set uncertainty.seeds=5."
+        yield f"{text}, and include the model's randomness. To tell the two apart, set uncertainty.seeds=5."
     else:
         yield f"{text}."
     if found.n_draws < FEW_DRAWS:
-        error = f"Chances may be off by {min(50, round(98 / math.sqrt(found.n_draws)))} percentage points"
+        error = (
+            f"The percentages may be off by {min(50, round(98 / math.sqrt(found.n_draws)))} points"
+        )
         few = ", and ranges are too narrow" if found.n_draws < 2 * FEWEST_DRAWS else ""
         yield f"{error}{few}. For more draws, raise experiment.replicates."

@@ -210,20 +210,23 @@ def ranking_over_draws(column: Column) -> Ranking | None:
                 low,
                 high,
                 float(chances[index]),
+                float((is_best[index] & is_alone).mean()),
+                float((is_best[index] & ~is_alone).mean()),
             )
         )
         if not is_leader and column.is_last_step:
             crossings.append(
                 column.crossing(column.evidence(label, labels[order[0]]), -column.sign)
             )
-    rivals = sorted(
-        (s for s in standings[1:] if s.chance_best), key=lambda s: -(s.chance_best or 0)
-    )
-    named = [f"{s.label} in {percent(s.chance_best or 0.0)}" for s in rivals[:MAX_NAMED]]
-    share = f"{percent(standings[0].chance_best or 0.0)} of draws" if rivals else "every draw"
+    rivals = sorted((s for s in standings[1:] if s.chance_alone), key=lambda s: -s.chance_alone)
+    named = [f"{s.label} in {percent(s.chance_alone)}" for s in rivals[:MAX_NAMED]]
+    alone = standings[0].chance_alone
+    share = "every draw" if alone == 1 else f"{percent(alone)} of draws"
     claim = f" and is the best in {share}" + (f"; {', '.join(named)}" if named else "")
-    if (ties := 1 - is_alone.mean()) > 0.005:
-        claim += f". That counts the ties, {percent(ties)} of draws, in equal parts"
+    if not is_alone.any():
+        claim = ". Several points tie for the best in every draw"
+    elif ties := float((~is_alone).mean()):
+        claim += f". Several points tie in another {percent(ties)}"
     return Ranking(
         column.metric,
         column.meaning,

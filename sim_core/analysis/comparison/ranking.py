@@ -52,6 +52,9 @@ class Standing(NamedTuple):
     high: float | None
     chance_best: float | None = None
     """With uncertain inputs: the share of draws in which it is the best. `low` and `high` are then a range."""
+    chance_alone: float = 0.0
+    chance_tied: float = 0.0
+    """The shares of draws in which it is the only best, and one of several. `chance_best` splits ties."""
 
     @property
     def status(self) -> str:
@@ -94,7 +97,11 @@ class Ranking:
         leaves = "dropped" if self.is_selection else "ruled out"
         texts = [stays if standing.can_be_best else leaves for standing in self.standings]
         if self.standings[0].chance_best is not None:
-            texts = [f"best in {percent(s.chance_best or 0.0)}" for s in self.standings]
+            texts = [
+                f"best in {percent(s.chance_alone)}"
+                + f", tied in {percent(s.chance_tied)}" * bool(s.chance_tied)
+                for s in self.standings
+            ]
         texts[0] += " (caution)" if self.caution else ""
         pairs = zip(texts, self.standings, strict=True)
         return [f"{text}; {s.n_missing} missing" if s.n_missing else text for text, s in pairs]

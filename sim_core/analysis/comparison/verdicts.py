@@ -170,8 +170,9 @@ class Comparison:
                 )
                 low, high = self.found.ci_low, self.found.ci_high
                 is_clear = low is not None and high is not None and low * high > 0
-                lead = self.lead if is_clear else f"{self.point} does not differ clearly"
-                return f"{lead} in {self.metric}: {own} of draws, vs {other} with {self.baseline}"
+                unclear = f"for {self.metric}{self.when}, {self.point} does not differ clearly"
+                lead = self.lead if is_clear else unclear
+                return f"{lead}: {own} of draws, vs {other} with {self.baseline}"
             return f"{self.lead} than {self.baseline} {self._over_draws(self.spread)}{but}"
         if self.is_finding:
             subject = "" if self.meaning.phrase else f" in {self.metric}"
@@ -182,7 +183,8 @@ class Comparison:
     @property
     def lead(self) -> str:
         """The start of the sentence of a finding, or of a result over draws."""
-        return f"{self.point} is {direction_of(self.found.difference or 0.0, self.meaning.better)}"
+        lead = f"{self.point} is {direction_of(self.found.difference or 0.0, self.meaning.better)}"
+        return lead if self.spread is None else f"for {self.metric}{self.when}, {lead}"
 
     @property
     def chance(self) -> float | None:
@@ -204,7 +206,7 @@ class Comparison:
         how, other = ("higher", "lower") if difference > 0 else ("lower", "higher")
         sign = scale if difference > 0 else -scale
         least, most = sorted(sign * end + 0.0 for end in spread[:2])
-        subject = f"in {chance}: {self.metric}{self.when} is {size} {how}"
+        subject = f"in {chance}: {size} {how}"
         if math.isclose(least, most) and math.isclose(most, sign * difference):
             return subject
         texts = [plain(abs(least)), plain(abs(most))]

@@ -55,6 +55,7 @@ def study(tmp_path_factory):
         ran("-m", *SHOP, "parameters.staff=1,2", "uncertainty.table=fit", name="staff")
         done = call("archive", "staff", str(archive))
         assert done.code == 0, done.err
+        assert "from your project: base.txt, conf/, seen.csv, shop.py" in done.out
         assert "exists" in call("archive", "staff", str(archive)).err
         runs = quorumlab.load("staff").runs
     shutil.rmtree(folder)
@@ -191,7 +192,7 @@ def test_report_and_methods_say_what_was_run(tmp_path):
     assert str(tmp_path) not in page
     text = (folder / "paper/methods.md").read_text().split("\n\n")[1]
     numbers = re.findall(r"(?<![\w.-])\d+(?:\.\d+)?(?![\w.]\w)", text.replace(commit, ""))
-    assert numbers == ["3", "7", "43", "0.02", "2", "1979", "98"]
+    assert numbers == ["3", "7", "43", "0.02", "2", "1979", "98", "1.0"]
     assert commit[:7] in call("status").out
     assert call("status", "e").out.splitlines()[1].endswith(commit)
     write({"new.py": MODEL})

@@ -49,7 +49,9 @@ def test_linear_model_gives_its_formulas():
     assert worth["perfect"] == pytest.approx(loss(5), rel=0.05)
     assert worth["by_input"] == pytest.approx({"a": loss(3), "b": loss(4), "c": 0}, abs=0.03)
     first = answer_of(report).texts[0]
-    assert first.startswith(f"new is better than old in {100 * row['chance_lower']:.0f} % of draws")
+    assert first.startswith(
+        f"for x, new is better than old in {100 * row['chance_lower']:.0f} % of draws"
+    )
     assert "p =" not in " ".join(answer_of(report).texts)
 
 
@@ -66,6 +68,18 @@ def test_chance_of_being_best_at_a_price_is_that_of_the_net_benefit():
     found = report.to_json()["tradeoff"]
     assert found["chance_best"]["new"] == pytest.approx(stats.norm.cdf([3 / 5, 0, -1]), abs=0.025)
     assert found["value_of_information"][0] == pytest.approx(loss(5), rel=0.1)
+
+
+def test_point_that_only_ever_ties_is_never_called_the_best():
+    runs = [
+        record(label, draw, {"x": x if draw >= 10 else 1}, draw=draw, drawn={"a": draw})
+        for draw in range(50)
+        for label, x in {"none": 9, "some": 7, "all": 2}.items()
+    ]
+    question = Question(metrics=("x:lower",), over_draws=True)
+    (ranking,) = compare(runs, ["none", "some", "all"], question).rankings
+    assert ranking.answer.endswith("the best in 80 % of draws. Several points tie in another 20 %")
+    assert ranking.statuses == ["best in 80 %, tied in 20 %", *["best in 0 %, tied in 20 %"] * 2]
 
 
 def test_two_directions_name_the_dominated_points():
