@@ -5,9 +5,7 @@ x-project: &project
   volumes: ["${PROJECT_FOLDER:?is not set, see compose.env.example}:/project:ro"]
 
 services:
-  register: # --replace, because an earlier `up` without the project has registered /app
-    <<: *project
-    command: [python, -m, quorumlab.flows.services.register, --replace]
+  register: *project
   worker: *project
   ray-worker: # gets the model through Ray, but needs its libraries and large inputs
     <<: *project

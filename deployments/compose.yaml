@@ -90,10 +90,10 @@ services:
     ports: ["127.0.0.1:5000:5000"]
     depends_on: {postgres: {condition: service_healthy}}
 
-  register: # runs once at every `up`; safe to repeat
+  register: # runs at every `up`, and replaces the deployments of an earlier project
     <<: *ours
     restart: on-failure:3
-    command: [python, -m, quorumlab.flows.services.register]
+    command: [python, -m, quorumlab.flows.services.register, --replace]
     env_file: kubernetes/base/worker.env
     environment: {<<: *client, HEALTH_URL: ""}
     depends_on: {prefect: {condition: service_healthy}}

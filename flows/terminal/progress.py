@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import shlex
 import shutil
 import sys
@@ -47,7 +48,7 @@ from quorumlab.sim_core.metrics.expressions import parse_expression, parse_thres
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.text.escaping import for_terminal
-from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.text.messages import expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
@@ -355,9 +356,8 @@ def _places(outcome: Outcome, session: Session) -> str:
     if session.config.tracking.kind != "off":
         is_local = session.config.tracking.kind == "mlflow_local"
         server = address_of(workspace, MLFLOW)
-        pages["MLflow"] = (
-            server if is_local else session.config.tracking.uri or "MLFLOW_TRACKING_URI"
-        )
+        named = session.config.tracking.uri or os.environ.get("MLFLOW_TRACKING_URI", "")
+        pages["MLflow"] = server if is_local else without_logins(named)
         if pages["MLflow"]:
             with suppress(ServiceUnavailable):
                 links = mlflow_links(session.folder.name, workspace)

@@ -13,7 +13,7 @@ spec:
       containers:
         - name: register
           image: quorumlab
-          args: [python, -m, quorumlab.flows.services.register]
+          args: [python, -m, quorumlab.flows.services.register, --replace]
           envFrom: [{configMapRef: {name: worker}}]
           env:
             - name: PREFECT_API_AUTH_STRING

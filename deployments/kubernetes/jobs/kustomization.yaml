@@ -21,7 +21,7 @@ patches:
     patch: |
       - op: replace
         path: /spec/template/spec/containers/0/args
-        value: [python, -m, quorumlab.flows.services.register, --type, kubernetes, --template, /work-pool/work_pool.json]
+        value: [python, -m, quorumlab.flows.services.register, --replace, --type, kubernetes, --template, /work-pool/work_pool.json]
       - {op: add, path: /spec/template/spec/volumes/-, value: {name: work-pool, configMap: {name: work-pool}}}
       - {op: add, path: /spec/template/spec/containers/0/volumeMounts/-, value: {name: work-pool, mountPath: /work-pool}}
   - target: {kind: HorizontalPodAutoscaler, name: worker} # a worker only creates jobs; the second is a spare
