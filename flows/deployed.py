@@ -19,7 +19,7 @@ from quorumlab.flows.commands.optimise import named, points_so_far
 from quorumlab.flows.commands.run import check_before_start
 from quorumlab.flows.config.compose import IsOptimisation, compose_experiment, compose_optimisation
 from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
-from quorumlab.flows.prefect_flow import call_flow
+from quorumlab.flows.flow_run import call_flow
 from quorumlab.flows.services.heartbeats import heartbeats
 from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.sim_core.config import ExperimentConfig

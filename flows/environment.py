@@ -46,6 +46,8 @@ SETTINGS = {
 }
 DATABASE = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
 SQLITE = "sqlite+aiosqlite:///"
+TABLES_FOLDER = "QUORUMLAB_TABLES"
+"""Where the processes of the built-in model share parsed data. Its settings are slow to import."""
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
 UNDELIVERABLE = Event()
 """Set when Prefect's server is down: waiting for it would delay the end of this process by minutes."""

@@ -1,109 +1,27 @@
-"""The flow `experiment`: stages and batches are its tasks, progress and results its artifacts."""
+"""The deployed flow `experiment`. Commands use `flow_run`, since its form takes long to build."""
 
 from __future__ import annotations
 
-import json
-from collections.abc import Callable, Sequence
-from contextlib import suppress
-from contextvars import ContextVar
-from functools import partial
-from typing import Annotated, Any, cast
+from typing import Annotated, Any
 
-import httpx
-from prefect import flow, get_run_logger
+from prefect import flow
 from prefect.context import FlowRunContext
 from prefect.runtime import flow_run
-from prefect.settings import (
-    PREFECT_FLOWS_HEARTBEAT_FREQUENCY,
-    get_current_settings,
-    temporary_settings,
-)
-from prefect.utilities.annotations import opaque
 from pydantic import BeforeValidator, GetJsonSchemaHandler
 
 from quorumlab.flows.config.registered import refuse_untrusted
-from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment, workspace_folder
-from quorumlab.flows.experiment import run_experiment
-from quorumlab.flows.services.heartbeats import heartbeats
-from quorumlab.flows.services.prefect_server import expect_server, is_temporary
+from quorumlab.flows.environment import workspace_folder
+from quorumlab.flows.flow_run import PrefectOrchestrator, call_flow, run_as_flow, run_in_flow
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     ConfigurationError,
-    PrefectLost,
-    PrefectUnreachable,
-    PrefectUnseen,
-    ServiceUnavailable,
 )
-from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shortened
-from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.open_executor import preferring_ray
-from quorumlab.tasks.execution.orchestrator import Orchestrator, P, Result
-from quorumlab.tasks.execution.simulate_batch import BatchContext
-from quorumlab.tasks.monitoring.logs import Log
-from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.plan import plan_experiment
-from quorumlab.tasks.prefect import stages as prefect_tasks
-from quorumlab.tasks.prefect.artifacts import ProgressArtifact, show_outcome
-from quorumlab.tasks.prefect.flow_run_states import mark_flow_run
-from quorumlab.tasks.prefect.stages import BothLogs
-from quorumlab.tasks.session import LISTENER, LOG
 
-MAX_RECORD_BYTES = 400_000
-"""By default, a Prefect server refuses parameters of more than 512 KiB."""
-
-
-class PrefectOrchestrator(Orchestrator):
-    """Runs stages and batches as tasks of the current flow run."""
-
-    _progress: ProgressArtifact | None = None
-
-    @property
-    def log(self) -> Log:
-        """Logger of the flow run or task run, and of the workspace."""
-        return BothLogs(get_run_logger())
-
-    def run(self, stage: Callable[P, Result], *arguments: P.args, **options: P.kwargs) -> Result:
-        """Run a stage as its task. Prefect links values to their tasks, but need not search them."""
-        return cast("Result", prefect_tasks.task_of(stage)(*map(opaque, arguments), **options))
-
-    def submit(self, batch: Batch, context: BatchContext) -> Any:
-        """Start a batch as a task; return its future."""
-        return prefect_tasks.simulate_in_batch.submit(batch.index, batch, context)
-
-    def show_progress(self, done_steps: int, total_steps: int) -> None:
-        """Update the progress bar of the flow run."""
-        if self._progress is None:
-            self._progress = ProgressArtifact(total_steps, self.log)
-        self._progress.show(done_steps, total_steps)
-
-    def show_results(self, outcome: Outcome) -> None:
-        """Show tables on the page of the flow run, if the server answers."""
-        try:
-            expect_server()
-            show_outcome(outcome, get_run_logger())
-        except (httpx.HTTPError, ServiceUnavailable) as error:
-            unseen = str(PrefectUnseen(what="tables", reason=error))
-            LISTENER.get().warn(unseen)
-            LOG.warning("%s", unseen)
-
-    def close(self) -> None:
-        """Send the last progress."""
-        if self._progress is not None:
-            self._progress.close()
-            self._progress = None
-
-
-class FlowOutcome:
-    """The outcome of a flow, kept here in case Prefect's server is down."""
-
-    has_begun = False
-    error: BaseException | None = None
-
-
-OUTCOME: ContextVar[FlowOutcome] = ContextVar("outcome")
+__all__ = ["PrefectOrchestrator", "call_flow", "experiment", "run_as_flow"]
 
 
 def _flow_run_name() -> str:
@@ -158,69 +76,4 @@ def experiment(
             )
         refuse_untrusted(config, points)
         config = config.model_copy(update={"executor": preferring_ray(config.executor)})
-    _run(config, points, execute=execute)
-
-
-def call_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
-    """Run an experiment that this process has composed as a flow, or as a subflow of the current one.
-
-    The parameters of its flow run are a record only, which is shortened to what any server accepts.
-    """
-    name = config.experiment.name or plan_experiment(config, points).name
-    work = partial(_run, config, points, execute=execute)
-
-    @flow(
-        name=experiment.name,
-        flow_run_name=config.experiment.name or config.experiment.title,
-        persist_result=False,
-    )
-    def recorded(name: str, config: dict[str, Any], points: list[Any]) -> None:
-        del name, config, points
-        work()
-
-    record = config.model_dump(mode="json"), [point.model_dump(mode="json") for point in points]
-    if len(json.dumps(record)) > MAX_RECORD_BYTES:
-        record = config.model_dump(mode="json", include={"workspace", "experiment"}), []
-    recorded(name, *record)
-
-
-def _run(config: ExperimentConfig, points: Sequence[Point], *, execute: bool) -> None:
-    prepare_environment(config.workspace)
-    mark_flow_run(open_workspace(config.workspace).folder)
-    outcome = OUTCOME.get(FlowOutcome())
-    outcome.has_begun = True
-    try:
-        with heartbeats():
-            run_experiment(config, points, PrefectOrchestrator(), execute=execute)
-    except BaseException as error:  # Ctrl-C, too
-        outcome.error = error
-        raise
-    with suppress(ServiceUnavailable):
-        expect_server()
-        return
-    LISTENER.get().stage("waiting for Prefect's server, two minutes at most")
-
-
-def run_as_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
-    """Run the flow in this process. The work continues if Prefect's server stops.
-
-    Raises:
-        ServiceUnavailable: the server does not answer at the beginning.
-        QuorumlabError: as `run_experiment`.
-    """
-    expect_server()
-    outcome = FlowOutcome()
-    OUTCOME.set(outcome)
-    # A temporary server ends with this process, and stopping Prefect's heartbeat takes up to a second.
-    quiet = {PREFECT_FLOWS_HEARTBEAT_FREQUENCY: None} if is_temporary() else {}
-    try:
-        with temporary_settings(quiet):
-            call_flow(config, points, execute=execute)
-    except httpx.HTTPError as error:
-        UNDELIVERABLE.set()
-        if not outcome.has_begun or isinstance(outcome.error, httpx.HTTPError):
-            place, reason = get_current_settings().api.url, shortened(str(error), 400)
-            raise PrefectUnreachable(place=place, reason=reason) from error
-        LISTENER.get().warn(str(PrefectLost()))
-        if outcome.error is not None:
-            raise outcome.error from None
+    run_in_flow(config, points, execute=execute)

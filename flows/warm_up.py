@@ -13,6 +13,8 @@ from quorumlab.tasks.charts.drawing import start_engine
 from quorumlab.tasks.report.page import template
 from quorumlab.tasks.validate import uses_great_expectations
 
+SHORT_SECONDS = 6.0
+"""A simulation that ends within this time would only be delayed by what follows the verdict."""
 _threads: list[tuple[threading.Thread, threading.Event]] = []
 
 
@@ -21,7 +23,7 @@ def begin_warm_up(config: ExperimentConfig, plan: Plan) -> None:
     stop = threading.Event()
 
     def warm_up() -> None:
-        for step in _steps(config, plan):
+        for step in _steps(config, plan, stop):
             if not stop.is_set():
                 step()
 
@@ -41,21 +43,25 @@ def finish_warm_up() -> None:
         thread.join()
 
 
-def _steps(config: ExperimentConfig, plan: Plan) -> Iterator[Callable[[], object]]:
-    """Yield what imports the libraries of later stages, and what starts drawing the charts."""
-    has_tables, is_compared = config.output.tables, len(plan.labels) > 1
-    needed = {  # in the order of their use
-        "great_expectations": uses_great_expectations(config),
-        "scipy.special": has_tables,
-        "pandas": has_tables,
-        "pyarrow.parquet": has_tables,
-        "altair": config.output.plots,
-        "mlflow": config.tracking.kind != "off",
-        "mlflow.store.tracking.sqlalchemy_store": config.tracking.kind == "mlflow_local",
-    }
-    for library in filter(needed.get, needed):
-        yield partial(importlib.import_module, library)
-    if has_tables and is_compared:
+def _steps(
+    config: ExperimentConfig, plan: Plan, stop: threading.Event
+) -> Iterator[Callable[[], object]]:
+    """Yield what prepares the later stages, in the order of their use."""
+    if uses_great_expectations(config):
+        yield from _imports("great_expectations")
+    if config.output.tables:
+        yield from _imports("scipy.special", "pandas", "pyarrow.parquet")
+    yield partial(stop.wait, SHORT_SECONDS)
+    if config.output.tables and len(plan.labels) > 1:
         yield template
     if config.output.plots:
+        yield from _imports("altair")
         yield start_engine
+    if config.tracking.kind != "off":
+        yield from _imports("mlflow")
+    if config.tracking.kind == "mlflow_local":
+        yield from _imports("mlflow.store.tracking.sqlalchemy_store")
+
+
+def _imports(*libraries: str) -> list[Callable[[], object]]:
+    return [partial(importlib.import_module, library) for library in libraries]

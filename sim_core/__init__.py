@@ -24,7 +24,7 @@ def _set_numba_cache_dir() -> None:
         home = f"{os.environ.get('XDG_CACHE_HOME') or '~/.cache'}/quorumlab"
         cache = Path(home).expanduser() if is_writable(home) else private_folder()
     digest = hashlib.sha256()
-    for path in sorted(package.rglob("*.py")):
+    for path in sorted((package / "network").rglob("*.py")):
         source = path.read_bytes()
         if b"njit" in source or path.name == "state.py":
             digest.update(source)

@@ -16,7 +16,12 @@ from quorumlab.flows.commands.clean import cleaning_afterwards
 from quorumlab.flows.commands.extend import extended, read_keys
 from quorumlab.flows.config.calibration import change_of_data
 from quorumlab.flows.config.command_line import of_the_study, with_more_command
-from quorumlab.flows.environment import is_in_flow, prepare_environment, quiet_prefect_console
+from quorumlab.flows.environment import (
+    TABLES_FOLDER,
+    is_in_flow,
+    prepare_environment,
+    quiet_prefect_console,
+)
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
@@ -35,7 +40,6 @@ from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.provenance import ProjectVersions
 from quorumlab.sim_core.model_registry import load_model, stored_model
-from quorumlab.sim_core.network.settings.traffic import TABLES_FOLDER
 from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.runs.run_row import ENDED, State
@@ -90,7 +94,7 @@ def launch_experiment(
             with console.status("starting Prefect"):
                 if needs_server:
                     use_server(terminal.warn)
-                from quorumlab.flows.prefect_flow import run_as_flow
+                from quorumlab.flows.flow_run import run_as_flow
 
                 if needs_server:
                     quiet_prefect_console()

@@ -7,8 +7,6 @@ import os
 from pathlib import Path
 from urllib.parse import quote
 
-import httpx
-
 from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.sim_core.errors import ServiceUnavailable
 from quorumlab.sim_core.ledger.access import opened
@@ -37,6 +35,8 @@ def mlflow_links(name: str, workspace: Path) -> dict[str, str]:
     server = named if named.startswith("http") else address_of(workspace, MLFLOW)
     if server is None:
         return {}
+    import httpx
+
     with opened(workspace) as (place, ledger):
         if (experiment := ledger.experiment(name)) is None:
             return {}

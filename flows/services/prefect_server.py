@@ -7,23 +7,18 @@ overlaps its start-up with imports and data loading.
 from __future__ import annotations
 
 import atexit
-import gc
 import os
 import re
 import shutil
-import signal
 import socket
 import subprocess
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 from typing import IO
-
-import httpx
 
 from quorumlab.flows.environment import DATABASE, SETTINGS, SQLITE, api_url, prefect_database
 from quorumlab.flows.services.processes import HOST, POLL_SECONDS, use_services
@@ -64,7 +59,14 @@ class TemporaryServer:
         self.url = f"http://{HOST}:{port}/api"
         self._output: IO[bytes] = tempfile.TemporaryFile()  # noqa: SIM115 - lives as long as it
         self._process = subprocess.Popen(  # noqa: S603 - our own program
-            [sys.executable, "-P", "-m", "quorumlab.flows.services.prefect_server", str(port)],
+            [
+                sys.executable,
+                "-P",
+                "-m",
+                "quorumlab.flows.services.temporary_server",
+                HOST,
+                str(port),
+            ],
             env=SETTINGS | WITHOUT_BLOCKS | WITHOUT_UPKEEP | os.environ | chosen,
             stdin=subprocess.PIPE,  # closed by the system when this process ends
             stdout=self._output,
@@ -160,6 +162,7 @@ def expect_server() -> None:
 
 def _client_failure(url: str) -> str | None:
     """Return why Prefect's client, with its certificates, key and headers, gets no answer; or None."""
+    import httpx
     from prefect.client.orchestration import get_client
     from prefect.settings import PREFECT_API_URL, PREFECT_CLIENT_MAX_RETRIES, temporary_settings
 
@@ -178,6 +181,8 @@ def _client_failure(url: str) -> str | None:
 
 def _failure(url: str) -> str | None:
     """Return why a temporary server does not answer yet, or None if it does."""
+    import httpx
+
     is_encrypted = url.startswith("https:")  # reading certificates takes 60 ms
     try:
         answer = httpx.get(f"{url}/health", timeout=ANSWER_SECONDS, verify=is_encrypted)
@@ -196,23 +201,3 @@ def provide_database(database: Path | None) -> None:
     ):
         copy = shutil.copyfile(TEMPLATE, Path(folder) / database.name)
         os.link(copy, database)
-
-
-def _serve(port: str) -> None:
-    """Run Prefect's server until the process that started this one is gone."""
-
-    def watch() -> None:
-        sys.stdin.buffer.read()
-        os.kill(os.getpid(), signal.SIGTERM)
-
-    gc.set_threshold(100_000, 20, 20)  # importing the server takes a second less
-    from prefect.cli import app
-
-    threading.Thread(target=watch, daemon=True).start()
-    place = ("--host", HOST, "--port", port)
-    sys.argv = ["prefect", "server", "start", *place, "--no-ui", "--no-scheduler", "--no-late-runs"]
-    app()
-
-
-if __name__ == "__main__":
-    _serve(sys.argv[1])

@@ -15,7 +15,6 @@ from itertools import chain
 from pathlib import Path
 from typing import Any
 
-import httpx
 import psutil
 
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
@@ -175,6 +174,8 @@ def free_port(first: int, taken: Iterable[int] = ()) -> int:
 
 def silence_of(url: str) -> str | None:
     """Return why a server does not answer with success; None if it does."""
+    import httpx
+
     try:
         with httpx.stream("GET", url, timeout=ANSWER_SECONDS) as answer:
             answer.raise_for_status()

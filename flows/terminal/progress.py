@@ -365,7 +365,7 @@ def _places(outcome: Outcome, session: Session) -> str:
     if session.config.orchestrator.kind == "prefect":
         from prefect.settings import get_current_settings
 
-        url = get_current_settings().api.url
+        url = os.environ.get("PREFECT_UI_URL") or get_current_settings().api.url
         pages["Prefect"] = None if is_temporary() or not url else url.removesuffix("/api")
     lines += [f"{name:<12} {address}" for name, address in pages.items() if address]
     if None in pages.values():

@@ -19,7 +19,7 @@ from sqlalchemy import (
     text,
     update,
 )
-from sqlalchemy.dialects import postgresql, sqlite
+from sqlalchemy.dialects import sqlite
 
 from quorumlab.sim_core.ledger.engine import as_json
 from quorumlab.sim_core.ledger.row_checks import checked_experiment, checked_runs, read_json
@@ -113,7 +113,11 @@ class ExperimentTables(Database):
 
     def _insert(self, table: Table) -> Any:
         """Return an INSERT that supports ON CONFLICT."""
-        return (sqlite if self.engine.dialect.name == "sqlite" else postgresql).insert(table)
+        if self.engine.dialect.name == "sqlite":
+            return sqlite.insert(table)
+        from sqlalchemy.dialects import postgresql  # slow to import
+
+        return postgresql.insert(table)
 
     def register(self, experiment: Experiment, planned: Sequence[tuple[int, RunSpec]]) -> None:
         """Write an experiment, and point and specification of its runs; those that exist are shared."""

@@ -21,7 +21,7 @@ from prefect.settings import PREFECT_API_URL, temporary_settings
 from rich.console import Console
 
 from quorumlab.flows.commands.reconcile import publish_experiments
-from quorumlab.flows.prefect_flow import PrefectOrchestrator
+from quorumlab.flows.flow_run import PrefectOrchestrator
 from quorumlab.flows.services.prefect_server import expect_server
 from quorumlab.flows.services.start_stop import serve_dashboard
 from quorumlab.sim_core import errors

@@ -19,7 +19,9 @@ def test_a_killed_command_takes_its_server_with_it(tmp_path: Path) -> None:
     command = psutil.Process(process.pid)
     program.wait_for(process, lambda: command.status() == psutil.STATUS_STOPPED)
     servers = command.children(recursive=True)
-    assert any("quorumlab.flows.services.prefect_server" in server.cmdline() for server in servers)
+    assert any(
+        "quorumlab.flows.services.temporary_server" in server.cmdline() for server in servers
+    )
     command.kill()
     assert psutil.wait_procs(servers, timeout=60)[1] == []
     program.stop_all()

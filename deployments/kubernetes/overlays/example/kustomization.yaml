@@ -23,6 +23,7 @@ configMapGenerator:
   - name: worker
     behavior: merge
     literals:
+      - PREFECT_UI_URL=https://prefect.example.org
       - MLFLOW_UI_URL=https://mlflow.example.org
   - name: dashboard
     behavior: merge

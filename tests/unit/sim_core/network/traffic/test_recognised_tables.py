@@ -13,12 +13,13 @@ import numpy as np
 import pandas as pd
 import pytest
 
+from quorumlab.flows.environment import TABLES_FOLDER
 from quorumlab.sim_core.errors import DataError
 from quorumlab.sim_core.models.network.dry_run import describe_traffic
 from quorumlab.sim_core.models.network.identity import identity
 from quorumlab.sim_core.network.random_streams import Streams
 from quorumlab.sim_core.network.settings import NetworkConfig
-from quorumlab.sim_core.network.settings.traffic import TABLES_FOLDER, TableColumns
+from quorumlab.sim_core.network.settings.traffic import TableColumns
 from quorumlab.sim_core.network.traffic import make_traffic, reading
 from quorumlab.sim_core.network.traffic.reading import read_again, read_rows
 from quorumlab.sim_core.network.traffic.rows import Rows

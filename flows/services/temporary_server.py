@@ -1,0 +1,32 @@
+"""The process of a temporary Prefect server. Commands wait for it, so it imports nothing of ours.
+
+python -m quorumlab.flows.services.temporary_server HOST PORT
+"""
+
+from __future__ import annotations
+
+import gc
+import os
+import signal
+import sys
+import threading
+
+
+def _serve(host: str, port: str) -> None:
+    """Run Prefect's server until the process that started this one is gone."""
+
+    def watch() -> None:
+        sys.stdin.buffer.read()
+        os.kill(os.getpid(), signal.SIGTERM)
+
+    gc.set_threshold(100_000, 20, 20)  # importing the server takes a second less
+    from prefect.cli import app
+
+    threading.Thread(target=watch, daemon=True).start()
+    place = ("--host", host, "--port", port)
+    sys.argv = ["prefect", "server", "start", *place, "--no-ui", "--no-scheduler", "--no-late-runs"]
+    app()
+
+
+if __name__ == "__main__":
+    _serve(*sys.argv[1:])
