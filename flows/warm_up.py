@@ -13,8 +13,6 @@ from quorumlab.tasks.charts.drawing import start_engine
 from quorumlab.tasks.report.page import template
 from quorumlab.tasks.validate import uses_great_expectations
 
-SHORT_SECONDS = 6.0
-"""A simulation that ends within this time would only be delayed by what follows the verdict."""
 _threads: list[tuple[threading.Thread, threading.Event]] = []
 
 
@@ -23,7 +21,7 @@ def begin_warm_up(config: ExperimentConfig, plan: Plan) -> None:
     stop = threading.Event()
 
     def warm_up() -> None:
-        for step in _steps(config, plan, stop):
+        for step in _steps(config, plan):
             if not stop.is_set():
                 step()
 
@@ -43,15 +41,12 @@ def finish_warm_up() -> None:
         thread.join()
 
 
-def _steps(
-    config: ExperimentConfig, plan: Plan, stop: threading.Event
-) -> Iterator[Callable[[], object]]:
+def _steps(config: ExperimentConfig, plan: Plan) -> Iterator[Callable[[], object]]:
     """Yield what prepares the later stages, in the order of their use."""
     if uses_great_expectations(config):
         yield from _imports("great_expectations")
     if config.output.tables:
         yield from _imports("scipy.special", "pandas", "pyarrow.parquet")
-    yield partial(stop.wait, SHORT_SECONDS)
     if config.output.tables and len(plan.labels) > 1:
         yield template
     if config.output.plots:
