@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+import os
+import sys
+from collections.abc import Collection, Hashable, Iterable, Mapping
+from functools import lru_cache
 from importlib.metadata import EntryPoint, entry_points
+from pathlib import Path
 from typing import Any, NoReturn
 
 from quorumlab.sim_core.compat import wide_model
@@ -44,7 +48,16 @@ loaded: dict[str, Model] = {}
 
 def model_names() -> list[str]:
     """Return the names of all models without importing them."""
-    return sorted({*MODELS, *loaded, *(entry.name for entry in entry_points(group=ENTRY_POINTS))})
+    folders = [Path(path) for path in sys.path if path and os.path.isdir(path)]  # noqa: PTH112 - never raises
+    state = tuple((str(path.absolute()), path.stat().st_mtime_ns) for path in folders)
+    return sorted({*MODELS, *loaded, *_installed_names(state)})
+
+
+@lru_cache(maxsize=1)
+def _installed_names(state: Hashable) -> list[str]:
+    """Read the entry points of all packages, once for each state of the folders that hold them."""
+    del state
+    return [entry.name for entry in entry_points(group=ENTRY_POINTS)]
 
 
 def load_model(name: str) -> Model:

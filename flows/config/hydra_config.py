@@ -35,8 +35,11 @@ from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.text.messages import describe_validation, shown
 
 Values = dict[str, Any]
-PLAIN = re.compile(r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+)=[\w.-]+")
-"""An override of one number or word in a section."""
+PLAIN = re.compile(
+    r"([a-z_]+(\.[a-z_]+)+|\+\+parameters\.\w+|check_seed|isolation)=[\w.-]+"
+    r"|(program|python)='[^'\\$]*'"
+)
+"""An override of one number or word, or of the text that `--model` or `--python` gives."""
 DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
 """A number that Hydra and Python read alike."""
 OPEN_SECTION = re.compile(
@@ -179,7 +182,7 @@ def adding_parameters(overrides: Sequence[str]) -> list[str]:
 def _set(values: Values, override: str) -> bool:
     """Set a plain value; return whether that was possible."""
     section, _, name = override.lstrip("+").partition("=")[0].rpartition(".")
-    place, is_new = value_at(values, section), override.startswith("++")
+    place, is_new = value_at(values, section) if section else values, override.startswith("++")
     if not isinstance(place, dict) or isinstance(place.get(name, None if is_new else {}), dict):
         return False
     place[name] = _plain_value_of(override)
