@@ -98,6 +98,7 @@ def follow_page(program: Program, page: Path) -> str:
     outputs = []
     for block in blocks_of(page):
         if block.file is not None:
+            (program.folder / block.file).parent.mkdir(parents=True, exist_ok=True)
             (program.folder / block.file).write_text(block.text)
         elif block.mark is None and block.language == "python":
             outputs.append(execute(program, sys.executable, "-c", block.text))
@@ -107,10 +108,14 @@ def follow_page(program: Program, page: Path) -> str:
 
 
 def assert_output_is_shown(page: Path, output: str) -> None:
-    """Check that each line of a page's `text` blocks is in the output, ignoring white space."""
+    """Check that each line of a page's `text` blocks is in the output, ignoring white space.
+
+    A line of three dots stands for output that the page leaves out.
+    """
     printed = " ".join(output.split())
     shown = "\n".join(block.text for block in blocks_of(page) if block.language == "text")
-    missing = [line for line in shown.splitlines() if " ".join(line.split()) not in printed]
+    lines = [" ".join(line.split()) for line in shown.splitlines() if line != "..."]
+    missing = [line for line in lines if line not in printed]
     assert not missing, f"{name_of(page)} shows {missing}, but the output is:\n{output}"
 
 
