@@ -10,6 +10,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import psutil
 import pytest
 from hypothesis import settings
 
@@ -22,7 +23,7 @@ from quorumlab.sim_core.network.traffic.datasets import DATASETS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
-from tests.support.commands.program import Program, prefect_server
+from tests.support.commands.program import PrefectServer, Program
 from tests.support.network.cases import small_config
 from tests.support.network.real_data import FOLDER, data_set
 from tests.support.services.postgres import HOW_TO_INSTALL, Postgres, find_programs, postgres_server
@@ -160,10 +161,25 @@ def data_folder() -> Path:
 
 
 @pytest.fixture(scope="session")
-def prefect_api(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
-    """Return the address of a Prefect server that all programs of the session may use."""
-    with prefect_server(tmp_path_factory.mktemp("prefect")) as url:
-        yield url
+def _shared_prefect(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PrefectServer]:
+    server = PrefectServer(tmp_path_factory.mktemp("prefect"))
+    try:
+        server.start()
+        yield server
+    finally:
+        server.kill()
+
+
+@pytest.fixture(scope="module")
+def prefect_api(_shared_prefect: PrefectServer) -> Iterator[str]:
+    """Return the address of a Prefect server that all programs of the session may use.
+
+    An idle server takes 5 % of a core, so it sleeps during the modules that do not need it.
+    """
+    process = psutil.Process(_shared_prefect.process.pid)
+    process.resume()
+    yield _shared_prefect.url
+    process.suspend()
 
 
 @pytest.fixture

@@ -37,7 +37,7 @@ def prefect_here(
     refresh_global_settings_context()
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")  # idle services would slow down all later tests
 def services(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
     """Return the services that `up` has started; in the end `down` must stop all of them."""
     program = Program(tmp_path_factory.mktemp("up"), {"PREFECT_WORKER_QUERY_SECONDS": "1"})
