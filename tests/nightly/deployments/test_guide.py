@@ -185,7 +185,7 @@ def test_ray_cluster_runs_a_study(shell: Shell, commands: str) -> None:
                 f"{node} {' '.join(ANY_PORTS)} --block > node.log", ready=f"{started} node.log"
             ),
         ):
-            assert "is better" in shell.run(run)
+            assert "has the highest mean f1" in shell.run(run)
 
 
 def test_worker_runs_a_deployment_of_your_own_server(shell: Shell, commands: str) -> None:
