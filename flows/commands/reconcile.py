@@ -11,7 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
@@ -92,7 +92,7 @@ def find_repairs(
     repairs: list[Repair] = []
     scheduled: set[str] = set()
     for record in records:
-        name = _experiment_of(record)
+        name = _experiment_of(record.parameters) or record.name
         state = states.get(name, "unknown")
         if state == State.RUNNING or record.seconds_in_state < grace_seconds:
             continue
@@ -119,16 +119,16 @@ def find_repairs(
     return repairs
 
 
-def _experiment_of(record: Record) -> str:
-    """Return the name of a flow run's experiment, or its own if its parameters are of another version."""
-    if isinstance(name := record.parameters.get("name"), str):
+def _experiment_of(parameters: dict[str, Any]) -> str | None:
+    """Return the name of a flow run's experiment, or None if its parameters are of another version."""
+    if isinstance(name := parameters.get("name"), str):
         return name
     try:
-        config = experiment_config(record.parameters["config"])
-        points = [Point(**point) for point in record.parameters.get("points") or []]
+        config = experiment_config(parameters["config"])
+        points = [Point(**point) for point in parameters.get("points") or []]
         return plan_runs(config, points).name
     except (QuorumlabError, ValueError, TypeError, LookupError):
-        return record.name
+        return None
 
 
 def _unpublished(ledger: Ledger, name: str) -> int:
@@ -186,7 +186,7 @@ def reconcile_workspace(
             return False
         from quorumlab.tasks.prefect.flow_run_states import was_cancelled
 
-        return was_cancelled(place, name)
+        return was_cancelled(place, name, _experiment_of)
 
     with opened(folder) as (_, ledger):
         repairs = find_repairs(ledger, records or (), grace_seconds, is_cancelled)

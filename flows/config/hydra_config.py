@@ -147,8 +147,8 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
     overrides = adding_parameters(overrides)
     foreign = [w for w in overrides if w.startswith("++") and not w.partition("=")[0].isascii()]
     overrides = [word for word in overrides if word not in foreign]
-    others = tuple(word for word in overrides if not PLAIN.fullmatch(word))
-    keys = [word.partition("=")[0] for word in overrides]
+    others = tuple(word for word in overrides if not _is_plain(word))
+    keys = [word.partition("=")[0].lstrip("+~") for word in overrides]
     is_set = len(set(keys)) == len(keys) and "{" not in "".join(others)
     if is_set:
         found = _compose(config_name, others)
@@ -168,6 +168,14 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
             place = place[section]
         place[name] = _value_of(word)
     return Composition(values, found.hydra)
+
+
+def _is_plain(override: str) -> bool:
+    """Return whether an override sets one value, and does not choose from a user's group of that name."""
+    if not PLAIN.fullmatch(override):
+        return False
+    key = override.partition("=")[0]
+    return "." in key or not current_planning_cache().once(f"choices {key}", partial(files_of, key))
 
 
 def adding_parameters(overrides: Sequence[str]) -> list[str]:

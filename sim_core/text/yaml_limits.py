@@ -8,8 +8,10 @@ from __future__ import annotations
 import io
 import json
 import re
+from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -18,12 +20,16 @@ import yaml  # type: ignore[import-untyped]
 MAX_BYTES = 10 * 2**20
 MAX_VALUES = 100_000
 MAX_DEPTH = 50
-MISTAKES = {
-    "[\xa0\u2000-\u200b\u202f\u3000]": "has a no-break or other special space, as in text from a web page. Type a plain one",
-    r"^ *\t": "is indented with a tab. Use spaces",
-    r"^ *[\w.]+:[^\s:/]\S*$": "lacks a space after its colon",
-}
-"""What makes the parser fail, often in a later line and in words of its own."""
+MISTAKES = (
+    (
+        "[\xa0\u2000-\u200b\u202f\u3000]",
+        " ",
+        "has a no-break or other special space, as in text from a web page. Type a plain one",
+    ),
+    (r"^( *)\t+", r"\1  ", "is indented with a tab. Use spaces"),
+    (r"^( *[\w.]+:)(?=[^\s:/])", r"\1 ", "lacks a space after its colon"),
+)
+"""What makes the parser fail, often in a later line and in words of its own: pattern, repair, advice."""
 
 
 @dataclass
@@ -75,16 +81,27 @@ def open_yaml(file: Path) -> io.StringIO:
 
 
 def _events(stream: io.StringIO) -> Iterator[Any]:
-    """Yield what the parser finds. Where it stumbles over a usual mistake, name that instead."""
+    """Yield what the parser finds. If mending a usual mistake removes its error, name that instead."""
     try:
         yield from yaml.parse(stream, yaml.SafeLoader)
     except yaml.MarkedYAMLError as error:
-        last, lines = error.problem_mark.line, stream.getvalue().splitlines()
+        last, lines = error.problem_mark.line, stream.getvalue().splitlines(keepends=True)
         for number in range(min(last, len(lines) - 1), max(-1, last - 3), -1):
-            for pattern, advice in MISTAKES.items():
-                if re.search(pattern, lines[number].partition(" #")[0]):
+            for pattern, repair, advice in MISTAKES:
+                line = re.sub(pattern, repair, lines[number])
+                mended = "".join([*lines[:number], line, *lines[number + 1 :]])
+                if line != lines[number] and _problem_of(mended) != (last, error.problem):
                     raise ValueError(f"line {number + 1} {advice}") from error
         raise
+
+
+def _problem_of(text: str) -> tuple[int, str] | None:
+    """Return the line and the words of the parser's error, if it has one within the limit of values."""
+    try:
+        deque(islice(yaml.parse(text, yaml.SafeLoader), 2 * MAX_VALUES), maxlen=0)
+    except yaml.MarkedYAMLError as error:
+        return error.problem_mark.line, error.problem
+    return None
 
 
 class _Tally:

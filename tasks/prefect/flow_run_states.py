@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from itertools import islice
@@ -95,8 +95,12 @@ def open_records(workspace: Path, *, is_own_server: bool = False) -> list[Record
     return records
 
 
-def was_cancelled(workspace: Path, name: str) -> bool:
+def was_cancelled(
+    workspace: Path, name: str, name_of: Callable[[dict[str, Any]], str | None]
+) -> bool:
     """Return whether somebody has cancelled the latest flow run of an experiment, or the one that started it.
+
+    `name_of` returns the experiment that the parameters of a flow run describe.
 
     Raises:
         httpx.HTTPError: the server does not answer.
@@ -105,7 +109,7 @@ def was_cancelled(workspace: Path, name: str) -> bool:
         return False
     with get_client(sync_client=True) as client:
         for run in islice(_open_runs(client, list(StateType)), MAX_SEARCHED):
-            if (run.labels or {}).get(MARK) == identity.id and run.parameters.get("name") == name:
+            if (run.labels or {}).get(MARK) == identity.id and name_of(run.parameters) == name:
                 runs = (run, _parent(client, run, CANCELLED))
                 return any(each and each.state and each.state.type in CANCELLED for each in runs)
     return False

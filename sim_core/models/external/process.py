@@ -34,8 +34,8 @@ POLL_SECONDS = 0.5
 MAX_SHOWN = 500
 """Maximum characters of the model's output to include in an error."""
 THREADS = dict.fromkeys(("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS"), "1")
-"""One thread per process, because there is already one process per CPU."""
-DEFAULTS = THREADS | {"MPLBACKEND": "Agg"}
+"""One thread under every executor, because the result of a sum depends on the number of threads."""
+DEFAULTS = {"MPLBACKEND": "Agg"}
 """Environment of a model, unless the user sets it. `plt.show()` must not wait for a window."""
 MAX_GROWTH_MB = 1_000
 """Memory growth since the first run above which the process is replaced."""
@@ -63,7 +63,7 @@ class ModelProcess:
         self._first_mb = self._growth_mb = 0.0
         self._output = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with the process
         fcntl.fcntl(self._output, fcntl.F_SETFL, os.O_APPEND)  # tempfile ignores the "a"
-        environment = DEFAULTS | os.environ | {"PYTHONHASHSEED": "0"} | (variables or {})
+        environment = DEFAULTS | os.environ | THREADS | {"PYTHONHASHSEED": "0"} | (variables or {})
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python, own_folder)
         try:

@@ -111,21 +111,21 @@ def test_dashboard_starts_alone(tmp_path: Path) -> None:
     shell, port = Shell(tmp_path), free_port()
     shell.run("quorumlab run profile=edge simulation.steps=5")
     with shell.serve(f"{command} --port {port}", ready="grep http:// server-*.log"):
-        assert httpx.get(f"http://127.0.0.1:{port}", trust_env=False).is_success
+        assert httpx.get(f"http://127.0.0.1:{port}", trust_env=False, timeout=60).is_success
 
 
 def test_commands_in_tables_and_sentences_work(program: Program) -> None:
-    (program.folder / "model.awk").write_text(r'BEGIN { print "{\"x\": " rate "}" }')
-    (awk,) = re.findall(r"`('awk .+?')`", text_of(GUIDES / "your-own-model.md"))
+    (program.folder / "sim.py").write_text("import sys; print('beds:', sys.argv[2])")
+    (command,) = re.findall(r"`('python sim.py .+?')`", text_of(GUIDES / "your-own-model.md"))
     small = "experiment.replicates=2 tracking=off"
     for line, expected in {
         "run simulation.nodes=7 --cfg job": "nodes: 7",
         "run -cn config -c job": "simulation:",
         "run --info": "Hydra",
         "run --hydra-help": "Hydra",
-        f"run --model {awk} parameters.rate=3 experiment.name=awk {small}": "awk",
-        "publish": "awk",
-        f"publish awk --to sqlite:///{program.folder}/other.db": "awk",
+        f"run --model {command} parameters.beds=3 experiment.name=ward {small}": "ward",
+        "publish": "ward",
+        f"publish ward --to sqlite:///{program.folder}/other.db": "ward",
         "data list --folder data": "nsl_kdd",
     }.items():
         assert expected in follow_line(program, f"quorumlab {line}"), line

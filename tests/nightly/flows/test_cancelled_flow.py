@@ -1,9 +1,25 @@
 """`reconcile` leaves an experiment alone whose flow somebody has cancelled."""
 
+import sys
+
 import pytest
 from prefect.client.orchestration import get_client
 from prefect.settings import PREFECT_API_URL, temporary_settings
 from prefect.states import Cancelled
+
+from tests.support.docs.pages import execute
+
+DEPLOYED = """
+import os
+from quorumlab.flows import experiment, prefect_flow
+from quorumlab.flows.config.compose import compose_experiment
+
+experiment.finish_warm_up = lambda: os.kill(os.getpid(), 9)
+prefect_flow.experiment.with_options(flow_run_name="unnamed")(
+    *compose_experiment(["simulation={nodes: 8, steps: 5}", "tracking=off", "executor=inline"])
+)
+"""
+"""The flow of the deployment `experiment`, which has no parameter `name`, dies before its end."""
 
 
 @pytest.mark.timeout(600)
@@ -12,9 +28,20 @@ def test_cancelled_experiment_is_not_resumed(program, prefect_api):
     settings = ("experiment.name=stopped", "simulation={nodes: 8, steps: 5}", "tracking=off")
     assert program.run("run", *settings, "executor=inline").returncode < 0
     del program.environment["QUORUMLAB_FAULT"]
+    expect_to_stay_cancelled(program, prefect_api, "stopped")
+
+
+@pytest.mark.timeout(600)
+def test_cancelled_experiment_of_the_deployment_is_not_resumed(program, prefect_api):
+    (program.folder / "flow.py").write_text(DEPLOYED)
+    execute(program, "sh", "-c", f"! {sys.executable} flow.py")
+    expect_to_stay_cancelled(program, prefect_api, "unnamed")
+
+
+def expect_to_stay_cancelled(program, prefect_api, name):
     assert "resumed" in program.run("reconcile", "--dry-run", "--grace", "0").stdout
     with temporary_settings({PREFECT_API_URL: prefect_api}), get_client(sync_client=True) as client:
-        (run,) = (each for each in client.read_flow_runs() if each.name == "stopped")
+        (run,) = (each for each in client.read_flow_runs() if each.name == name)
         client.set_flow_run_state(run.id, Cancelled(), force=True)
     assert program.run("reconcile", "--grace", "0").returncode == 0
     assert program.query("SELECT state FROM experiment") == [("interrupted",)]

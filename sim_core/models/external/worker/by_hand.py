@@ -5,14 +5,22 @@ from __future__ import annotations
 import json
 import os
 import re
+import select
 import sys
 from collections.abc import Iterator
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from .libraries import COPY, copy
 from .protocol import WORKER, Unusable, Values
 from .startup._quorumlab_files import JOURNAL
 
+if TYPE_CHECKING:
+    from subprocess import Popen
+
+POLL_SECONDS = 0.1
+PIPE_BYTES = 2**20
+"""No pipe holds more, so one read gets all that an ended process has left."""
 LINE = re.compile(rb"^(?:after step (\d+)|(means of series|end)): (\{.*\})$")
 
 
@@ -31,8 +39,7 @@ def run_script(text: str, folder: Path) -> Iterator[Values]:
     last: Values = {}
     extras: Values = {}
     with subprocess.Popen(command, stdout=pipe, cwd=folder, env=_environment(top)) as process:  # noqa: S603
-        assert process.stdout is not None
-        for line in process.stdout:
+        for line in _lines_of(process):
             if (found := LINE.match(line)) and found[1]:
                 yield {"step": int(found[1]), "metrics": json.loads(found[3])}
             elif found:
@@ -42,6 +49,21 @@ def run_script(text: str, folder: Path) -> Iterator[Values]:
     if process.returncode != 0 or not last:
         raise Unusable(f"the script ended with exit code {process.returncode}")
     yield {"done": True, **last, "means": extras.get("means of series", {}), **extras["end"]}
+
+
+def _lines_of(process: Popen[bytes]) -> Iterator[bytes]:
+    """Yield what a process prints until it ends. A child of it may keep the pipe open for longer."""
+    assert process.stdout is not None
+    pipe, rest = process.stdout.fileno(), b""
+    while True:
+        has_ended = process.poll() is not None
+        is_ready = select.select([pipe], [], [], 0 if has_ended else POLL_SECONDS)[0]
+        chunk = os.read(pipe, PIPE_BYTES) if is_ready else b""
+        *lines, rest = (rest + chunk).split(b"\n")
+        yield from lines
+        if has_ended or (is_ready and not chunk):
+            yield rest
+            return
 
 
 def _environment(top: str) -> dict[str, str]:

@@ -25,7 +25,9 @@ def test_many_experiments_at_once_share_a_workspace(tmp_path: Path) -> None:
         for process in processes:
             output, errors = process.communicate(timeout=1_000)
             assert process.returncode == 0, output + errors
-            assert "warning" not in output
+            # Alerts about the crowded machine are right.
+            warnings = " ".join(output.split()).split("warning")[1:]
+            assert all("(severity:" in warning for warning in warnings), output
     finally:
         program.stop_all()
     expected = {key: head for mine in overrides for key, head in expected_heads(*mine).items()}

@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import psutil
 import pytest
+import yaml
 
 from quorumlab.sim_core.machine.operating_system import memory_use, usable_processors
 from quorumlab.sim_core.models.external.worker.forking import obstacle_to_fork, sockets
@@ -80,6 +81,7 @@ def test_torch_for_gpus_is_not_forked(monkeypatch):
     ("text", "advice"),
     [
         ("a:\xa01\nb: 2\n", "line 1 has a no-break"),
+        ("a:\xa01\nb:\xa02\nc: 3\n", "line 2 has a no-break"),
         ("a:\n\tb: 2\n", "line 2 is indented with a tab"),
         ("a:\n  b:1\n  c: 2\n", "line 2 lacks a space"),
     ],
@@ -87,4 +89,11 @@ def test_torch_for_gpus_is_not_forked(monkeypatch):
 def test_usual_mistakes_in_yaml_are_named(tmp_path, text, advice):
     (tmp_path / "a.yaml").write_text(text)
     with pytest.raises(ValueError, match=advice):
+        open_yaml(tmp_path / "a.yaml")
+
+
+@pytest.mark.parametrize("harmless", ["program:\n  a.py:f", "# 10\xa0km", "unit: '10\xa0km'"])
+def test_harmless_line_is_not_blamed_for_another_mistake(tmp_path, harmless):
+    (tmp_path / "a.yaml").write_text(harmless + "\nparameters: {a: [1}")
+    with pytest.raises(yaml.YAMLError, match="but got '}'"):
         open_yaml(tmp_path / "a.yaml")
