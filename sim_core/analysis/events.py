@@ -21,8 +21,13 @@ def are_events(values: Iterable[float | None]) -> bool:
 
 
 def is_constant(values: Values) -> bool:
-    """Return whether values differ by rounding at most."""
-    return bool(values.max() - values.min() <= ROUNDING * np.abs(values).max())
+    """Return whether values differ by rounding at most.
+
+    >>> is_constant(np.array([0.3, 0.1 + 0.2])), is_constant(np.array([-1.7e308, 1.7e308]))
+    (True, False)
+    """
+    spread = float(values.max()) - float(values.min())  # NumPy would warn if it overflows
+    return bool(spread <= ROUNDING * np.abs(values).max())
 
 
 def scale_of(*samples: Values) -> float:

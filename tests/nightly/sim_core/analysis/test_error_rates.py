@@ -12,17 +12,17 @@ UNSEEN = ("outbreak of 900", "the same, plus 100")
 
 @pytest.mark.parametrize("case", simulated.EQUAL | simulated.UNEQUAL)
 def test_false_verdicts_without_a_caution_are_rare(case):
-    _, ten, twenty = found = [simulated.rates(case, n) for n in simulated.SIZES]
+    _, ten, twenty, thirty = found = [simulated.rates(case, n) for n in simulated.SIZES]
     assert simulated.row_of_case(case, found) in PAGE
     assert ten["unwarned"] <= (0.14 if case.startswith(UNSEEN) else 0.07)
-    assert twenty["unwarned"] <= 0.07
+    assert max(twenty["unwarned"], thirty["unwarned"]) <= 0.07
     if case.startswith("normal"):
         assert max(each["caution"] for each in found) <= 0.05
 
 
 @pytest.mark.parametrize("rule", simulated.RULES)
 def test_intervals_cover_the_mean_after_stopping(rule):
-    found = [simulated.coverage(rule, n) for n in simulated.SIZES]
+    found = [simulated.coverage(rule, n) for n in simulated.SIZES[:3]]
     assert simulated.row(rule, found) in PAGE
     assert min(found[2:] if rule.startswith("outbreak") else found) >= 0.9
 
