@@ -6,7 +6,7 @@ from tests.support.docs.pages import ROOT
 from tests.support.statistics import error_rates as simulated
 
 PAGE = (ROOT / "docs/explanation/statistics.md").read_text()
-UNSEEN = ("outbreak of 900", "the same, plus 100")
+UNSEEN = ("outbreak of 900", "the same, plus 100", "Pareto 2.5 and normal, sd 0.1")
 """Ten runs of these often look normal. The page says so."""
 
 
