@@ -81,7 +81,7 @@ def open_yaml(file: Path) -> io.StringIO:
 
 
 def _events(stream: io.StringIO) -> Iterator[Any]:
-    """Yield what the parser finds. If mending a usual mistake removes its error, name that instead."""
+    """Yield what the parser finds. If repairing a usual mistake removes its error, name that instead."""
     try:
         yield from yaml.parse(stream, yaml.SafeLoader)
     except yaml.MarkedYAMLError as error:
@@ -89,8 +89,8 @@ def _events(stream: io.StringIO) -> Iterator[Any]:
         for number in range(min(last, len(lines) - 1), max(-1, last - 3), -1):
             for pattern, repair, advice in MISTAKES:
                 line = re.sub(pattern, repair, lines[number])
-                mended = "".join([*lines[:number], line, *lines[number + 1 :]])
-                if line != lines[number] and _problem_of(mended) != (last, error.problem):
+                repaired = "".join([*lines[:number], line, *lines[number + 1 :]])
+                if line != lines[number] and _problem_of(repaired) != (last, error.problem):
                     raise ValueError(f"line {number + 1} {advice}") from error
         raise
 
