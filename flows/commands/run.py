@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import importlib
 import os
 import tempfile
 from collections.abc import Sequence
@@ -96,6 +97,8 @@ def launch_experiment(
                     use_server(terminal.warn)
                 from quorumlab.flows.flow_run import run_as_flow
 
+                # Prefect imports it when the flow starts, and would deadlock with the warm-up.
+                importlib.import_module("fastapi")
                 if needs_server:
                     quiet_prefect_console()
         if not is_complete:
