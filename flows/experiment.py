@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 
 from quorumlab.flows.config.search import Search, is_optimisation
-from quorumlab.flows.warm_up import finish_warm_up
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ExperimentConflict, OwnershipLost, RunFailed
 from quorumlab.sim_core.metrics.meanings import Meanings
@@ -63,7 +62,6 @@ def run_experiment(
         with _running(session, plan):
             with session.telemetry.sampling():
                 effort = stages.run(simulate, session, plan, stages, _search(config))
-            finish_warm_up()
             _expect_own_runs(session)
             outcome = _report(session, stages, effort)
         if kept is not None and config.experiment.keep_old:

@@ -1,44 +1,29 @@
-"""Prepare the last stages of an experiment while its runs are simulated."""
+"""Prepare the last stages of an experiment while Prefect's server starts.
+
+It happens in the calling thread. Two threads that import the same packages can deadlock, or find
+half of a package, and Prefect and MLflow import theirs at any time.
+"""
 
 from __future__ import annotations
 
 import importlib
-import threading
 from collections.abc import Callable, Iterator
 from functools import partial
 
+from quorumlab.flows.services.prefect_server import is_starting
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.charts.drawing import start_engine
 from quorumlab.tasks.report.page import template
 from quorumlab.tasks.validate import uses_great_expectations
 
-_threads: list[tuple[threading.Thread, threading.Event]] = []
 
-
-def begin_warm_up(config: ExperimentConfig, plan: Plan) -> None:
-    """Warm up in the background."""
-    stop = threading.Event()
-
-    def warm_up() -> None:
-        for step in _steps(config, plan):
-            if not stop.is_set():
-                step()
-
-    thread = threading.Thread(target=warm_up, daemon=True)
-    _threads.append((thread, stop))
-    thread.start()
-
-
-def finish_warm_up() -> None:
-    """Wait for the current step, since two threads that import one package may each find half of it.
-
-    The other steps are skipped, so that the verdict does not wait for what charts and MLflow need.
-    """
-    while _threads:
-        thread, stop = _threads.pop()
-        stop.set()
-        thread.join()
+def warm_up(config: ExperimentConfig, plan: Plan) -> None:
+    """Use the wait for a temporary server. Once it answers, the stages load the rest themselves."""
+    for step in _steps(config, plan):
+        if not is_starting():
+            return
+        step()
 
 
 def _steps(config: ExperimentConfig, plan: Plan) -> Iterator[Callable[[], object]]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import importlib
 import os
 import tempfile
 from collections.abc import Sequence
@@ -26,7 +25,7 @@ from quorumlab.flows.environment import (
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
-from quorumlab.flows.warm_up import begin_warm_up
+from quorumlab.flows.warm_up import warm_up
 from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.folders.workspace import (
@@ -97,12 +96,8 @@ def launch_experiment(
                     use_server(terminal.warn)
                 from quorumlab.flows.flow_run import run_as_flow
 
-                # Prefect imports it when the flow starts, and would deadlock with the warm-up.
-                importlib.import_module("fastapi")
                 if needs_server:
                     quiet_prefect_console()
-        if not is_complete:
-            begin_warm_up(config, plan)  # not before: Prefect imports some of the same packages
         with cleaning_afterwards(config, console), terminal.display:
             token = LISTENER.set(terminal)
             try:
@@ -112,6 +107,8 @@ def launch_experiment(
                             terminal.warn(note.text)
                 if is_flow:
                     terminal.stage("starting Prefect")
+                    if not is_complete:
+                        warm_up(config, plan)
                     run_as_flow(config, points)
                 else:
                     run_experiment(config, points)

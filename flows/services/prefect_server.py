@@ -75,6 +75,10 @@ class TemporaryServer:
         )
         atexit.register(self.stop)
 
+    def is_starting(self) -> bool:
+        """Return whether the server runs, but does not answer yet."""
+        return self._process.poll() is None and _failure(self.url) is not None
+
     def wait(self) -> str | None:
         """Wait until the server answers. Return the reason if it never does."""
         end = time.monotonic() + START_SECONDS
@@ -142,6 +146,11 @@ def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
 def is_temporary() -> bool:
     """Return whether the server ends with this process."""
     return bool(_own)
+
+
+def is_starting() -> bool:
+    """Return whether a flow would have to wait for a temporary server."""
+    return any(server.is_starting() for server in _own)
 
 
 def expect_server() -> None:

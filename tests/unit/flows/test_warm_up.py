@@ -1,45 +1,28 @@
-"""The libraries of later stages are imported while runs are simulated."""
+"""The libraries of later stages are imported while Prefect's server starts."""
 
 import threading
 
-from quorumlab.flows import experiment, warm_up
+import pytest
+
+from quorumlab.flows import warm_up
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.runs.plan import plan_runs
 
 
-def test_later_stages_wait_for_the_current_import_alone(tmp_path, monkeypatch):
-    events, simulated = [], threading.Event()
-    simulate, validate = experiment.simulate, experiment.validate
-
-    def slow_import():
-        simulated.wait()
-        threading.Event().wait(0.3)
-        events.append("imported")
-
-    def simulate_and_tell(*arguments):
-        try:
-            return simulate(*arguments)
-        finally:
-            simulated.set()
-
-    def tell_and_validate(*arguments):
-        events.append("validate")
-        return validate(*arguments)
-
-    steps = [slow_import, lambda: events.append("not needed yet")]
-    monkeypatch.setattr(warm_up, "_steps", lambda *_: steps)
-    monkeypatch.setattr(experiment, "simulate", simulate_and_tell)
-    monkeypatch.setattr(experiment, "validate", tell_and_validate)
-    config, points = compose_experiment(
-        [
-            f"workspace={tmp_path}",
-            "simulation={nodes: 4, flows_per_node: 4, steps: 2}",
-            "experiment.replicates=1",
-            "executor=inline",
-            "tracking=off",
-            "output.plots=false",
-        ]
-    )
-    warm_up.begin_warm_up(config, plan_runs(config, points))
-    experiment.run_experiment(config, points)
-    assert events == ["imported", "validate"]
+@pytest.mark.parametrize(
+    ("steps_until_it_answers", "expected"),
+    [(0, []), (1, ["great_expectations"]), (3, ["great_expectations", "scipy.special", "pandas"])],
+)
+def test_imports_happen_in_this_thread_and_only_until_the_server_answers(
+    steps_until_it_answers, expected, tmp_path, monkeypatch
+):
+    config, points = compose_experiment([f"workspace={tmp_path}", "orchestrator=prefect"])
+    plan, imported = plan_runs(config, points), []
+    monkeypatch.setattr(warm_up, "is_starting", lambda: len(imported) < steps_until_it_answers)
+    with monkeypatch.context() as patch:
+        patch.setattr(
+            "importlib.import_module",
+            lambda name: imported.append((name, threading.current_thread())),
+        )
+        warm_up.warm_up(config, plan)
+    assert imported == [(name, threading.current_thread()) for name in expected]
