@@ -100,6 +100,7 @@ def test_data_that_stays_is_checked_where_it_lies(project, file, padding, path):
     assert values(project, run(project, f"x = int(open({path}).read())")) == [37, 37]
 
 
+@pytest.mark.timeout(1_200)  # Ray copies the whole environment for each of four attempts
 def test_missing_library_is_named_or_installed_in_the_drivers_version(project, tmp_path):
     packages = project.folder.parent / "site-packages"
     install(wheel(tmp_path, "1.0"), packages)
