@@ -10,7 +10,8 @@ from tests.support.docs.pages import README, assert_output_is_shown, follow_page
 
 
 def test_first_run_ends_with_the_verdicts_of_the_readme(program: Program) -> None:
-    done = program.run("run", "+study=quickstart", "tracking=off")
+    alone = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")
+    done = program.run("run", "+study=quickstart", *alone)  # the nightly tests call `make run`
     assert done.returncode == 0, done.stderr
     assert_output_is_shown(README, done.stdout)
 

@@ -20,14 +20,17 @@ from tests.support.commands.program import Program, kill_everything
 MESA = "mesa==3.2.0"
 REPLICATES = 20
 DIRECT = """
-import importlib, json, random, sys
+import hashlib, importlib, json, random, sys
 import numpy
+
+def derived(seed, name):  # docs/reference/models.md#seeds
+    return int.from_bytes(hashlib.sha256(f"{seed}/{name}".encode()).digest()[:4], "little") % 2**31
 
 module, name, steps, runs = json.loads(sys.argv[1])
 found = []
 for parameters, seed in runs:
-    random.seed(seed)
-    numpy.random.seed(seed)
+    random.seed(derived(seed, "random"))  # NetworkX draws from it
+    numpy.random.seed(derived(seed, "numpy.random"))
     if name == "WolfSheep":
         from mesa.experimental.devs import ABMSimulator
         parameters["simulator"] = ABMSimulator()
