@@ -50,8 +50,8 @@ FAULTS = {
     ),
     "script changed files": (
         "models/external/script/writer.py",
-        "    if changed:\n",
-        "    if False:\n",
+        "work_in_a_copy({os.path.relpath(version.root, version.start)!r})",
+        "''",
     ),
 }
 """By the rule of the oracle that each breaks: a file of `sim_core`, a text in it, and its substitute."""
