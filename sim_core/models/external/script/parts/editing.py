@@ -60,6 +60,8 @@ def edit(top: str, path: str, line: int, old: str, new: str) -> None:
     was, now = (text.encode(errors="surrogateescape") for text in (old, new))
     if not rest.startswith(was):
         sys.exit(f"{path} has changed since the run: line {line} was {old!r}")
-    os.chmod(path, os.stat(path).st_mode | 0o200)
+    mode = os.stat(path).st_mode
+    os.chmod(path, mode | 0o200)
     with open(path, "wb") as file:
         file.write(before + now + rest[len(was) :])
+    os.chmod(path, mode)
