@@ -61,6 +61,7 @@ class ModelProcess:
             ModelFailed: the interpreter cannot be started.
         """
         self._first_mb = self._growth_mb = 0.0
+        self._is_answering = False
         self._output = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with the process
         fcntl.fcntl(self._output, fcntl.F_SETFL, os.O_APPEND)  # tempfile ignores the "a"
         environment = DEFAULTS | os.environ | THREADS | {"PYTHONHASHSEED": "0"} | (variables or {})
@@ -93,8 +94,12 @@ class ModelProcess:
         return os.pathsep.join([str(folder), *os.get_exec_path(), str(found.parent)])
 
     def is_usable(self) -> bool:
-        """Return whether the process is alive and within its growth limit."""
-        return self._process.poll() is None and self._growth_mb <= MAX_GROWTH_MB
+        """Return whether the process is alive, idle and within its growth limit.
+
+        After an interruption, it still has answers to its last request, which no other run may read.
+        """
+        is_idle = self._process.poll() is None and not self._is_answering
+        return is_idle and self._growth_mb <= MAX_GROWTH_MB
 
     @cached_property
     def description(self) -> dict[str, Any]:
@@ -122,7 +127,7 @@ class ModelProcess:
         """
         self._output.truncate(0)
         assert self._process.stdin is not None
-        finished = False
+        finished, self._is_answering = False, True
         try:
             with suppress(BrokenPipeError):  # the process has exited, which is reported below
                 self._process.stdin.write(json.dumps(request).encode() + b"\n")
@@ -130,6 +135,7 @@ class ModelProcess:
             for line in self._lines(poll, max_mb):
                 response = json.loads(line)
                 finished = "done" in response or "error" in response
+                self._is_answering = not finished
                 if "error" in response:
                     raise ModelFailed(self._with_output(response["error"]))
                 yield response
