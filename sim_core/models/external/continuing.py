@@ -70,8 +70,9 @@ def _differ_by_outputs(ledger: Ledger, then: Version, today: Version) -> bool:
     paths += [
         absolute(name, today.start) for name in changed_inputs(ledger, then.code, today.start)
     ]
+    hidden = {absolute(name, today.root) for name in today.outputs}
     for name in {*today.named} - {*then.named}:
-        paths += islice(files_at(absolute(name, today.start)), MAX_FILES)
+        paths += {*islice(files_at(absolute(name, today.start)), MAX_FILES)} - hidden
     record = DeliveryRecord(ledger.workspace)
     return all(is_delivered(record, path) for path in paths)
 

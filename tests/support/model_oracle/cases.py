@@ -75,6 +75,12 @@ class Case:
         return self.shape in ("script", "shell")
 
     @property
+    def starts_a_program(self):
+        """Whether its Python code does, which ends quorumlab's trial of a class."""
+        code = " ".join(part.python for part, _ in self.schedule)
+        return "subprocess." in code or "os.system" in code
+
+    @property
     def has_seed_in_file(self):
         return self.holder is not None and self.holder.has_seed
 

@@ -51,6 +51,8 @@ class Commands:
             "simulation.steps": case.horizon if case.has_steps else None,
             "checkpoint.every": case.checkpoint_every,
             "stop_when": "done" if case.ending == "done" else None,
+            # What the warning advises when the trial could not tell.
+            "collect.again": "true" if case.collects == "first" and case.starts_a_program else None,
             **(case.holder.overrides if case.holder else {}),
         }
         overrides = [f"{key}={value}" for key, value in settings.items() if value is not None]
