@@ -29,10 +29,13 @@ PATIENCE_SECONDS = 180.0
 
 
 def call_prefect(url: str, method: str = "POST", **more: Any) -> httpx.Response:
-    """Send a request, retrying like Prefect's client while the server's SQLite is busy."""
+    """Send a request, retrying like Prefect's client while the server's SQLite is busy.
+
+    A conflict between two of its writers can stop the server for 60 s, until one gives up.
+    """
     end = time.monotonic() + PATIENCE_SECONDS
     while True:
-        answer = httpx.request(method, url, timeout=30, **more)
+        answer = httpx.request(method, url, timeout=PATIENCE_SECONDS, **more)
         if answer.status_code != httpx.codes.SERVICE_UNAVAILABLE or time.monotonic() > end:
             return answer
         time.sleep(POLL_SECONDS)

@@ -11,9 +11,11 @@ from typing import Any
 import httpx
 import psutil
 
-from tests.support.commands.program import PATIENCE_SECONDS, POLL_SECONDS, Program, call_prefect
+from tests.support.commands.program import PATIENCE_SECONDS, Program, call_prefect
 
 ENDS = {"COMPLETED", "FAILED", "CRASHED", "CANCELLED"}
+BETWEEN_LOOKS_SECONDS = 0.5
+"""Each request takes processor time from the flow that it waits for."""
 
 
 @dataclass(frozen=True)
@@ -48,8 +50,10 @@ class Services:
     def ask(self, method: str, path: str, content: Any = None) -> httpx.Response:
         """Send a request to Prefect's server, as one of its own pages does."""
         api = self.entries["Prefect"]["address"]
-        given = call_prefect(f"{api}/csrf-token?client=test", "GET", auth=self.password)
-        headers = {"Prefect-Csrf-Token": given.json()["token"], "Prefect-Csrf-Client": "test"}
+        headers = {}
+        if method != "GET":  # the server stores each token, so polling would lock its database
+            given = call_prefect(f"{api}/csrf-token?client=test", "GET", auth=self.password)
+            headers = {"Prefect-Csrf-Token": given.json()["token"], "Prefect-Csrf-Client": "test"}
         url = f"{api}/{path}"
         return call_prefect(url, method, auth=self.password, headers=headers, json=content)
 
@@ -68,4 +72,4 @@ class Services:
             if state["type"] in ENDS:
                 return state["type"], state["message"] or ""
             assert time.monotonic() < end, state
-            time.sleep(POLL_SECONDS)  # between two looks
+            time.sleep(BETWEEN_LOOKS_SECONDS)
