@@ -31,6 +31,7 @@ def main() -> None:
     for number in (signal.SIGINT, *STOP_SIGNALS):
         if signal.getsignal(number) != signal.SIG_IGN:  # as after nohup
             signal.signal(number, stop)
+    sys.unraisablehook = repeat_lost_stop
     arguments = [word for word in sys.argv[1:] if word != "--debug"]
     is_debug = len(arguments) < len(sys.argv) - 1
     if not is_debug:
@@ -79,6 +80,15 @@ def stop(*_: object) -> None:
     for number in STOP_SIGNALS:
         signal.signal(number, signal.SIG_IGN)
     raise KeyboardInterrupt
+
+
+def repeat_lost_stop(lost: sys.UnraisableHookArgs) -> None:
+    """Stop again if the signal came during a finalizer, whose exceptions Python discards."""
+    if not isinstance(lost.exc_value, KeyboardInterrupt):
+        sys.__unraisablehook__(lost)
+        return
+    signal.signal(signal.SIGINT, stop)
+    threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGINT)).start()  # not within this hook
 
 
 def warn_of_thread(failure: threading.ExceptHookArgs) -> None:
