@@ -33,7 +33,7 @@ from quorumlab.sim_core.versions.placing import (
     write_to_disk,
 )
 from quorumlab.sim_core.versions.store import VersionStore
-from quorumlab.sim_core.versions.written import ANY_CONTENT, LINK, WrittenFiles
+from quorumlab.sim_core.versions.written import ANY_CONTENT, LINK, SETTLED, WrittenFiles
 
 MAX_LARGE_BYTES = 2**30
 """Size of the large outputs of one command that the workspace keeps although they are delivered."""
@@ -85,6 +85,7 @@ class Delivery:
         self._replaced: dict[str, None] = {}
         self._overwritten: dict[str, None] = {}
         self._not_kept: dict[str, None] = {}
+        self._growing: dict[Path, tuple[WrittenFiles, str, str | None]] = {}
 
     def deliver(self, run: str, *, is_last: bool = True) -> None:
         """Deliver the pending outputs of a run whose result is in the ledger.
@@ -110,6 +111,17 @@ class Delivery:
             self._complete_interrupted()
             if self.record.pending(run) is None:  # or its rows would be appended twice
                 self._deliver(_Run(run, outputs, files, only_missing=True))
+
+    def settle(self) -> None:
+        """Record what the files hold that runs looked for and then appended to.
+
+        By hand, those runs would have seen the user's edits, so a later edit makes an input.
+
+        Raises:
+            FileWriteError: the disk is full.
+        """
+        for path, (record, name, replaced) in self._growing.items():
+            record.add_output(name, SETTLED + fingerprint(path), replaced)
 
     def warnings(self) -> Iterator[str]:
         """Yield a sentence for each thing that went otherwise than in a plain loop."""
@@ -298,7 +310,10 @@ class Delivery:
             content = ANY_CONTENT
         elif path.suffix == ".py" and output.has_content:
             content = fingerprint(run.files / output.stored_name)
-        self._written(run.outputs.writer).add_output(name, content, version.meanings.get(name))
+        record, replaced = self._written(run.outputs.writer), version.meanings.get(name)
+        record.add_output(name, content, replaced)
+        if output.kind == "appended" and output.was_looked_for:
+            self._growing[path] = record, name, replaced
 
     def _limit_size(self, run: _Run, delivered: list[Output]) -> None:
         """Remove delivered outputs from the workspace once this command has kept many large ones."""

@@ -18,6 +18,8 @@ from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.versions.fingerprints import MISSING, files_at, fingerprint
 
 ANY_CONTENT = "any"
+SETTLED = "settled "
+"""With a hash, this stands for a file to which runs have stopped adding. It ends `ANY_CONTENT`."""
 LINK = "link to "
 """With its target, this stands for the content of a link."""
 QUORUMLAB = ""
@@ -73,7 +75,9 @@ class WrittenFiles:
                 if content is None:
                     found[name].is_read = True
                 else:
-                    found[name].contents.add(content)
+                    if content.startswith(SETTLED):
+                        found[name].contents.discard(ANY_CONTENT)
+                    found[name].contents.add(content.removeprefix(SETTLED))
                     found[name].replaced = replaced
         return dict(found)
 

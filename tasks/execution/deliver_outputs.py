@@ -45,6 +45,7 @@ def delivering(
     delivery = Delivery(workspace)
     try:
         yield delivery
+        delivery.settle()
     finally:
         for text in delivery.warnings():
             warn(text)

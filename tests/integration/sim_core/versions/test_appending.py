@@ -83,6 +83,23 @@ def test_file_that_is_read_after_appending_is_an_input():
     assert [results("m.py:f", f"parameters.a={a}")[0] for a in (1, 2)] == [[101], [102]]
 
 
+@pytest.mark.parametrize("name", ["log.txt", "runs.log"])
+def test_log_that_runs_began_and_read_is_an_input_once_the_user_edits_it(name):
+    code = f"""
+        import os
+        def f():
+            lines = open({name!r}).readlines() if os.path.exists({name!r}) else []
+            open({name!r}, "a").write("1\\n")
+            return len(lines)
+    """
+    write({"m.py": code})
+    assert [results("m.py:f", TWO) for _ in range(2)] == [([0, 0], 0), ([0, 0], 2)]
+    assert Path(name).read_text() == "1\n" * 2
+    Path(name).write_text("0\n" * 10)
+    assert results("m.py:f", TWO) == ([10, 10], 0)
+    assert Path(name).read_text() == "0\n" * 10 + "1\n" * 2
+
+
 def test_file_that_was_overwritten_once_is_named_when_a_listing_lacks_it():
     write({"m.py": "def f(): return open('demand.csv', 'w').write('1')", "demand.csv": "0"})
     results("m.py:f")
