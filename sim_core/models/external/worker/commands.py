@@ -16,7 +16,7 @@ from collections import Counter, deque
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 from . import opened as files
 from .arguments import EMPTY, converted
@@ -26,6 +26,9 @@ from .protocol import MAX_LINE_BYTES, Unusable, Values
 from .report import Report
 from .seeds import with_seeds
 from .text import MAX_BYTES, ResultFile, parse_printed
+
+if TYPE_CHECKING:
+    from io import BufferedReader
 
 CHUNK_BYTES = 2**13
 REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
@@ -201,7 +204,7 @@ class Program:
         return answer is not None and (has_read() or "done" in answer)
 
     def execute(self, request: Values) -> Iterator[Values]:
-        """Yield the program's responses. Its process is reused, except with `isolation=process`.
+        """Yield the program's responses. Its process is reused after a run that ended with `done`.
 
         Raises:
             Unusable: the program exited early or sent an invalid response.
@@ -209,19 +212,32 @@ class Program:
         if request["task"] == "trial":
             yield {"done": True, "trial": {"answers": self.answers(request)}}
             return
-        if request["isolation"] == "process":
+        if request["isolation"] == "process" or self._has_printed_more():
             self._stop()
-        report = Report()
+        report, is_done = Report(), False
         try:
             lines = self._ask({key: request[key] for key in REQUEST_KEYS})
-            for response in gathered(_response(line, request["steps"], report) for line in lines):
+            responses = (r for line in lines for r in _responses(line, request["steps"], report))
+            for response in gathered(responses):
+                is_done = "done" in response
                 yield response
-                if "done" in response or "error" in response:
+                if is_done or "error" in response:
                     return
             raise Unusable(f"the program ended without an answer. {BRACES}")
-        except Unusable:
-            self._stop()
-            raise
+        finally:
+            if not is_done:  # the next run would read the rest of this one's answer
+                self._stop()
+
+    def _has_printed_more(self) -> bool:
+        """Return whether the program has printed anything since its last `done`."""
+        if self.process is None:
+            return False
+        output = cast("BufferedReader", self.process.stdout)
+        os.set_blocking(output.fileno(), False)
+        try:
+            return bool(output.peek())
+        finally:
+            os.set_blocking(output.fileno(), True)
 
     def _ask(self, request: Values) -> Iterator[bytes]:
         is_new, has_answered = self.process is None, False
@@ -256,24 +272,26 @@ def _answer_in(line: bytes) -> Values | None:
     return None if keys.isdisjoint(("metrics", "checkpoint", "error")) else found
 
 
-def _response(line: bytes, steps: int, report: Report) -> Values:
-    """Return a program's line as a response of the worker."""
+def _responses(line: bytes, steps: int, report: Report) -> list[Values]:
+    """Return a program's line as responses of the worker. It may have metrics and a checkpoint."""
     if (found := _answer_in(line)) is None:
         shown = line[:200].decode(errors="replace").strip()
         raise Unusable(
             f'expected an answer such as {{"done": true, "metrics": {{...}}}}, not {shown!r}. {BRACES}'
         )
     if "error" in found:
-        return {"error": str(found["error"])}
+        return [{"error": str(found["error"])}]
     step = found.get("step", steps)
     if step not in range(steps + 1):
         raise Unusable(f"the program reported step {step!r:.20}, but steps go from 1 to {steps}")
-    if "checkpoint" in found:
-        return {"step": int(step), "checkpoint": found["checkpoint"]}
-    metrics = report.flatten(found["metrics"])
-    if not metrics:
-        raise Unusable(f'expected metrics such as {{"sheep": 120}}, not {found["metrics"]!r:.100}')
-    return {
-        "step": int(step),
-        **(report.done(metrics) if found.get("done") else {"metrics": metrics}),
-    }
+    saved = (
+        [{"step": int(step), "checkpoint": found["checkpoint"]}] if "checkpoint" in found else []
+    )
+    if saved and "metrics" not in found and not found.get("done"):
+        return saved
+    given = found.get("metrics", {})
+    if not (metrics := report.flatten(given)):
+        raise Unusable(f'expected metrics such as {{"sheep": 120}}, not {given!r:.100}')
+    if found.get("done"):
+        return [*saved, {"step": int(step), **report.done(metrics)}]
+    return [{"step": int(step), "metrics": metrics}, *saved]
