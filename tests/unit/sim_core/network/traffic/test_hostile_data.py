@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -17,7 +18,9 @@ from quorumlab.sim_core.network.traffic.reading import read_rows
 from quorumlab.sim_core.runs.plan import plan_runs
 from tests.support.faults.refusals import refused
 
-PATHS = ["/no/such/file", "", "/", "a\0b", "\x1b[2J", "x" * 5_000, "/dev/zero", "https://host/x"]
+TOO_LONG = "x" * (5_000 if sys.version_info < (3, 14) else 300)
+"""Since Python 3.14, such a name counts as a missing file, whose path the message gives in full."""
+PATHS = ["/no/such/file", "", "/", "a\0b", "\x1b[2J", TOO_LONG, "/dev/zero", "https://host/x"]
 KINDS: dict[str, tuple[str, dict[str, Any]]] = {
     "edge_list": ("topology", {}),
     "table": ("traffic", {"columns": {"label": "label", "benign": ["benign"]}}),
