@@ -6,6 +6,7 @@ import math
 import os
 import tempfile
 from collections import deque
+from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
 
@@ -18,6 +19,7 @@ from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_stre
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.experiments import planned_run
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
@@ -42,7 +44,7 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
     Raises:
         UserError: no run, or several, begin with `start`.
     """
-    with opened(folder) as (_, ledger):
+    with opened(folder) as (_, ledger), ExitStack() as stack:
         experiment, row = find_run(ledger, start)
         key = row.run_key
         is_broken = row.state == State.QUARANTINED or verify_run(ledger, row) is not None
@@ -61,6 +63,7 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         spec.model.check(spec.resolved().config)
         say_what_is_shared(spec.config, "the replay", console)
         if is_broken:
+            stack.enter_context(present(ledger.engine, experiment.name))  # or reconcile takes over
             ledger.erase(key, **planned_run(spec, spec.identity))
             (claim,) = ledger.claim([spec])
         with console.status("replaying"):

@@ -131,6 +131,7 @@ class Simulator:
             Ledger: {"row_counts": lambda _, runs: dict.fromkeys(runs, 0)},  # slow, and only shown
             publish: {"add_mlflow_runs": lambda *_: None},
             reconcile: {
+                "is_at_work": locks.is_at_work,
                 "launch_experiment": self._launch,
                 "resume_experiment": lambda folder, name, _: self._launch(
                     *reconcile.stored_experiment(folder, name)

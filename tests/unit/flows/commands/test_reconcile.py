@@ -12,6 +12,7 @@ from unittest.mock import patch
 import pytest
 from rich.console import Console
 
+from quorumlab.flows.commands import replay
 from quorumlab.flows.commands.reconcile import (
     GRACE_SECONDS,
     find_repairs,
@@ -41,6 +42,55 @@ def test_abandoned_experiment_is_resumed(tmp_path: Path, ledger: Ledger) -> None
     output = StringIO()
     assert reconcile_workspace(tmp_path, Console(file=output, width=120))
     assert "5 of 5 runs finished" in output.getvalue()
+
+
+def leave_a_run_running(ledger: Ledger) -> None:
+    """Do what a command does that dies in a run, after another one has recorded the end."""
+    ledger.erase(ledger.runs_of("left")[0].run_key, state="running")
+    ledger.set_experiment("left", state="failed")
+
+
+def test_run_that_was_left_running_after_the_end_is_resumed(tmp_path: Path, ledger: Ledger) -> None:
+    leave_a_run_running(ledger)
+    with present(ledger.engine, "left"):
+        assert find_repairs(ledger, [RECORD]) == []
+    assert reconcile_workspace(tmp_path, Console(quiet=True))
+    assert ledger.experiment("left").state == "finished"
+
+
+def test_run_that_was_left_running_by_a_cancelled_flow_is_not_resumed(
+    tmp_path: Path, ledger: Ledger
+) -> None:
+    leave_a_run_running(ledger)
+    (found,) = find_repairs(ledger, [], was_cancelled=lambda _: True)
+    repair(found, tmp_path, Console(quiet=True))
+    assert ledger.experiment("left").state == "interrupted"
+
+
+def test_shared_run_is_left_to_the_experiment_that_was_running_it(
+    tmp_path: Path, ledger: Ledger
+) -> None:
+    run_inline(tmp_path, "experiment.name=other", "simulation={nodes: 8, steps: 5}")
+    leave_a_run_running(ledger)
+    for state, resumed in [("running", ["other"]), ("interrupted", [])]:
+        ledger.set_experiment("other", state=state)
+        assert [each.experiment for each in find_repairs(ledger, [])] == resumed
+    ledger.set_experiment("other", state="finished")
+    with present(ledger.engine, "other"):
+        assert find_repairs(ledger, []) == []
+
+
+def test_run_that_replay_is_restoring_is_left_alone(tmp_path: Path, ledger: Ledger) -> None:
+    key, simulate, found = ledger.runs_of("left")[0].run_key, replay.simulate, []
+    ledger.quarantine("left", {key: "damaged"})
+
+    def reconciling(spec):
+        found.append((ledger.runs_of("left")[0].state, find_repairs(ledger, [])))
+        return simulate(spec)
+
+    with patch.object(replay, "simulate", reconciling):
+        assert replay.replay_run(tmp_path, key, Console(quiet=True))
+    assert found == [("running", [])]
 
 
 def test_repairs_follow_from_the_ledger_and_the_records_of_prefect(ledger: Ledger) -> None:
@@ -95,10 +145,18 @@ def test_program_that_is_not_registered_is_not_resumed(tmp_path: Path, ledger: L
     assert "conf/model" in output.getvalue()
 
 
+@pytest.mark.parametrize("has_failed_run", [False, True])
 @pytest.mark.parametrize(("model", "expected"), [("network", "not published,"), ("gone", "gone")])
 def test_failed_publication_is_reported(
-    tmp_path: Path, ledger: Ledger, monkeypatch: pytest.MonkeyPatch, model: str, expected: str
+    tmp_path: Path,
+    ledger: Ledger,
+    monkeypatch: pytest.MonkeyPatch,
+    model: str,
+    expected: str,
+    has_failed_run: bool,
 ) -> None:
+    if has_failed_run:
+        ledger.erase(ledger.runs_of("left")[0].run_key, state="failed", error="too steep")
     monkeypatch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
     changes = {"model": model, "tracking": {"kind": "mlflow_server", "uri": "http://127.0.0.1:9"}}
     ledger.set_experiment("left", config=ledger.experiment("left").config | changes)
