@@ -11,6 +11,7 @@ from typing import Any
 
 import numpy as np
 
+from quorumlab.flows.estimates.stopwatch import Stopwatch
 from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing, Rehearsing
 from quorumlab.sim_core.model_interface.simulation import (
@@ -58,8 +59,8 @@ class _Observer:
         self, spec: RunSpec, deadline: float = math.inf, stepping_seconds: float = math.inf
     ) -> None:
         self._model, self._steps = spec.model, spec.steps
-        self._deadline, self._stepping_seconds = deadline, stepping_seconds
-        self.began = time.monotonic()
+        self._most_seconds, self._stepping_seconds = deadline - time.monotonic(), stepping_seconds
+        self.stopwatch = Stopwatch()
         self.n_values, self.model_mb = 0, 0.0
         self._first: tuple[float, int] | None = None
         """When steps were first reported, and how many. What came before is not repeated by later steps."""
@@ -84,16 +85,16 @@ class _Observer:
     def _check_time(self, n_done: int) -> None:
         if n_done >= self._steps:
             return
-        now = time.monotonic()
+        now = self.stopwatch.seconds()
         if self._first is None and n_done > 0:
             self._first = now, n_done
         since, n_before = self._first or (now, n_done)
-        is_late = now > self._deadline
+        is_late = now > self._most_seconds
         if n_done > n_before and (is_late or now - since > self._stepping_seconds):
             rest = (self._steps - n_done) * (now - since) / (n_done - n_before)
-            raise _TimeIsOver(now - self.began + rest, n_done)
+            raise _TimeIsOver(now + rest, n_done)
         if is_late:
-            raise _TimeIsOver(now - self.began, 0)
+            raise _TimeIsOver(now, 0)
 
 
 def warm_up(spec: RunSpec) -> None:
@@ -133,19 +134,20 @@ def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
         deque(_simulate(specs, observer), maxlen=0)
     except _TimeIsOver as over:
         return over.seconds / len(specs)
-    return (time.monotonic() - observer.began) / len(specs)
+    return observer.stopwatch.seconds() / len(specs)
 
 
 def _whole_run(spec: RunSpec, observer: _Observer) -> Trial:
     segments = list(_simulate([spec], observer))
-    seconds = time.monotonic() - observer.began
+    seconds = observer.stopwatch.seconds()
     n_values = observer.n_values or spec.steps * len(spec.model.series)
     return Trial(spec, segments, seconds, n_values=n_values, model_mb=observer.model_mb)
 
 
 def _simulate(specs: Sequence[RunSpec], observer: _Observer) -> Iterator[Segment]:
     in_one_piece = [replace(spec, partitions=1) for spec in specs]
-    return simulate_replicates(in_one_piece, [None] * len(specs), start=observer.start)
+    with observer.stopwatch.without_compiling():
+        yield from simulate_replicates(in_one_piece, [None] * len(specs), start=observer.start)
 
 
 def _shortened(spec: RunSpec, horizon: int, seconds: float) -> RunSpec:

@@ -21,7 +21,9 @@ class Noise:
 
 
 @pytest.fixture(autouse=True)
-def _project(tmp_path, monkeypatch):
+def _project(tmp_path, tmp_path_factory, monkeypatch):
+    """A project, and no compiled code yet, as after an installation."""
+    monkeypatch.setenv("NUMBA_CACHE_DIR", str(tmp_path_factory.mktemp("numba")))
     monkeypatch.chdir(tmp_path)
     write({"models.py": MODEL})
 
