@@ -1,7 +1,7 @@
 """The command `reconcile`: resume abandoned experiments, publish results, correct Prefect's records.
 
-An experiment is abandoned if the ledger calls it or one of its runs running, and no process works on it.
-Prefect's worker runs it again if it can; otherwise it is resumed here.
+An experiment is abandoned if the ledger calls it running and no process works on it. Prefect's worker
+runs it again if it can; otherwise it is resumed here.
 """
 
 from __future__ import annotations
@@ -39,9 +39,8 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.folders.workspace import existing_workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.experiment_locks import is_at_work
+from quorumlab.sim_core.ledger.dead_claims import release_dead_claims
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.plan import Point, plan_runs
@@ -77,8 +76,6 @@ class Repair:
     action: Action
     record: Record | None = None
     """Prefect's record to correct; None for an experiment to resume or publish."""
-    stored_state: str = State.RUNNING
-    """The state of an experiment to stop. If it has changed meanwhile, it stays."""
 
 
 def find_repairs(
@@ -92,7 +89,7 @@ def find_repairs(
     An experiment whose flow somebody has cancelled is not started again.
     """
     experiments = ledger.experiments()
-    states = {e.name: _state_with_runs(ledger, e, experiments) for e in experiments}
+    states = {e.name: state_of(ledger, e) for e in experiments}
     repairs: list[Repair] = []
     scheduled: set[str] = set()
     for record in records:
@@ -114,32 +111,13 @@ def find_repairs(
     for experiment in experiments:
         state = states[experiment.name]
         if state == State.ABANDONED and was_cancelled(experiment.name):
-            found = "its flow was cancelled"
-            repairs.append(Repair(experiment.name, found, "stop", stored_state=experiment.state))
+            repairs.append(Repair(experiment.name, "its flow was cancelled", "stop"))
         elif state == State.ABANDONED and experiment.name not in scheduled:
             repairs.append(Repair(experiment.name, "no process works on it", "resume"))
         is_tracked = experiment.config.get("tracking", {}).get("kind") != "off"
         if state in ENDED and is_tracked and (n := _unpublished(ledger, experiment.name)):
             repairs.append(Repair(experiment.name, f"{n} runs not in MLflow", "publish"))
     return repairs
-
-
-def _state_with_runs(
-    ledger: Ledger, experiment: Experiment, experiments: Sequence[Experiment]
-) -> str:
-    """Return the state of an experiment. It has not ended while one of its runs is running.
-
-    Of two commands, the first records the end, and the second may die while it repeats a failed run.
-    """
-    state = state_of(ledger, experiment)
-    rows = ledger.runs_of(experiment.name) if state in ENDED else []
-    running = {row.run_key for row in rows if row.state == State.RUNNING and not row.has_result}
-    if not running:
-        return state
-    sharing = [e for e in experiments if any(r.run_key in running for r in ledger.runs_of(e.name))]
-    if any(is_at_work(ledger.engine, each.name) for each in sharing):
-        return State.RUNNING
-    return State.ABANDONED if all(each.state in ENDED for each in sharing) else state
 
 
 def _experiment_of(parameters: dict[str, Any]) -> str | None:
@@ -167,7 +145,7 @@ def repair(found: Repair, folder: Path, console: Console) -> str:
         return DONE[found.action]
     if found.action == "stop":
         with opened(folder) as (_, ledger):
-            ledger.set_experiment(found.experiment, was=found.stored_state, state=State.INTERRUPTED)
+            ledger.set_experiment(found.experiment, was=State.RUNNING, state=State.INTERRUPTED)
         return f"{DONE['stop']} {found.experiment}"
     done = DONE[found.action]
     try:
@@ -176,6 +154,8 @@ def repair(found: Repair, folder: Path, console: Console) -> str:
             refuse_unregistered(config, points)
             resume_experiment(folder, found.experiment, console)
         else:
+            with opened(folder) as (_, ledger):
+                release_dead_claims(ledger, found.experiment)
             launch_experiment(config, points, execute=False, console=console)
     except RunFailed as error:
         done = f"{done}: {error}"
@@ -275,6 +255,8 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
             if experiment.state not in ENDED:
                 raise UserError(f"{name} is {state_of(ledger, experiment)}: resume it first")
             chosen = [name]
+        for each in chosen:
+            release_dead_claims(ledger, each)
     if not chosen:
         console.print("nothing to publish")
     for each in chosen:

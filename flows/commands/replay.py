@@ -63,7 +63,7 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         spec.model.check(spec.resolved().config)
         say_what_is_shared(spec.config, "the replay", console)
         if is_broken:
-            stack.enter_context(present(ledger.engine, experiment.name))  # or reconcile takes over
+            stack.enter_context(present(ledger.engine, experiment.name))  # its claim is not dead
             ledger.erase(key, **planned_run(spec, spec.identity))
             (claim,) = ledger.claim([spec])
         with console.status("replaying"):

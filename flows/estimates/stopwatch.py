@@ -23,12 +23,12 @@ class Stopwatch:
 
     @contextmanager
     def without_compiling(self) -> Iterator[None]:
-        """Leave out the time that Numba spends on compiling during the block."""
+        """Leave out the time that Numba spends on compiling in this process during the block."""
         if "numba" not in sys.modules:  # the model does without it, and the import is slow
             yield
             return
         from numba.core import event
 
-        self._compiling = event.TimingListener()
+        self._compiling = event.TimingListener()  # type: ignore[no-untyped-call]
         with event.install_listener("numba:compiler_lock", self._compiling):
             yield

@@ -41,7 +41,7 @@ def test_nothing_is_published_while_another_command_repeats_a_failed_run(simulat
     assert simulated.try_schedule(20263688) == simulated.expected
 
 
-def test_reconcile_resumes_a_command_that_died_after_its_twin_had_ended(simulated) -> None:
+def test_reconcile_publishes_if_a_command_died_after_its_twin_had_ended(simulated) -> None:
     assert simulated.try_schedule(9006450) == simulated.expected
 
 

@@ -58,7 +58,7 @@ TARGETS: dict[ModuleType, tuple[str, ...]] = {
     simulate_batch: ("simulate_batch", "_Work", "load_checkpoint"),
     mlflow_runs: ("publish_experiment", "_provide", "_create", "_delete"),
     publish: ("publish",),
-    reconcile: ("find_repairs", "_state_with_runs", "_unpublished", "repair"),
+    reconcile: ("find_repairs", "_unpublished", "repair"),
 }
 """Functions that claim, commit, resume, publish and reconcile, by the start of their names."""
 TESTS = {

@@ -29,7 +29,7 @@ from quorumlab.flows.commands import reconcile
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
-from quorumlab.sim_core.ledger import access, experiments, store, transactions, writer
+from quorumlab.sim_core.ledger import access, dead_claims, experiments, store, transactions, writer
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
@@ -124,6 +124,7 @@ class Simulator:
             session: storage | {"present": locks.present},
             experiments: {"time": clock},
             access: storage | {"is_at_work": locks.is_at_work},
+            dead_claims: {"is_at_work": locks.is_at_work},
             mlflow_runs: {
                 "mlflow_client": lambda *_: self.mlflow.client(),
                 "additions_to": lambda *_: None,
@@ -131,7 +132,6 @@ class Simulator:
             Ledger: {"row_counts": lambda _, runs: dict.fromkeys(runs, 0)},  # slow, and only shown
             publish: {"add_mlflow_runs": lambda *_: None},
             reconcile: {
-                "is_at_work": locks.is_at_work,
                 "launch_experiment": self._launch,
                 "resume_experiment": lambda folder, name, _: self._launch(
                     *reconcile.stored_experiment(folder, name)

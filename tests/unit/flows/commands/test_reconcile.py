@@ -16,10 +16,12 @@ from quorumlab.flows.commands import replay
 from quorumlab.flows.commands.reconcile import (
     GRACE_SECONDS,
     find_repairs,
+    publish_experiments,
     reconcile_workspace,
     repair,
 )
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.dead_claims import release_dead_claims
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.tasks.prefect.flow_run_states import Record
@@ -50,47 +52,49 @@ def leave_a_run_running(ledger: Ledger) -> None:
     ledger.set_experiment("left", state="failed")
 
 
-def test_run_that_was_left_running_after_the_end_is_resumed(tmp_path: Path, ledger: Ledger) -> None:
-    leave_a_run_running(ledger)
-    with present(ledger.engine, "left"):
-        assert find_repairs(ledger, [RECORD]) == []
-    assert reconcile_workspace(tmp_path, Console(quiet=True))
-    assert ledger.experiment("left").state == "finished"
+def first_state_after_release(ledger: Ledger) -> str:
+    release_dead_claims(ledger, "left")
+    return ledger.runs_of("left")[0].state
 
 
-def test_run_that_was_left_running_by_a_cancelled_flow_is_not_resumed(
-    tmp_path: Path, ledger: Ledger
+@pytest.mark.parametrize("command", ["reconcile", "publish"])
+def test_run_left_running_is_not_executed_and_does_not_hold_up_publishing(
+    tmp_path: Path, ledger: Ledger, command: str
 ) -> None:
     leave_a_run_running(ledger)
-    (found,) = find_repairs(ledger, [], was_cancelled=lambda _: True)
-    repair(found, tmp_path, Console(quiet=True))
-    assert ledger.experiment("left").state == "interrupted"
+    config = ledger.experiment("left").config | {"tracking": {"kind": "mlflow_local"}}
+    ledger.set_experiment("left", config=config)
+    if command == "reconcile":
+        assert reconcile_workspace(tmp_path, Console(quiet=True))
+    else:
+        publish_experiments(tmp_path, "left", None, Console(quiet=True))
+    found = [(row.state, row.published) for row in ledger.runs_of("left")]
+    assert found == [("planned", False)] + [("finished", True)] * 4
 
 
-def test_shared_run_is_left_to_the_experiment_that_was_running_it(
-    tmp_path: Path, ledger: Ledger
-) -> None:
+def test_claim_stays_while_a_command_may_want_it(tmp_path: Path, ledger: Ledger) -> None:
     run_inline(tmp_path, "experiment.name=other", "simulation={nodes: 8, steps: 5}")
     leave_a_run_running(ledger)
-    for state, resumed in [("running", ["other"]), ("interrupted", [])]:
-        ledger.set_experiment("other", state=state)
-        assert [each.experiment for each in find_repairs(ledger, [])] == resumed
-    ledger.set_experiment("other", state="finished")
-    with present(ledger.engine, "other"):
-        assert find_repairs(ledger, []) == []
+    for name in ("left", "other"):
+        with present(ledger.engine, name):
+            assert first_state_after_release(ledger) == "running"
+    ledger.set_experiment("other", state="running")
+    assert first_state_after_release(ledger) == "running"
+    ledger.set_experiment("other", state="interrupted")
+    assert first_state_after_release(ledger) == "planned"
 
 
 def test_run_that_replay_is_restoring_is_left_alone(tmp_path: Path, ledger: Ledger) -> None:
     key, simulate, found = ledger.runs_of("left")[0].run_key, replay.simulate, []
     ledger.quarantine("left", {key: "damaged"})
 
-    def reconciling(spec):
-        found.append((ledger.runs_of("left")[0].state, find_repairs(ledger, [])))
+    def releasing(spec):
+        found.append(first_state_after_release(ledger))
         return simulate(spec)
 
-    with patch.object(replay, "simulate", reconciling):
+    with patch.object(replay, "simulate", releasing):
         assert replay.replay_run(tmp_path, key, Console(quiet=True))
-    assert found == [("running", [])]
+    assert found == ["running"]
 
 
 def test_repairs_follow_from_the_ledger_and_the_records_of_prefect(ledger: Ledger) -> None:
