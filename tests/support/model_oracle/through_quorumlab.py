@@ -27,6 +27,8 @@ NAME = "oracle"
 SEARCHED = (Path(__file__).parents[1] / "faults/startup", Path(quorumlab.__file__).parents[1])
 PARSER_OF, PLUGINS_OF = cache(typer.main.get_command), cache(entry_points)
 """Each command would work these out again, in a fifth of its time."""
+PATH = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
+"""`python` in a command is the one that runs the model by hand, not the machine's."""
 
 
 class Commands:
@@ -68,6 +70,7 @@ class Commands:
         """Run a command in this process."""
         with (
             chdir(self.project),
+            patch.dict(os.environ, PATH=PATH),
             patch.object(typer.main, "get_command", PARSER_OF),
             patch.object(model_registry, "entry_points", PLUGINS_OF),
         ):
@@ -108,6 +111,7 @@ class Commands:
         point, wanted, _ = self.case.interruption
         variables = {
             VARIABLE: f"{point}:{wanted}:kill",
+            "PATH": PATH,
             "PYTHONPATH": os.pathsep.join(map(str, SEARCHED)),
         }
         with tempfile.TemporaryFile("w+") as printed:  # an orphan would keep a pipe open
