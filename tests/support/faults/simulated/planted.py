@@ -319,7 +319,9 @@ def main() -> None:
         f"{len(chosen)} of {len(found)} possible faults. First, the tests without any:", flush=True
     )
     # Children find libraries and kernels loaded. Charts are not: their threads do not survive a fork.
-    run_tests(list(TARGETS), "-k", "test_ledger or test_reconcile or changed_points")
+    run_tests(list(TARGETS), "-k", "test_ledger or changed_points")
+    if "vl_convert" in sys.modules:
+        sys.exit("These tests drew a chart, so a child that draws would hang. Choose other tests.")
     if os.waitpid(start(None), 0)[1]:
         sys.exit("The tests fail without a planted fault. Fix that first.")
     counts = Counter[str]()
