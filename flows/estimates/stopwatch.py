@@ -1,4 +1,4 @@
-"""Time a trial without Numba's compiling, which the other runs do not repeat."""
+"""Time a trial without Numba's compiling, where the other runs do not repeat it."""
 
 from __future__ import annotations
 

@@ -6,6 +6,7 @@ import math
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -146,7 +147,9 @@ def _whole_run(spec: RunSpec, observer: _Observer) -> Trial:
 
 def _simulate(specs: Sequence[RunSpec], observer: _Observer) -> Iterator[Segment]:
     in_one_piece = [replace(spec, partitions=1) for spec in specs]
-    with observer.stopwatch.without_compiling():
+    # The built-in model compiles each function once. A plug-in may compile anew in every run.
+    compiles_once = type(specs[0].model).__module__.startswith("quorumlab.")
+    with observer.stopwatch.without_compiling() if compiles_once else nullcontext():
         yield from simulate_replicates(in_one_piece, [None] * len(specs), start=observer.start)
 
 

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import re
+import time
 from pathlib import Path
 
 import pytest
+from numba.core.compiler_lock import global_compiler_lock
 
+from quorumlab import ModelSettings, StepModel
 from quorumlab.flows.estimates import sampling, trial
+from quorumlab.sim_core import model_registry
+from tests.support.commands.inline import QUICK, call
 from tests.support.commands.projects import command, write
 
 MODELS = """
@@ -74,3 +79,24 @@ def test_runs_with_a_result_cost_nothing() -> None:
     printed = dry_run("writes", "parameters.size=3000000", "experiment.replicates=3")
     assert printed["reused"].startswith("1 of")
     assert megabytes(printed["disk"]) == pytest.approx(6, rel=0.15)
+
+
+class CompilesInEveryRun(StepModel):
+    name = "compiling"
+    settings = ModelSettings
+
+    def first_state(self, _settings, _rng):
+        with global_compiler_lock:  # what Numba holds while it compiles
+            time.sleep(0.3)
+        return {}
+
+    def step(self, _settings, _state, rng):
+        return {"x": rng.random()}
+
+
+def test_compiling_that_a_plug_in_repeats_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(model_registry.loaded, "compiling", CompilesInEveryRun())
+    settings = [f"{key}={value}" for key, value in QUICK.items()]
+    done = call("run", "model=compiling", "simulation.steps=2", "--dry-run", *settings)
+    assert done.code == 0, done.err
+    assert float(re.findall(r"one run +([\d.]+) s", done.out)[0]) >= 0.3
