@@ -39,7 +39,7 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.folders.workspace import existing_workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.dead_claims import release_dead_claims
+from quorumlab.sim_core.ledger.dead_claims import count_lost_results, release_dead_claims
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import experiment_config
@@ -136,6 +136,22 @@ def _unpublished(ledger: Ledger, name: str) -> int:
     return sum(not r.published for r in ledger.runs_of(name) if r.state in ENDED)
 
 
+def _lost_results(ledger: Ledger, name: str) -> str | None:
+    """Return what a finished experiment lacks and how to get it back; None if it is whole."""
+    if n := count_lost_results(ledger, name):
+        return (
+            f"{name} lacks the result of {n} of its runs; to repeat them: quorumlab resume {name}"
+        )
+    return None
+
+
+def _prepare_to_publish(ledger: Ledger, name: str) -> None:
+    """Release dead claims, but never let a part of the results replace the whole in MLflow."""
+    if lost := _lost_results(ledger, name):
+        raise UserError(lost)
+    release_dead_claims(ledger, name)
+
+
 def repair(found: Repair, folder: Path, console: Console) -> str:
     """Carry out a repair; return its result for the table."""
     if found.record is not None:
@@ -155,7 +171,7 @@ def repair(found: Repair, folder: Path, console: Console) -> str:
             resume_experiment(folder, found.experiment, console)
         else:
             with opened(folder) as (_, ledger):
-                release_dead_claims(ledger, found.experiment)
+                _prepare_to_publish(ledger, found.experiment)
             launch_experiment(config, points, execute=False, console=console)
     except RunFailed as error:
         done = f"{done}: {error}"
@@ -205,6 +221,7 @@ def reconcile_workspace(
         names = {r.experiment for r in repairs if r.record is None and not dry_run}
         left = [r for r in find_repairs(ledger, []) if r.experiment in names]
         wrong = [f"{r.experiment}: {r.found}" for r in left]
+        wrong += filter(None, (_lost_results(ledger, e.name) for e in ledger.experiments()))
         rows = {r.run_key: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
         broken = verify_runs(ledger, rows.values()).values()
         wrong += [f"run {b.run_key[:12]}, step {b.step}: {b.message}" for b in broken]
@@ -243,7 +260,7 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
     The address `to` of an MLflow server replaces the experiment's, or the workspace's own.
 
     Raises:
-        UserError: there is no such experiment, or it has not ended.
+        UserError: there is no such experiment, it has not ended, or it lacks results.
         ServiceUnavailable: MLflow does not answer.
     """
     with opened(folder) as (_, ledger):
@@ -255,8 +272,6 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
             if experiment.state not in ENDED:
                 raise UserError(f"{name} is {state_of(ledger, experiment)}: resume it first")
             chosen = [name]
-        for each in chosen:
-            release_dead_claims(ledger, each)
     if not chosen:
         console.print("nothing to publish")
     for each in chosen:
@@ -264,6 +279,8 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
 
 
 def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
+    with opened(folder) as (_, ledger):
+        _prepare_to_publish(ledger, name)
     config = stored_config(folder, name)
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:
@@ -272,7 +289,8 @@ def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
     output = config.output.model_copy(update={"tables": True, "plots": True})
     changes = {"tracking": tracking, "output": output}
     outcome = show_report(name, config.model_copy(update=changes), console)
-    if outcome.state not in ENDED:
+    is_running = any(row.state == State.RUNNING for row in outcome.findings.records)
+    if outcome.state not in ENDED or is_running:
         raise UserError(f"{name} is running again: publish it when it has ended")
     if outcome.publication is None:
         raise ServiceUnavailable(f"{name} is not published: MLflow does not answer, see above")

@@ -145,7 +145,8 @@ def resume_experiment(
     is_over = stored.state in ENDED or (has_detail and not may_ask_for_more)
     is_whole = all(row.has_result for row in rows)
     if config.calibrate.is_set:  # failed runs are part of its result
-        is_whole = stored.state == State.FINISHED
+        has_ended = all(row.has_result or row.state in ENDED for row in rows)
+        is_whole = stored.state == State.FINISHED and has_ended
         if change := change_of_data(config):
             warn(change)
     if is_as_stored and is_over and is_whole:

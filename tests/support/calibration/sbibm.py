@@ -67,10 +67,11 @@ def score(draws, reference):
     """Return the accuracy of a classifier at telling draws from the reference. 0.5 is perfect."""
     from sklearn.model_selection import KFold, cross_val_score
     from sklearn.neural_network import MLPClassifier
+    from threadpoolctl import threadpool_limits
 
     values = (np.vstack([reference, draws]) - reference.mean(axis=0)) / reference.std(axis=0)
     labels = np.arange(len(values)) >= len(reference)
     classifier = MLPClassifier((10 * values.shape[1],) * 2, max_iter=10_000, random_state=1)
-    return cross_val_score(
-        classifier, values, labels, cv=KFold(5, shuffle=True, random_state=1)
-    ).mean()
+    folds = KFold(5, shuffle=True, random_state=1)
+    with threadpool_limits(1):  # on a busy machine, threads mostly wait for each other
+        return cross_val_score(classifier, values, labels, cv=folds).mean()

@@ -20,6 +20,8 @@ from quorumlab.flows.commands.reconcile import (
     reconcile_workspace,
     repair,
 )
+from quorumlab.flows.commands.run import resume_experiment
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.dead_claims import release_dead_claims
 from quorumlab.sim_core.ledger.experiment_locks import present
@@ -95,6 +97,36 @@ def test_run_that_replay_is_restoring_is_left_alone(tmp_path: Path, ledger: Ledg
     with patch.object(replay, "simulate", releasing):
         assert replay.replay_run(tmp_path, key, Console(quiet=True))
     assert found == ["running"]
+
+
+def test_result_that_a_stopped_replay_has_erased_is_reported_and_not_published(
+    tmp_path: Path, ledger: Ledger
+) -> None:
+    before = [row.summary for row in ledger.runs_of("left")]
+    key = ledger.runs_of("left")[0].run_key
+    ledger.quarantine("left", {key: "damaged"})
+    with (
+        patch.object(replay, "simulate", side_effect=KeyboardInterrupt),
+        pytest.raises(KeyboardInterrupt),
+    ):
+        replay.replay_run(tmp_path, key, Console(quiet=True))
+    advice = "left lacks the result of 1 of its runs; to repeat them: quorumlab resume left"
+    with pytest.raises(UserError, match=advice):
+        publish_experiments(tmp_path, "left", None, Console(quiet=True))
+    output = StringIO()
+    assert not reconcile_workspace(tmp_path, Console(file=output, width=120))
+    assert advice in output.getvalue()
+    resume_experiment(tmp_path, "left", Console(quiet=True))
+    assert [row.summary for row in ledger.runs_of("left")] == before
+    assert reconcile_workspace(tmp_path, Console(quiet=True))
+
+
+def test_mlflow_is_not_blamed_for_a_run_that_a_command_works_on(
+    tmp_path: Path, ledger: Ledger
+) -> None:
+    leave_a_run_running(ledger)
+    with present(ledger.engine, "left"), pytest.raises(UserError, match="left is running again"):
+        publish_experiments(tmp_path, "left", None, Console(quiet=True))
 
 
 def test_repairs_follow_from_the_ledger_and_the_records_of_prefect(ledger: Ledger) -> None:
