@@ -1,4 +1,4 @@
-"""Time a trial without Numba's compiling, where the other runs do not repeat it."""
+"""Time a trial, and tell Numba's compiling from the rest."""
 
 from __future__ import annotations
 
@@ -17,9 +17,13 @@ class Stopwatch:
         self._compiling: Any = None
 
     def seconds(self) -> float:
-        """Return the time so far."""
+        """Return the time so far, without compiling."""
+        return time.monotonic() - self._began - self.compile_seconds()
+
+    def compile_seconds(self) -> float:
+        """Return the time spent on compiling so far."""
         has_compiled = self._compiling is not None and self._compiling.done
-        return time.monotonic() - self._began - (self._compiling.duration if has_compiled else 0.0)
+        return float(self._compiling.duration) if has_compiled else 0.0
 
     @contextmanager
     def without_compiling(self) -> Iterator[None]:

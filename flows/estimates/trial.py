@@ -6,7 +6,6 @@ import math
 import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import nullcontext
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -66,6 +65,12 @@ class _Observer:
         self._first: tuple[float, int] | None = None
         """When steps were first reported, and how many. What came before is not repeated by later steps."""
 
+    def seconds(self) -> float:
+        """Return the time so far, as far as every run takes it."""
+        # The built-in model compiles each function once. A plug-in may compile anew in every run.
+        compiles_once = type(self._model).__module__.startswith("quorumlab.")
+        return self.stopwatch.seconds() + (0 if compiles_once else self.stopwatch.compile_seconds())
+
     def start(
         self, settings: Any, replicates: Sequence[Replicate], options: ExecutionOptions
     ) -> Simulation:
@@ -86,16 +91,16 @@ class _Observer:
     def _check_time(self, n_done: int) -> None:
         if n_done >= self._steps:
             return
-        now = self.stopwatch.seconds()
+        now, spent = self.stopwatch.seconds(), self.seconds()  # compiling is not extrapolated
         if self._first is None and n_done > 0:
             self._first = now, n_done
         since, n_before = self._first or (now, n_done)
-        is_late = now > self._most_seconds
+        is_late = spent > self._most_seconds
         if n_done > n_before and (is_late or now - since > self._stepping_seconds):
             rest = (self._steps - n_done) * (now - since) / (n_done - n_before)
-            raise _TimeIsOver(now + rest, n_done)
+            raise _TimeIsOver(spent + rest, n_done)
         if is_late:
-            raise _TimeIsOver(now, 0)
+            raise _TimeIsOver(spent, 0)
 
 
 def warm_up(spec: RunSpec) -> None:
@@ -135,21 +140,19 @@ def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
         deque(_simulate(specs, observer), maxlen=0)
     except _TimeIsOver as over:
         return over.seconds / len(specs)
-    return observer.stopwatch.seconds() / len(specs)
+    return observer.seconds() / len(specs)
 
 
 def _whole_run(spec: RunSpec, observer: _Observer) -> Trial:
     segments = list(_simulate([spec], observer))
-    seconds = observer.stopwatch.seconds()
+    seconds = observer.seconds()
     n_values = observer.n_values or spec.steps * len(spec.model.series)
     return Trial(spec, segments, seconds, n_values=n_values, model_mb=observer.model_mb)
 
 
 def _simulate(specs: Sequence[RunSpec], observer: _Observer) -> Iterator[Segment]:
     in_one_piece = [replace(spec, partitions=1) for spec in specs]
-    # The built-in model compiles each function once. A plug-in may compile anew in every run.
-    compiles_once = type(specs[0].model).__module__.startswith("quorumlab.")
-    with observer.stopwatch.without_compiling() if compiles_once else nullcontext():
+    with observer.stopwatch.without_compiling():
         yield from simulate_replicates(in_one_piece, [None] * len(specs), start=observer.start)
 
 

@@ -94,6 +94,28 @@ class CompilesInEveryRun(StepModel):
         return {"x": rng.random()}
 
 
+class CompilesInItsThirdStep(CompilesInEveryRun):
+    def first_state(self, _settings, _rng):
+        return {"n": 0}
+
+    def step(self, _settings, state, rng):
+        state["n"] += 1
+        if state["n"] == 3:
+            with global_compiler_lock:
+                time.sleep(0.3)
+        return {"x": rng.random()}
+
+
+def test_compiling_is_not_taken_for_the_time_of_every_step(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(trial, "STEPPING_SECONDS", 0.2)
+    monkeypatch.setitem(model_registry.loaded, "compiling", CompilesInItsThirdStep())
+    settings = [f"{key}={value}" for key, value in QUICK.items()]
+    done = call("run", "model=compiling", "simulation.steps=300", "--dry-run", *settings)
+    assert done.code == 0, done.err
+    (seconds,) = re.findall(r"one run +(?:about )?([\d.]+) s", done.out)
+    assert 0.3 <= float(seconds) < 20  # 0.15 s for each step would be 45 s
+
+
 def test_compiling_that_a_plug_in_repeats_counts(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(model_registry.loaded, "compiling", CompilesInEveryRun())
     settings = [f"{key}={value}" for key, value in QUICK.items()]
