@@ -17,7 +17,7 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries, Placemen
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
-from quorumlab.sim_core.runs.run_row import RunRow, State
+from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.versions.copies import remove_abandoned
 from quorumlab.sim_core.versions.delivery import Delivery
@@ -89,6 +89,7 @@ def simulate(
                         checks_seed=SeedCheck.of(missing[0].model).checks_seed and not is_checked,
                         steps_outside=current.steps_outside,
                     )
+                _warn_of_erased_results(session, missing, rows)
                 is_checked = True
                 executed.append(len(missing))
         if delivery.record.pending_runs():
@@ -103,15 +104,32 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
     found = {row.run_key: row for row in rows}
     missing = []
     for run in plan.runs:
-        row, model = found.get(run.spec.run_key), run.spec.model
-        if (
-            row is None
-            or not row.has_result
-            or not OwnEntries.of(model).kept(run.spec.detail)
-            <= kept_kinds(model, row.run_key, row.detail)
-        ):
+        row = found.get(run.spec.run_key)
+        if row is None or not row.has_result or _lacks_detail(row, run.spec):
             missing.append(run.spec)
     return missing
+
+
+def _lacks_detail(row: RunRow, spec: RunSpec) -> bool:
+    wanted = OwnEntries.of(spec.model).kept(spec.detail)
+    return not wanted <= kept_kinds(spec.model, row.run_key, row.detail)
+
+
+def _warn_of_erased_results(
+    session: Session, executed: Sequence[RunSpec], before: Sequence[RunRow]
+) -> None:
+    """Name the experiments that have lost results, because their runs started again for more detail."""
+    ledger, specs = session.ledger, {spec.run_key: spec for spec in executed}
+    erased = {r.id for r in before if r.run_key in specs and _lacks_detail(r, specs[r.run_key])}
+    for name in ledger.experiments_using(sorted(erased)) if erased else ():
+        experiment = ledger.experiment(name)
+        if experiment is None or experiment.state not in ENDED:
+            continue
+        if n := sum(row.id in erased and not row.has_result for row in ledger.runs_of(name)):
+            session.warn(
+                f"{name} shares runs that were simulated again for more detail, and now lacks "
+                f"the result of {n}. To restore it: quorumlab resume {name}"
+            )
 
 
 def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -> Executor:

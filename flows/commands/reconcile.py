@@ -263,19 +263,23 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
         UserError: there is no such experiment, it has not ended, or it lacks results.
         ServiceUnavailable: MLflow does not answer.
     """
+    lost: dict[str, str] = {}
     with opened(folder) as (_, ledger):
         if name is None:
             ended = [e.name for e in ledger.experiments() if e.state in ENDED]
-            chosen = [each for each in ended if _unpublished(ledger, each)]
+            lost = {each: text for each in ended if (text := _lost_results(ledger, each))}
+            chosen = [each for each in ended if each not in lost and _unpublished(ledger, each)]
         else:
             experiment = find_experiment(ledger, name)
             if experiment.state not in ENDED:
                 raise UserError(f"{name} is {state_of(ledger, experiment)}: resume it first")
             chosen = [name]
-    if not chosen:
+    if not chosen and not lost:
         console.print("nothing to publish")
     for each in chosen:
         _publish(folder, each, to, console)
+    if lost:
+        raise UserError("\n".join(lost.values()))
 
 
 def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:

@@ -19,6 +19,7 @@ from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_stre
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.dead_claims import is_left_without_result
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.experiments import planned_run
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
@@ -48,6 +49,8 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         experiment, row = find_run(ledger, start)
         key = row.run_key
         is_broken = row.state == State.QUARANTINED or verify_run(ledger, row) is not None
+        if row.claimed_at is not None and is_left_without_result(ledger, experiment, row):
+            is_broken = True  # as after a replay that was stopped
         is_older = not is_broken and row.model_version != model_of(row).version()
         spec = (
             as_today(ledger, experiment, row)
@@ -75,7 +78,8 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
             _restore_files(ledger, last, console)
         if is_broken:
             console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
-            console.print("to update the results of its experiment: quorumlab resume EXPERIMENT")
+            for name in ledger.experiments_using([row.id]):
+                console.print(f"to update the results of {name}: quorumlab resume {name}")
             return True
         console.print(
             f"run {key[:12]}: ledger head {head[:12]}, the record has {(row.head or 'none')[:12]}"

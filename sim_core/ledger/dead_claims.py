@@ -12,6 +12,7 @@ from contextlib import suppress
 from quorumlab.sim_core.errors import OwnershipLost
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
 from quorumlab.sim_core.ledger.store import Claim, Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 
 
@@ -28,7 +29,15 @@ def count_lost_results(ledger: Ledger, name: str) -> int:
     experiment = ledger.experiment(name)
     if experiment is None or experiment.state != State.FINISHED:
         return 0
-    return len(_left_alone(ledger, (row for row in ledger.runs_of(name) if row.state not in ENDED)))
+    rows = ledger.runs_of(name)
+    if experiment.config.get("calibrate", {}).get("factors"):  # failed runs are part of its result
+        rows = [row for row in rows if row.state != State.FAILED]
+    return len(_left_alone(ledger, rows))
+
+
+def is_left_without_result(ledger: Ledger, experiment: Experiment, row: RunRow) -> bool:
+    """Return whether an experiment has ended without a run, and no command is going to repeat it."""
+    return experiment.state in ENDED and row.state not in ENDED and bool(_left_alone(ledger, [row]))
 
 
 def _left_alone(ledger: Ledger, rows: Iterable[RunRow]) -> list[RunRow]:

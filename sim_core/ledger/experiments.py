@@ -185,6 +185,7 @@ class ExperimentTables(Database):
         """Return the runs of an experiment with their summaries, by point and replicate.
 
         `begun_only` leaves out those that were never claimed, and `replicates` all other replicates.
+        A run that has finished only at another experiment's horizon is planned in this one.
 
         Raises:
             LedgerFailed: a row is damaged.
@@ -221,7 +222,17 @@ class ExperimentTables(Database):
         runs, read_once = [dict(zip(names, row, strict=True)) for row in rows], cache(read_json)
         for run in runs:  # the replicates of a point have the same text
             run["config"] = _read_settings(run["config"], read_once)
+            if run["state"] == State.FINISHED and run["summary"] is None:
+                run["state"] = State.PLANNED.value
         return checked_runs(name, runs)
+
+    def experiments_using(self, runs: Sequence[int]) -> list[str]:
+        """Return the names of the experiments that have any of these runs, in alphabetical order."""
+        names, found = select(EXPERIMENT_RUNS.c.experiment).distinct(), set[str]()
+        with self.reading() as connection:
+            for part in in_parts(runs):
+                found.update(connection.scalars(names.where(among(EXPERIMENT_RUNS.c.run, part))))
+        return sorted(found)
 
     def has_steps(self, name: str) -> bool:
         """Return whether any run of an experiment has committed a step."""

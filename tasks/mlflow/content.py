@@ -66,6 +66,8 @@ class Content:
     note: str = ""
     parent: str = ""
     """The subject of the run that it is nested in."""
+    lacks_runs: bool = False
+    """Whether it has replicates that have not ended, which `records` leaves out."""
 
     @property
     def subject(self) -> str:
@@ -83,7 +85,7 @@ class Content:
     @property
     def is_finished(self) -> bool:
         """Whether all its replicates have a valid result."""
-        return all(record.state == State.FINISHED for record in self.records)
+        return not self.lacks_runs and all(r.state == State.FINISHED for r in self.records)
 
     @cached_property
     def start_ms(self) -> int:
@@ -114,6 +116,7 @@ def contents_of(
     for record in findings.records:
         if record.state in ENDED:
             ended.setdefault(record.point_index, []).append(record)
+    incomplete = {r.point_index for r in findings.records if r.state not in ENDED}
     params = _params({index: records[0] for index, records in ended.items()})
     shown = list(ended.items())[:MAX_POINTS]
     source_of = _sources(experiment, workspace.folder)
@@ -133,6 +136,7 @@ def contents_of(
             tags=_origin(experiment, source_of(experiment.points[index]["settings"])),
             curves=partial(of_points.values, number),
             texts=partial(tables.texts, records[0].label),
+            lacks_runs=index in incomplete,
             note=_own_parameters(params[index]),
         )
         for number, (index, records) in enumerate(shown)

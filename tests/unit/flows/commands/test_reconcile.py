@@ -193,6 +193,7 @@ def test_failed_publication_is_reported(
 ) -> None:
     if has_failed_run:
         ledger.erase(ledger.runs_of("left")[0].run_key, state="failed", error="too steep")
+        ledger.set_experiment("left", state="failed")
     monkeypatch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
     changes = {"model": model, "tracking": {"kind": "mlflow_server", "uri": "http://127.0.0.1:9"}}
     ledger.set_experiment("left", config=ledger.experiment("left").config | changes)
