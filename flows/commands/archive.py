@@ -26,6 +26,7 @@ from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.copying import copy_experiments
 from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.lost_results import expect_no_loss
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -105,6 +106,7 @@ def _chosen(ledger: Ledger, names: Sequence[str]) -> list[Experiment]:
         if (fit := ledger.experiment(name)) and readable_config(fit).calibrate.is_set:
             found[name] = fit
     for name, experiment in found.items():
+        expect_no_loss(experiment, ledger.runs_of(name))
         if (state := state_of(ledger, experiment)) not in ENDED:
             advice = (
                 "Wait for it" if state == State.RUNNING else f"Finish it: quorumlab resume {name}"

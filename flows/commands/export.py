@@ -21,6 +21,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.lost_results import expect_no_loss
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.rows import stream_entries
 from quorumlab.sim_core.ledger.store import Ledger
@@ -52,7 +53,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     """Write an experiment to a new or empty folder.
 
     Raises:
-        UserError: there is no such experiment; the folder is not empty.
+        UserError: there is no such experiment, or it has lost results; the folder is not empty.
     """
     from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
 
@@ -60,6 +61,8 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         raise UserError(f"{target} exists and is not empty. Choose another folder")
     with opened(folder) as (place, ledger):
         experiment = find_experiment(ledger, name)
+        runs = ledger.runs_of(name)
+        expect_no_loss(experiment, runs)
         config = readable_config(experiment)
         results = collect_results(ledger, name)
         (target / "ledger").mkdir(parents=True)
@@ -71,7 +74,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         for file in COPIED:
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)
-        runs, kinds = ledger.runs_of(name), OwnEntries.of(stored_model(config.model)).entries
+        kinds = OwnEntries.of(stored_model(config.model)).entries
         for run in runs:
             for file, path in RunFiles(place.folder).paths(run.run_key, run.horizon).items():
                 write_whole(target / "run_files" / run.run_key / file, path.read_bytes())

@@ -19,6 +19,7 @@ from quorumlab.sim_core.errors import CheckpointMismatch, UserError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
+from quorumlab.sim_core.ledger.lost_results import describe_loss, lost_runs
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of
 from quorumlab.sim_core.ledger.store import Ledger
@@ -143,6 +144,8 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             console.print(f"to {verb} a {what} run: quorumlab replay RUN")
     if state in ("abandoned", "interrupted"):
         console.print(f"not running; to continue: quorumlab resume {name}")
+    if lost := lost_runs(experiment, rows):
+        console.print(describe_loss(name, len(lost)))
 
 
 def _resume_steps(ledger: Ledger, rows: Sequence[RunRow]) -> dict[int, int]:

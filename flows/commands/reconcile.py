@@ -40,6 +40,7 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.folders.workspace import existing_workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.dead_claims import count_lost_results, release_dead_claims
+from quorumlab.sim_core.ledger.lost_results import describe_loss
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import experiment_config
@@ -138,11 +139,8 @@ def _unpublished(ledger: Ledger, name: str) -> int:
 
 def _lost_results(ledger: Ledger, name: str) -> str | None:
     """Return what a finished experiment lacks and how to get it back; None if it is whole."""
-    if n := count_lost_results(ledger, name):
-        return (
-            f"{name} lacks the result of {n} of its runs; to repeat them: quorumlab resume {name}"
-        )
-    return None
+    n_lost = count_lost_results(ledger, name)
+    return describe_loss(name, n_lost) if n_lost else None
 
 
 def _prepare_to_publish(ledger: Ledger, name: str) -> None:

@@ -19,7 +19,6 @@ from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_stre
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.dead_claims import is_left_without_result
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.experiments import planned_run
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
@@ -49,8 +48,6 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         experiment, row = find_run(ledger, start)
         key = row.run_key
         is_broken = row.state == State.QUARANTINED or verify_run(ledger, row) is not None
-        if row.claimed_at is not None and is_left_without_result(ledger, experiment, row):
-            is_broken = True  # as after a replay that was stopped
         is_older = not is_broken and row.model_version != model_of(row).version()
         spec = (
             as_today(ledger, experiment, row)
@@ -84,6 +81,10 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         console.print(
             f"run {key[:12]}: ledger head {head[:12]}, the record has {(row.head or 'none')[:12]}"
         )
+        if not row.has_result:
+            console.print(
+                f"its result is not stored; to store it: quorumlab resume {experiment.name}"
+            )
         is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
         agrees = head == row.head or (
             (is_older or is_read_anew) and _has_same_results(row, last, console)

@@ -15,6 +15,7 @@ from quorumlab.sim_core.analysis.units import Scales, Units, common_units, conve
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.ledger.lost_results import describe_loss, lost_runs
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
@@ -123,6 +124,8 @@ def run_records(
         )
     if conflicts := units.warnings():
         records = [record.with_warnings(conflicts) for record in records]
+    if lost := lost_runs(experiment, rows):
+        records = [record.with_warnings([describe_loss(name, len(lost))]) for record in records]
     model = Provenance.of(stored_model(experiment.config["model"]))
     if caveats := model.caveats_of(experiment.config, (row.details for row in rows)):
         records = [record.with_warnings(caveats) for record in records]

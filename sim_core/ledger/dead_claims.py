@@ -11,9 +11,9 @@ from contextlib import suppress
 
 from quorumlab.sim_core.errors import OwnershipLost
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
+from quorumlab.sim_core.ledger.lost_results import lost_runs
 from quorumlab.sim_core.ledger.store import Claim, Ledger
-from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
+from quorumlab.sim_core.runs.run_row import RunRow, State
 
 
 def release_dead_claims(ledger: Ledger, name: str) -> None:
@@ -29,15 +29,7 @@ def count_lost_results(ledger: Ledger, name: str) -> int:
     experiment = ledger.experiment(name)
     if experiment is None or experiment.state != State.FINISHED:
         return 0
-    rows = ledger.runs_of(name)
-    if experiment.config.get("calibrate", {}).get("factors"):  # failed runs are part of its result
-        rows = [row for row in rows if row.state != State.FAILED]
-    return len(_left_alone(ledger, rows))
-
-
-def is_left_without_result(ledger: Ledger, experiment: Experiment, row: RunRow) -> bool:
-    """Return whether an experiment has ended without a run, and no command is going to repeat it."""
-    return experiment.state in ENDED and row.state not in ENDED and bool(_left_alone(ledger, [row]))
+    return len(_left_alone(ledger, lost_runs(experiment, ledger.runs_of(name))))
 
 
 def _left_alone(ledger: Ledger, rows: Iterable[RunRow]) -> list[RunRow]:

@@ -7,6 +7,7 @@ import pytest
 from mlflow import MlflowClient
 from rich.console import Console
 
+import quorumlab
 from quorumlab.flows.commands import replay
 from quorumlab.sim_core.ledger.access import opened
 from tests.support.commands.inline import OutcomeListener, call, run_inline
@@ -36,11 +37,16 @@ def expect_loss_until_resumed(name, n_lost, before):
     advice = (
         f"{name} lacks the result of {n_lost} of its runs; to repeat them: quorumlab resume {name}"
     )
-    for command in (["reconcile"], ["publish"], ["publish", name]):
+    assert advice in quorumlab.load(name).warnings
+    assert advice in call("status", name).out
+    refusing = ["publish", name], ["export", name, "out"], ["archive", name, "out.zip"]
+    for command in (["reconcile"], ["publish"], *refusing):
         done = call(*command)
         assert done.code != 0
         assert advice in done.out + done.err
+    assert not list(Path().glob("out*"))
     assert call("resume", name).code == 0
+    assert advice not in quorumlab.load(name).warnings
     assert [row.summary for row in rows_of(name)] == before
     assert call("reconcile").code == 0
 
@@ -98,10 +104,19 @@ def test_replay_names_every_experiment_of_the_run():
     expect_loss_until_resumed("short", 1, before)
 
 
-def test_stopped_replay_can_be_repeated():
+def test_replay_of_a_sound_run_erases_nothing():
+    run("long", 7)
+    run("short", 4, "ledger.detail=all")
+    before = rows_of("short")
+    assert "to store it: quorumlab resume long" in call("replay", before[0].run_key).out
+    assert rows_of("short") == before
+
+
+def test_replay_after_a_stopped_one_says_how_to_get_the_result():
     run("one", 4)
     before = [row.summary for row in rows_of("one")]
-    assert call("replay", stop_a_replay("one")).code == 0
+    assert "to store it: quorumlab resume one" in call("replay", stop_a_replay("one")).out
+    assert call("resume", "one").code == 0
     assert [row.summary for row in rows_of("one")] == before
 
 
