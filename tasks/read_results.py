@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.ledger.lost_results import FAILED_REPLICATES
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
@@ -41,14 +44,17 @@ def read_results(
     state = str(State.FINISHED if is_valid and n_good == n_wanted else State.FAILED)
     validation = report.to_json() if report else None
     all_have_results = n_good + counts["quarantined"] == n_wanted
+    ending: dict[str, Any] = {"state": state, "validation": validation}
+    if fit.is_set:
+        failed = [record.replicate for record in findings.records if record.state == State.FAILED]
+        points = [point | {FAILED_REPLICATES: failed} for point in experiment.points]
+        ending["points"] = findings.point_descriptions = points
     if effort is not None:
-        ledger.set_experiment(session.name, state=state, validation=validation)
+        ledger.set_experiment(session.name, **ending)
     elif not all_have_results:
         state = experiment.state if experiment.state not in ENDED else state
     elif (state, validation) != (experiment.state, experiment.validation):
-        ledger.set_experiment(
-            session.name, was=experiment.state, state=state, validation=validation
-        )
+        ledger.set_experiment(session.name, was=experiment.state, **ending)
     return Outcome(
         name=session.name,
         key=experiment.key,

@@ -10,6 +10,7 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.ledger.lost_results import lost_runs
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
@@ -125,7 +126,10 @@ def _warn_of_erased_results(
         experiment = ledger.experiment(name)
         if experiment is None or experiment.state not in ENDED:
             continue
-        if n := sum(row.id in erased and not row.has_result for row in ledger.runs_of(name)):
+        rows = ledger.runs_of(name)
+        if experiment.state == State.FINISHED:  # a calibration's failed runs are no loss
+            rows = lost_runs(experiment, rows)
+        if n := sum(row.id in erased and not row.has_result for row in rows):
             session.warn(
                 f"{name} shares runs that were simulated again for more detail, and now lacks "
                 f"the result of {n}. To restore it: quorumlab resume {name}"

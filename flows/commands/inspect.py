@@ -19,7 +19,7 @@ from quorumlab.sim_core.errors import CheckpointMismatch, UserError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
-from quorumlab.sim_core.ledger.lost_results import describe_loss, lost_runs
+from quorumlab.sim_core.ledger.lost_results import as_it_finished, describe_loss, lost_runs
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of
 from quorumlab.sim_core.ledger.store import Ledger
@@ -104,7 +104,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
     """
     with opened(folder) as (workspace, ledger):
         experiment = find_experiment(ledger, name)
-        rows = ledger.runs_of(name)
+        rows = as_it_finished(experiment, ledger.runs_of(name))
         state = state_of(ledger, experiment)
         resumes = _resume_steps(ledger, [row for row in rows if not row.has_result])
     console.print(for_terminal(f"{name}: {state}", "bold"))

@@ -28,7 +28,7 @@ from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
-from quorumlab.sim_core.runs.run_row import RunRow, State
+from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.runs.signatures import signed
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from quorumlab.sim_core.text.messages import listed
@@ -70,8 +70,8 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
             for last in simulate(spec):
                 if is_broken:
                     ledger.commit(claim, signed(last, spec.model))
-        head = last.head.hex()
-        if is_broken or (head == row.head and row.has_result):
+        head, stored_head = last.head.hex(), row.summary_head or row.head
+        if is_broken or (head == stored_head and row.has_result):
             _restore_files(ledger, last, console)
         if is_broken:
             console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
@@ -79,14 +79,14 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
                 console.print(f"to update the results of {name}: quorumlab resume {name}")
             return True
         console.print(
-            f"run {key[:12]}: ledger head {head[:12]}, the record has {(row.head or 'none')[:12]}"
+            f"run {key[:12]}: ledger head {head[:12]}, the record has {(stored_head or 'none')[:12]}"
         )
         if not row.has_result:
             console.print(
                 f"its result is not stored; to store it: quorumlab resume {experiment.name}"
             )
         is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
-        agrees = head == row.head or (
+        agrees = head == stored_head or (
             (is_older or is_read_anew) and _has_same_results(row, last, console)
         )
         if agrees and has_twins:
@@ -97,13 +97,14 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
 
 
 def find_run(ledger: Ledger, start: str) -> tuple[Experiment, RunRow]:
-    """Return a run in the experiment where it is longest.
+    """Return a run in the experiment where it is longest. One in which it has ended is preferred.
 
     Raises:
         UserError: no run, or several, begin with `start`.
     """
     uses = [(each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name)]
-    longest = {use[1].run_key: use for use in sorted(uses, key=lambda use: use[1].horizon)}
+    uses.sort(key=lambda use: (use[1].has_result or use[1].state in ENDED, use[1].horizon))
+    longest = {use[1].run_key: use for use in uses}
     matching = [use for key, use in longest.items() if key.startswith(start)]
     if len(matching) != 1:
         raise UserError(

@@ -36,6 +36,7 @@ from quorumlab.sim_core.folders.workspace import (
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.growth import check_growth, has_results, why_start_over
+from quorumlab.sim_core.ledger.lost_results import lost_runs
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.provenance import ProjectVersions
@@ -145,8 +146,7 @@ def resume_experiment(
     is_over = stored.state in ENDED or (has_detail and not may_ask_for_more)
     is_whole = all(row.has_result for row in rows)
     if config.calibrate.is_set:  # failed runs are part of its result
-        has_ended = all(row.has_result or row.state in ENDED for row in rows)
-        is_whole = stored.state == State.FINISHED and has_ended
+        is_whole = stored.state == State.FINISHED and not lost_runs(stored, rows)
         if change := change_of_data(config):
             warn(change)
     if is_as_stored and is_over and is_whole:

@@ -16,12 +16,11 @@ from quorumlab.sim_core.text.escaping import for_json, for_terminal
 
 
 def show_inputs(report: Report, console: Console, *, as_json: bool) -> None:
-    """Print a table for each tornado, each difference that varies, and each choice."""
+    """Print a table for each tornado, each difference that varies, and each choice; then the warnings."""
     if as_json:
         document = report.to_json()
-        console.print_json(
-            json.dumps(for_json({k: document[k] for k in ("tornados", "uncertainty")}))
-        )
+        parts = {key: document[key] for key in ("tornados", "uncertainty", "warnings")}
+        console.print_json(json.dumps(for_json(parts)))
         return
     tables = [
         _table(
@@ -51,6 +50,8 @@ def show_inputs(report: Report, console: Console, *, as_json: bool) -> None:
         console.print(
             f"Nothing varies, runs are missing, or there are fewer than {FEWEST_DRAWS} draws."
         )
+    for warning in report.warnings:
+        console.print("[yellow]warning:[/]", for_terminal(warning))
 
 
 def _table(title: str, heads: Sequence[str], rows: Iterable[Sequence[str]]) -> Table:

@@ -15,7 +15,7 @@ from quorumlab.sim_core.analysis.units import Scales, Units, common_units, conve
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
-from quorumlab.sim_core.ledger.lost_results import describe_loss, lost_runs
+from quorumlab.sim_core.ledger.lost_results import as_it_finished, describe_loss, lost_runs
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
@@ -69,9 +69,10 @@ def run_records(
     # Imported here, because it needs `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 
-    experiment, rows = ledger.experiment(name), ledger.runs_of(name, replicates=replicates)
-    if experiment is None or not rows:
+    experiment, stored = ledger.experiment(name), ledger.runs_of(name, replicates=replicates)
+    if experiment is None or not stored:
         return []
+    rows = as_it_finished(experiment, stored)
     weights = validated(ComparisonConfig, experiment.config.get("comparison", {})).cost
     settings = named_metrics(experiment.config)
     parts = settings.pop("comparison.cost")

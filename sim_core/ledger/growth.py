@@ -72,9 +72,10 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
         size = "calibrate.runs" if config.calibrate.is_set else "experiment.replicates"
         way_out = f". To extend it with the files that it began with: quorumlab resume {plan.name} {size}=N"
         has_other_files = _changed_files(existing, config)
+        more = "runs" if config.calibrate.is_set else "points, replicates and steps"
         raise ExperimentConflict(
             f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
-            "add points, replicates and steps. Change or omit experiment.name, or add "
+            f"add {more}. Change or omit experiment.name, or add "
             "experiment.keep_old=true to keep the old experiment under a dated name and compare with it"
             + (way_out if has_other_files else "")
         )
@@ -114,7 +115,9 @@ def _conflicts(existing: Experiment, plan: Plan, config: ExperimentConfig) -> li
         and config.experiment.until is None
     ):
         conflicts.append(f"it has {before.experiment.replicates} replicates already")
-    if before.simulation.steps > config.simulation.steps:
+    if before.calibrate.is_set and before.simulation.steps != config.simulation.steps:
+        conflicts.append(f"its rounds were chosen with simulation.steps={before.simulation.steps}")
+    elif before.simulation.steps > config.simulation.steps:
         conflicts.append(f"it has {before.simulation.steps} steps already")
     if not conflicts:
         new = {content_hash(result_relevant(c)) for c in plan.configs}

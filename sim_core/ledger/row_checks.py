@@ -44,6 +44,7 @@ class _Point(_Row):
     settings: dict[str, Any]
     values: dict[str, str | int | float | bool | None] = {}
     proposals: list[dict[str, list[Any]]] = []
+    failed: list[int] = []
 
 
 class _Experiment(_Row):

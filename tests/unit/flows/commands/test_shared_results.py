@@ -1,15 +1,18 @@
 """A run that is simulated again never leaves an experiment with fewer results unnoticed."""
 
+import json
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
 from mlflow import MlflowClient
 from rich.console import Console
+from sqlalchemy import delete, update
 
 import quorumlab
 from quorumlab.flows.commands import replay
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
 from tests.support.commands.inline import OutcomeListener, call, run_inline
 
 WORKSPACE = Path("workspace")
@@ -108,8 +111,33 @@ def test_replay_of_a_sound_run_erases_nothing():
     run("long", 7)
     run("short", 4, "ledger.detail=all")
     before = rows_of("short")
-    assert "to store it: quorumlab resume long" in call("replay", before[0].run_key).out
+    assert call("replay", before[0].run_key).code == 0
     assert rows_of("short") == before
+
+
+def test_replay_agrees_with_a_result_whose_run_another_experiment_has_begun_to_extend():
+    run("short", 4)
+    run("long", 7)
+    with opened(WORKSPACE) as (_, ledger):  # as if `long` had been stopped before its last step
+        ledger.execute(delete(SUMMARIES).where(SUMMARIES.c.horizon == 7))
+        ledger.execute(update(RUNS).values(state="planned"))
+    assert call("replay", rows_of("short")[0].run_key).code == 0
+
+
+@pytest.mark.parametrize(
+    "design",
+    [
+        ["design=one_at_a_time", "design.factors={adversary.share: {low: 0, high: 0.5}}"],
+        ["uncertainty.factors={adversary.share: {low: 0, high: 0.5}}"],
+    ],
+)
+def test_sensitivity_names_the_loss(design):
+    run("first", 7, "adversary=flipper", *design)
+    assert "lacks" not in call("sensitivity", "first").out
+    run("detailed", 4, "adversary=flipper", *design, "ledger.detail=all", replicates=1)
+    assert "quorumlab resume first" in call("sensitivity", "first", columns=200).out
+    warnings = json.loads(call("sensitivity", "first", "--json").out)["warnings"]
+    assert any("quorumlab resume first" in text for text in warnings)
 
 
 def test_replay_after_a_stopped_one_says_how_to_get_the_result():

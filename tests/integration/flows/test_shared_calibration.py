@@ -1,0 +1,111 @@
+"""What other experiments do to the runs of a calibration never changes its result unnoticed."""
+
+from pathlib import Path
+
+import pytest
+
+import quorumlab
+from quorumlab.sim_core.ledger.access import opened
+from tests.support.commands.inline import call
+from tests.support.commands.projects import write
+
+MODEL = """
+import os
+
+class Growth:
+    def __init__(self, a=1.0):
+        self.a, self.x = a, 0.0
+
+    def step(self):
+        if self.a > 2.5 and self.x > 3 and not os.environ.get("STABLE"):
+            raise ValueError("unstable")
+        self.x += self.a
+
+    def metrics(self):
+        return {"x": self.x}
+"""
+FIT = (
+    *["--model", "m.py:Growth", "calibrate.data=data.csv", "calibrate.runs=400"],
+    "calibrate.factors={parameters.a: {low: 0, high: 3}}",
+    *["orchestrator=none", "tracking=off", "output.plots=false"],
+    *["executor=inline", "isolation=none"],
+)
+
+
+def calibrate(name, steps, *more):
+    return call("calibrate", *FIT, f"experiment.name={name}", f"simulation.steps={steps}", *more)
+
+
+def result():
+    return Path("workspace/experiments/fit/posterior.csv").read_bytes()
+
+
+def ledger_rows():
+    with opened(Path("workspace")) as (_, ledger):
+        return ledger.runs_of("fit")
+
+
+def erase(rows, **columns):
+    with opened(Path("workspace")) as (_, ledger):
+        for row in rows:
+            ledger.erase(row.run_key, **columns)
+
+
+def expect_whole(before):
+    now = quorumlab.load("fit")
+    assert now.posterior.equals(before.posterior)
+    assert now.runs["state"].equals(before.runs["state"])
+    assert "lacks" not in call("status", "fit").out
+    assert call("reconcile").code == 0
+    assert call("export", "fit", "out").code == 0
+
+
+@pytest.fixture(autouse=True)
+def fit(tmp_path, monkeypatch):
+    """Calibrate x = 4 a to an x of 8. Runs with a above 2.5 fail in their third step."""
+    monkeypatch.chdir(tmp_path)
+    write({"m.py": MODEL, "data.csv": "metric,value,sd\nx,8,0.3\n"})
+    assert calibrate("fit", 4).code == 0
+    found = quorumlab.load("fit")
+    assert found.estimates["mean"].tolist() == pytest.approx([2], abs=0.05)
+    assert (found.runs["state"] == "failed").equals(found.runs["parameters.a"] > 2.5)
+    return found
+
+
+def test_more_steps_are_refused_and_another_name_gives_their_posterior(fit):
+    for done in call("resume", "fit", "simulation.steps=8"), calibrate("fit", 8):
+        assert done.code == 2
+        assert "rounds were chosen with simulation.steps=4" in " ".join(done.err.split())
+    assert {row.horizon for row in ledger_rows()} == {4}
+    assert calibrate("longer", 8).code == 0
+    assert quorumlab.load("longer").estimates["mean"].tolist() == pytest.approx([1], abs=0.05)
+    expect_whole(fit)
+
+
+def test_results_that_were_erased_and_then_failed_elsewhere_are_lost(fit):
+    before = result()
+    erase([row for row in ledger_rows() if row.has_result][:150], state="failed", error="too slow")
+    advice = "fit lacks the result of 150 of its runs; to repeat them: quorumlab resume fit"
+    assert advice in quorumlab.load("fit").warnings
+    assert advice in call("status", "fit").out
+    assert call("export", "fit", "out").code == 2
+    assert call("resume", "fit").code == 0
+    assert result() == before
+    expect_whole(fit)
+
+
+def test_failed_runs_that_another_command_has_released_are_no_loss(fit):
+    erase([row for row in ledger_rows() if not row.has_result])
+    expect_whole(fit)
+
+
+def test_failed_runs_that_a_shorter_calibration_has_finished_are_no_loss(fit):
+    assert calibrate("shorter", 2).code == 0
+    expect_whole(fit)
+
+
+def test_failed_runs_that_succeed_in_another_calibration_leave_the_posterior(fit, monkeypatch):
+    monkeypatch.setenv("STABLE", "1")
+    assert calibrate("again", 4).code == 0
+    assert all(row.has_result for row in ledger_rows() if row.replicate < 100)
+    expect_whole(fit)
