@@ -73,10 +73,11 @@ def check_growth(existing: Experiment, plan: Plan, config: ExperimentConfig) -> 
         way_out = f". To extend it with the files that it began with: quorumlab resume {plan.name} {size}=N"
         has_other_files = _changed_files(existing, config)
         more = "runs" if config.calibrate.is_set else "points, replicates and steps"
+        and_compare = "" if config.calibrate.is_set else " and compare with it"
         raise ExperimentConflict(
             f"experiment {plan.name!r} exists with different settings: {'; '.join(conflicts)}. You can only "
             f"add {more}. Change or omit experiment.name, or add "
-            "experiment.keep_old=true to keep the old experiment under a dated name and compare with it"
+            f"experiment.keep_old=true to keep the old experiment under a dated name{and_compare}"
             + (way_out if has_other_files else "")
         )
 

@@ -6,6 +6,8 @@ from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.records import meanings_of
 from quorumlab.sim_core.analysis.regression import compare_versions
 from quorumlab.sim_core.analysis.results import collect_results, shared_units
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 
@@ -14,6 +16,13 @@ MAX_SENTENCES = 12
 
 def compare_with_old(session: Session, outcome: Outcome, old: str) -> None:
     """Tell how each point's results differ from those of the experiment that had this name."""
+    old_config = readable_config(find_experiment(session.ledger, old))
+    if session.config.calibrate.is_set or old_config.calibrate.is_set:
+        session.listener.note(
+            f"not compared with {old}, because a calibration's runs are a search and no sample. "
+            f"To see its result: quorumlab resume {old}"
+        )
+        return
     after, asked = outcome.findings.records, Question.of(session.config)
     units, named = shared_units(session.ledger, [session.name, old]), meanings_of(after).named
     before = collect_results(session.ledger, old, metrics=named, units=units).records

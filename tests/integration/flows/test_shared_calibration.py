@@ -1,5 +1,6 @@
 """What other experiments do to the runs of a calibration never changes its result unnoticed."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -80,6 +81,14 @@ def test_more_steps_are_refused_and_another_name_gives_their_posterior(fit):
     assert calibrate("longer", 8).code == 0
     assert quorumlab.load("longer").estimates["mean"].tolist() == pytest.approx([1], abs=0.05)
     expect_whole(fit)
+
+
+def test_kept_calibration_is_whole_and_its_runs_are_not_compared(fit):
+    done = calibrate("fit", 8, "experiment.keep_old=true")
+    assert done.code == 0
+    assert "is higher" not in done.out
+    (old,) = re.findall(r"not compared with (\S+),", done.out)
+    assert quorumlab.load(old).posterior.equals(fit.posterior)
 
 
 def test_results_that_were_erased_and_then_failed_elsewhere_are_lost(fit):
