@@ -94,11 +94,6 @@ def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
         raise ConfigurationError(f"the points of {name} differ in {STEPS}. {INSTEAD}")
     if steps < had:
         raise ConfigurationError(f"{name} has {had} steps already. Give the new total")
-    if config.calibrate.is_set and steps > had:
-        raise ConfigurationError(
-            f"{name} cannot get more steps: its rounds were chosen with {STEPS}={had}. "
-            "Use quorumlab calibrate with another experiment.name"
-        )
     version = version_of(config.workspace, values)
     is_fixed = values.get("extendable") is False or (version and unrepeatable_horizons(version))
     if is_fixed and steps > had:

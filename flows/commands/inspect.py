@@ -58,7 +58,8 @@ def show_experiments(folder: Path, console: Console) -> None:
             is_name = heading in ("experiment", "model")
             table.add_column(heading, no_wrap=not is_name, overflow="fold")
         for experiment in ledger.experiments():
-            rows, source = ledger.runs_of(experiment.name), source_of(experiment, workspace.folder)
+            rows = as_it_finished(experiment, ledger.runs_of(experiment.name))
+            source = source_of(experiment, workspace.folder)
             done = sum(row.steps_done for row in rows)
             cells = (
                 experiment.name,

@@ -25,6 +25,7 @@ from quorumlab.sim_core.errors import FileWriteError, UserError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.lost_results import as_it_finished
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_runs
@@ -183,7 +184,8 @@ def _with_python(ledger: Ledger, experiment: Experiment, python: str) -> Experim
 def _repeated(
     ledger: Ledger, experiment: Experiment, console: Console, *, every_run: bool
 ) -> Repetition:
-    name, finished = experiment.name, [r for r in ledger.runs_of(experiment.name) if r.is_finished]
+    name = experiment.name
+    finished = [row for row in as_it_finished(experiment, ledger.runs_of(name)) if row.is_finished]
     rows = finished if every_run else sample_of(finished)
     if not rows:
         _say(console, f"{name}: no run has a result to repeat")

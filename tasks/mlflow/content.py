@@ -68,6 +68,8 @@ class Content:
     """The subject of the run that it is nested in."""
     lacks_runs: bool = False
     """Whether it has replicates that have not ended, which `records` leaves out."""
+    accepts_failures: bool = False
+    """Whether it is a finished calibration, of whose result failed runs are a part."""
 
     @property
     def subject(self) -> str:
@@ -84,7 +86,9 @@ class Content:
 
     @property
     def is_finished(self) -> bool:
-        """Whether all its replicates have a valid result."""
+        """Whether all its replicates have a valid result, or need none."""
+        if self.accepts_failures:
+            return True
         return not self.lacks_runs and all(r.state == State.FINISHED for r in self.records)
 
     @cached_property
@@ -188,6 +192,7 @@ def _calibration(
         metrics=metrics | ({"round/effective_draws": fit.effective_draws} if fit else {}),
         tags=tags,
         curves=lambda: [*curves, *system_metrics(folder)],
+        accepts_failures=fit is not None,
         folder=folder,
         note=_within_limit(describe_experiment(outcome)),
     )

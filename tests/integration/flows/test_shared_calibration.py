@@ -4,6 +4,7 @@ import re
 from pathlib import Path
 
 import pytest
+from mlflow import MlflowClient
 
 import quorumlab
 from quorumlab.sim_core.ledger.access import opened
@@ -118,3 +119,22 @@ def test_failed_runs_that_succeed_in_another_calibration_leave_the_posterior(fit
     assert calibrate("again", 4).code == 0
     assert all(row.has_result for row in ledger_rows() if row.replicate < 100)
     expect_whole(fit)
+    monkeypatch.delenv("STABLE")
+    assert call("archive", "fit", "fit.zip").code == 0
+    done = call("reproduce", "fit.zip", "elsewhere", "--yes", "--all")
+    assert done.code == 0, done.out
+
+
+def test_calibration_with_failed_runs_is_finished_in_mlflow():
+    assert call("publish", "fit").code == 0
+    client = MlflowClient(f"sqlite:///{Path('workspace/mlflow.db').absolute()}")
+    assert client.get_run(ledger_rows()[0].mlflow_run_id).info.status == "FINISHED"
+
+
+def test_calibration_that_failed_before_its_first_round_can_get_more_steps():
+    write(
+        {"m.py": MODEL.replace('{"x": self.x}', '{"x" if self.x > 7.4 * self.a else "y": self.x}')}
+    )
+    assert calibrate("late", 4).code == 2
+    assert call("resume", "late", "simulation.steps=8").code == 0
+    assert quorumlab.load("late").estimates["mean"].tolist() == pytest.approx([1], abs=0.05)
