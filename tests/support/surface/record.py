@@ -164,8 +164,8 @@ def fields(file):
 
     if file.suffix == ".parquet":
         return pyarrow.parquet.read_schema(file).names
-    if file.suffix == ".jsonl":
-        return json.loads(file.read_text().splitlines()[-1])
+    if file.suffix == ".jsonl":  # a sample that closely follows another has no rates
+        return [key for line in file.read_text().splitlines() for key in json.loads(line)]
     return walk(json.loads(file.read_text()), "") if file.suffix == ".json" else []
 
 
