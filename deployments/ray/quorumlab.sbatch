@@ -21,7 +21,7 @@ for word in "$@"; do
 done
 
 is_out_of_time=false driver=
-trap 'is_out_of_time=true; [[ -z $driver ]] || kill -TERM "$driver"' USR1
+trap 'is_out_of_time=true; [[ -z $driver ]] || kill -TERM "$driver" 2>/dev/null || true' USR1 # it may have ended
 export RAY_TMPDIR=/tmp/ray-$SLURM_JOB_ID
 clean_up() {
     kill $(jobs -p) 2>/dev/null || true
