@@ -63,11 +63,12 @@ if $is_out_of_time; then
     exit 1
 fi
 
+# Bash can lose the exit code if a signal interrupts `wait`, so wait only once the driver has ended.
+while kill -0 "$driver" 2>/dev/null; do sleep 1; done
+trap '' USR1
 code=0
 wait "$driver" || code=$?
 if $is_out_of_time; then
-    code=0
-    wait "$driver" || code=$? # the signal has ended the first wait
     if ((code > 128 && restarts < max_restarts)); then
         scontrol requeue "$SLURM_JOB_ID"
     elif ((code > 128)); then
