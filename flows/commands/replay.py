@@ -21,6 +21,7 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.experiments import planned_run
+from quorumlab.sim_core.ledger.lost_results import lost_runs
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -82,9 +83,7 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
             f"run {key[:12]}: ledger head {head[:12]}, the record has {(stored_head or 'none')[:12]}"
         )
         if not row.has_result:
-            console.print(
-                f"its result is not stored; to store it: quorumlab resume {experiment.name}"
-            )
+            console.print(f"its result is not stored; {_how_to_store(experiment, row)}")
         is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
         agrees = head == stored_head or (
             (is_older or is_read_anew) and _has_same_results(row, last, console)
@@ -94,6 +93,15 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
                 replace(spec, config=as_today(ledger, experiment, row).config), last, console
             )
     return agrees
+
+
+def _how_to_store(experiment: Experiment, row: RunRow) -> str:
+    if experiment.state == State.FINISHED and not lost_runs(experiment, [row]):
+        return (
+            f"it failed in {experiment.name}, whose posterior leaves it out. "
+            "To include it, calibrate again with another experiment.name"
+        )
+    return f"to store it: quorumlab resume {experiment.name}"
 
 
 def find_run(ledger: Ledger, start: str) -> tuple[Experiment, RunRow]:

@@ -185,11 +185,19 @@ def _repeated(
     ledger: Ledger, experiment: Experiment, console: Console, *, every_run: bool
 ) -> Repetition:
     name = experiment.name
-    finished = [row for row in as_it_finished(experiment, ledger.runs_of(name)) if row.is_finished]
+    stored = as_it_finished(experiment, ledger.runs_of(name))
+    finished = [row for row in stored if row.is_finished]
     rows = finished if every_run else sample_of(finished)
     if not rows:
         _say(console, f"{name}: no run has a result to repeat")
         return Repetition([])
+    if n_left_out := len(stored) - len(finished):
+        _say(
+            console,
+            f"{name}: no result to compare with for {n_left_out:,} of its {len(stored):,} runs. "
+            "They are not repeated, so it is not checked whether they would succeed here",
+            "yellow",
+        )
     more = " (--all repeats every run)" * (len(rows) < len(finished))
     _say(console, f"{name}: repeating {len(rows):,} of {len(finished):,} runs{more}", "dim")
     with Progress(console=console, transient=True, disable=not console.is_terminal) as progress:

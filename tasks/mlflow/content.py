@@ -192,6 +192,7 @@ def _calibration(
         metrics=metrics | ({"round/effective_draws": fit.effective_draws} if fit else {}),
         tags=tags,
         curves=lambda: [*curves, *system_metrics(folder)],
+        lacks_runs=fit is None,
         accepts_failures=fit is not None,
         folder=folder,
         note=_within_limit(describe_experiment(outcome)),

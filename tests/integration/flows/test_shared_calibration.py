@@ -1,6 +1,8 @@
 """What other experiments do to the runs of a calibration never changes its result unnoticed."""
 
 import re
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -42,9 +44,9 @@ def result():
     return Path("workspace/experiments/fit/posterior.csv").read_bytes()
 
 
-def ledger_rows():
+def ledger_rows(name="fit"):
     with opened(Path("workspace")) as (_, ledger):
-        return ledger.runs_of("fit")
+        return ledger.runs_of(name)
 
 
 def erase(rows, **columns):
@@ -123,12 +125,36 @@ def test_failed_runs_that_succeed_in_another_calibration_leave_the_posterior(fit
     assert call("archive", "fit", "fit.zip").code == 0
     done = call("reproduce", "fit.zip", "elsewhere", "--yes", "--all")
     assert done.code == 0, done.out
+    n_failed = (fit.runs["parameters.a"] > 2.5).sum()
+    assert f"fit: no result to compare with for {n_failed} of its 400 runs" in done.out
+
+
+def test_replay_of_a_failed_run_gives_advice_that_stores_it(monkeypatch):
+    failed = next(row for row in ledger_rows() if not row.has_result)
+    monkeypatch.setenv("STABLE", "1")
+    command = [Path(sys.executable).with_name("quorumlab"), "replay", failed.run_key]
+    done = subprocess.run(command, capture_output=True, text=True, check=False)
+    said = " ".join(done.stdout.split())
+    assert "calibrate again with another experiment.name" in said, done.stderr
+    assert "resume" not in said
+    assert calibrate("again", 4).code == 0
+    assert quorumlab.load("again").runs["state"][failed.replicate] == "finished"
+
+
+def published_status(name):
+    assert call("publish", name).code == 0
+    client = MlflowClient(f"sqlite:///{Path('workspace/mlflow.db').absolute()}")
+    return client.get_run(ledger_rows(name)[0].mlflow_run_id).info.status
 
 
 def test_calibration_with_failed_runs_is_finished_in_mlflow():
-    assert call("publish", "fit").code == 0
-    client = MlflowClient(f"sqlite:///{Path('workspace/mlflow.db').absolute()}")
-    assert client.get_run(ledger_rows()[0].mlflow_run_id).info.status == "FINISHED"
+    assert published_status("fit") == "FINISHED"
+
+
+def test_calibration_without_a_posterior_has_failed_in_mlflow():
+    write({"m.py": MODEL.replace('{"x": self.x}', '{"x": float("nan")}')})
+    assert calibrate("undefined", 2).code == 1
+    assert published_status("undefined") == "FAILED"
 
 
 def test_calibration_that_failed_before_its_first_round_can_get_more_steps():
