@@ -37,7 +37,7 @@ To repeat it, install `quorumlab[all]` of that version or a later one, and run:
     quorumlab reproduce ARCHIVE.zip study
 
 This unpacks it into the new folder `study`, checks it, and repeats a sample of its runs. It asks
-before it runs the model. Add `--all` for every run, and `--install` for the libraries in
+before it runs the model. Add `--all` for every finished run, and `--install` for the libraries in
 `{REQUIREMENTS}`. Afterwards, every command of quorumlab works in that folder."""
 Study = Sequence[tuple[Origin, Outcome]]
 

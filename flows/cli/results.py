@@ -233,7 +233,9 @@ def archive(
 def reproduce(
     file: Annotated[Path, Argument(metavar="FILE.zip", help="An archive.")],
     folder: Annotated[Path, Argument(help="New or empty folder.")],
-    every_run: Annotated[bool, Option("--all", help="Repeat every run, not a sample.")] = False,
+    every_run: Annotated[
+        bool, Option("--all", help="Repeat every finished run, not a sample.")
+    ] = False,
     install: Annotated[
         bool, Option("--install", help="First install the recorded libraries in FOLDER/.venv.")
     ] = False,

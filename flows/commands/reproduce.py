@@ -198,7 +198,7 @@ def _repeated(
             "They are not repeated, so it is not checked whether they would succeed here",
             "yellow",
         )
-    more = " (--all repeats every run)" * (len(rows) < len(finished))
+    more = " (--all repeats every finished run)" * (len(rows) < len(finished))
     _say(console, f"{name}: repeating {len(rows):,} of {len(finished):,} runs{more}", "dim")
     with Progress(console=console, transient=True, disable=not console.is_terminal) as progress:
         task = progress.add_task("", total=len(rows))
