@@ -64,7 +64,7 @@ if $is_out_of_time; then
 fi
 
 # Bash can lose the exit code if a signal interrupts `wait`, so wait only once the driver has ended.
-while kill -0 "$driver" 2>/dev/null; do sleep 1; done
+while kill -0 "$driver" 2>/dev/null; do sleep 1 || true; done # a signal may end `sleep`
 trap '' USR1
 code=0
 wait "$driver" || code=$?

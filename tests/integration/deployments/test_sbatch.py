@@ -26,6 +26,7 @@ def run_job(folder, programs):
         capture_output=True,
         text=True,
         check=False,
+        start_new_session=True,
     )
 
 
@@ -54,3 +55,13 @@ def test_signal_as_the_experiment_ends_leaves_the_exit_code(tmp_path, code):
         jobs = list(threads.map(lambda folder: run_job(folder, programs), folders))
     assert {(job.returncode, job.stderr) for job in jobs} == {(code, "")}
     assert {(folder / "requeue").exists() for folder in folders} == {code == 130}
+
+
+def test_signal_to_all_processes_of_the_job_queues_it_again(tmp_path):
+    programs = {
+        "quorumlab": '[ "$1" != run ] || { sleep 1.5; kill -USR1 0; }',
+        "srun": "true",
+        "scontrol": 'touch "$1"',
+    }
+    assert run_job(tmp_path, programs).returncode > 128
+    assert (tmp_path / "requeue").exists()
