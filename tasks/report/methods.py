@@ -50,8 +50,11 @@ def methods_of(outcome: Outcome, config: ExperimentConfig, origin: Origin) -> Me
         sentences += _analysis(outcome, config)
     if 0 < len(origin.fixed) <= MAX_NAMED:
         sentences.append(f"All runs had {_settings(origin.fixed)}.")
-    if n_lost := origin.planned - origin.finished:
-        fate = "counted against their parameters" if outcome.calibration else "were left out"
+    if outcome.calibration is not None:
+        n_lost, fate = outcome.calibration.n_failed, "counted against their parameters"
+    else:
+        n_lost, fate = origin.planned - origin.finished, "were left out"
+    if n_lost:
         sentences.append(f"Of {origin.planned:,} runs, {n_lost:,} gave no result and {fate}.")
     text = " ".join(sentences)
     return Methods(text, [full for short, full in REFERENCES.items() if short in text])
@@ -224,6 +227,9 @@ def _comparison(report: Report, config: ExperimentConfig) -> Iterator[str]:
         )
         if report.rankings and config.experiment.until is None:
             yield "Scenarios that could be the best were found by subset selection (Nelson et al. 2001)."
+    if partial := dict.fromkeys(c.metric for c in report.comparisons if c.n_undefined):
+        whose = "its" if len(partial) == 1 else "their"
+        yield f"Runs without a finite value of {_joined(partial)} were left out of {whose} comparisons."
     if report.uncertainty is not None and report.uncertainty.influences:
         yield "The importance of each input was estimated by regression (Strong et al. 2014)."
     if report.tradeoff is not None and report.tradeoff.is_priced:

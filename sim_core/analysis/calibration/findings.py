@@ -101,6 +101,8 @@ class Calibration:
     priors: Mapping[str, Factor] = field(repr=False)
     draws: Mapping[str, Sequence[Any]] = field(repr=False)
     """Equally weighted values of each parameter and fitted spread."""
+    n_failed: int = 0
+    """Runs that raised an error, or gave no finite value for an observation."""
 
     @property
     def posterior(self) -> dict[str, Sequence[Any]]:

@@ -63,6 +63,7 @@ def calibration_of(fit: Fit, errors: Sequence[str]) -> Calibration:
         warnings=tuple(warnings),
         priors=fit.priors,
         draws=values,
+        n_failed=int((~have_values(np.concatenate(fit.simulated))).sum()),
     )
 
 

@@ -177,6 +177,32 @@ def test_public_library_reads_the_metadata(study):
     assert any(file.id.endswith("posterior.csv") for file in actions["fit"]["result"])
 
 
+@pytest.mark.parametrize("beyond", ["float('nan')", "1 / 0 if a > 2.5 else float('inf')"])
+def test_methods_count_every_run_that_counts_against_its_parameters(beyond):
+    model = f"def f(a=1.0):\n    return {{'x': 4 * a if a < 2 else {beyond}}}\n"
+    write({"m.py": model, "data.csv": "metric,value,sd\nx,8,1\n"})
+    fit = ("calibrate.data=data.csv", "calibrate.factors={parameters.a: {low: 0, high: 3}}")
+    more = ("calibrate.runs=200", "output.tables=true", "isolation=none")
+    ran("--model", "m.py:f", *fit, *more, name="fit")
+    n_beyond = (quorumlab.load("fit").runs["parameters.a"] >= 2).sum()
+    text = Path("workspace/experiments/fit/paper/methods.md").read_text()
+    assert f"Of 200 runs, {n_beyond} gave no result and counted against their parameters" in text
+
+
+def test_methods_name_the_metrics_whose_comparisons_leave_runs_out():
+    model = (
+        "import random\n"
+        "def f(a=1.0, seed=0):\n"
+        "    u = a * random.Random(seed).random()\n"
+        "    return {'whole': u, 'partial': u if u < 1.2 else float('nan')}\n"
+    )
+    write({"m.py": model})
+    more = ("experiment.replicates=12", "output.tables=true", "isolation=none")
+    ran("-m", "--model", "m.py:f", "parameters.a=1,2", *more, name="e")
+    text = Path("workspace/experiments/e/paper/methods.md").read_text()
+    assert "Runs without a finite value of partial were left out of its comparisons." in text
+
+
 def test_report_and_methods_say_what_was_run(tmp_path):
     write({"shop.py": MODEL, "base.txt": "10"})
     for command in ("init -q", "add .", "-c user.name=a -c user.email=a@example.org commit -qm a"):
