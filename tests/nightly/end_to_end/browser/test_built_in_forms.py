@@ -61,9 +61,7 @@ def test_sweep_from_a_form_to_its_results(services: Program, page: Page, picture
     picture("refused")
     form.change_last("adversary_shares", 0.2)
     form.change_last("nodes", 20)
-    with page.expect_response(lambda answer: answer.url.endswith("/create_flow_run")) as answer:
-        form.submit()
-    page.goto(f"{prefect}/runs/flow-run/{answer.value.json()['id']}")
+    page.goto(f"{prefect}/runs/flow-run/{form.start()}")
     expect(page.get_by_text("Completed", exact=True).first).to_be_visible()
     expect(artifacts_of(page).filter(has_text="summary")).to_be_visible()
     picture("completed")
