@@ -107,9 +107,9 @@ def stored_calibration(
     while not fit.is_done:
         replicates = fit.ask().replicates
         fit.tell(values[replicates.start : replicates.stop])
-    first = next(iter((np.flatnonzero(~have_values(values[1:])) + 1).tolist()), None)
+    first = next(iter(np.flatnonzero(~have_values(values)).tolist()), None)
     errors = [] if first is None else [why_failed(records[first], values[first], fit)]
-    return calibration_of(fit, errors)
+    return calibration_of(fit, errors, has_trial_failed=first == 0)
 
 
 def why_failed(record: RunRecord, values: Array, fit: Fit) -> str:

@@ -18,7 +18,7 @@ from quorumlab.sim_core.analysis.calibration.findings import (
     RoundProgress,
 )
 from quorumlab.sim_core.analysis.calibration.fit import Fit, values_of
-from quorumlab.sim_core.analysis.calibration.weights import Array, have_values
+from quorumlab.sim_core.analysis.calibration.weights import Array, Flags, have_values
 from quorumlab.sim_core.config.factors import CENTRAL, Factor, values_at
 
 IMAGINED = 2_000
@@ -26,8 +26,14 @@ IMAGINED = 2_000
 MAX_IMAGINED_VALUES = 4_000_000
 
 
-def calibration_of(fit: Fit, errors: Sequence[str]) -> Calibration:
-    """Return the result of a fit that is done. `errors` say why runs have failed."""
+def calibration_of(
+    fit: Fit, errors: Sequence[str], *, has_trial_failed: bool = False
+) -> Calibration:
+    """Return the result of a fit that is done.
+
+    `errors` say why runs have failed. The trial is run 0, whose values the fit is not told.
+    """
+    has_failed = np.append(has_trial_failed, ~have_values(np.concatenate(fit.simulated)))
     rng, posterior, noise = np.random.default_rng([fit.seed, 3]), fit.posterior, fit.noise
     values = values_of(fit.priors, posterior.draws)
     has_values = have_values(fit.simulated[-1])
@@ -43,7 +49,7 @@ def calibration_of(fit: Fit, errors: Sequence[str]) -> Calibration:
             *(islice(doubts.misfits(fit, predicted), most) if len(predicted) else ()),
             *doubts.few_draws(fit),
             *doubts.about_parameters(fit.settings.factors, posterior),
-            *_failures(fit, errors),
+            *_failures(fit, has_failed, errors),
         ]
     return Calibration(
         source=str(fit.settings.data),
@@ -59,11 +65,11 @@ def calibration_of(fit: Fit, errors: Sequence[str]) -> Calibration:
             for key, prior in fit.priors.items()
         ),
         predictions=tuple(_predictions(fit, predicted)) if len(predicted) else (),
-        rounds=tuple(_rounds(fit)),
+        rounds=tuple(_rounds(fit, has_failed)),
         warnings=tuple(warnings),
         priors=fit.priors,
         draws=values,
-        n_failed=int((~have_values(np.concatenate(fit.simulated))).sum()),
+        n_failed=int(has_failed.sum()),
     )
 
 
@@ -88,21 +94,20 @@ def _predictions(fit: Fit, predicted: Array) -> list[Prediction]:
     ]
 
 
-def _rounds(fit: Fit) -> list[RoundProgress]:
+def _rounds(fit: Fit, has_failed: Flags) -> list[RoundProgress]:
     """Return how the runs of each round have narrowed, and how many had failed by then."""
-    found, first, n_failed = [], 0, 0
+    found, first = [], 0
     for number, simulated in enumerate(fit.simulated[:-1], 1):
         points = fit.sampler.sample.points[first : first + len(simulated)]
-        has_values = have_values(simulated)
-        first, n_failed = first + len(simulated), n_failed + int((~has_values).sum())
-        gaps = np.abs(simulated[has_values] - fit.observed).mean(axis=1)
+        first += len(simulated)
+        gaps = np.abs(simulated[have_values(simulated)] - fit.observed).mean(axis=1)
         quartiles = np.quantile(points, [0.25, 0.5, 0.75], axis=0)
         values = values_of(fit.settings.factors, quartiles)
         found.append(
             RoundProgress(
                 number=number,
                 n_runs=1 + first,
-                n_failed=n_failed,
+                n_failed=int(has_failed[: 1 + first].sum()),
                 median_error=float(np.median(gaps)) if len(gaps) else None,
                 quartiles={k: v for k, v in values.items() if not isinstance(fit.priors[k], list)},
             )
@@ -110,11 +115,13 @@ def _rounds(fit: Fit) -> list[RoundProgress]:
     return found
 
 
-def _failures(fit: Fit, errors: Sequence[str]) -> list[str]:
-    has_failed = ~have_values(np.concatenate(fit.simulated))
+def _failures(fit: Fit, has_failed: Flags, errors: Sequence[str]) -> list[str]:
     if not has_failed.any():
         return []
-    points = np.concatenate([fit.sampler.sample.points, fit.posterior.draws[: fit.n_fresh]])
+    medians = np.zeros((1, len(fit.priors)))  # where the trial ran
+    points = np.concatenate(
+        [medians, fit.sampler.sample.points, fit.posterior.draws[: fit.n_fresh]]
+    )
     where = doubts.where_runs_fail(
         values_of(fit.settings.factors, points), has_failed.astype(float)
     )

@@ -177,16 +177,29 @@ def test_public_library_reads_the_metadata(study):
     assert any(file.id.endswith("posterior.csv") for file in actions["fit"]["result"])
 
 
-@pytest.mark.parametrize("beyond", ["float('nan')", "1 / 0 if a > 2.5 else float('inf')"])
-def test_methods_count_every_run_that_counts_against_its_parameters(beyond):
-    model = f"def f(a=1.0):\n    return {{'x': 4 * a if a < 2 else {beyond}}}\n"
-    write({"m.py": model, "data.csv": "metric,value,sd\nx,8,1\n"})
+@pytest.mark.parametrize(
+    ("low", "high", "instead"),
+    [
+        (2, 3, "float('nan')"),
+        (2, 3, "1 / 0 if a > 2.5 else float('inf')"),
+        (1.2, 3, "1 / 0"),  # the trial at the prior's median fails too
+        (1.5, 1.5, "float('nan')"),  # only the trial fails
+    ],
+)
+def test_every_output_counts_all_failed_runs_of_a_calibration(low, high, instead):
+    model = f"def f(a=1.0):\n    return {{'x': ({instead}) if {low} <= a <= {high} else 4 * a}}\n"
+    write({"m.py": model, "data.csv": "metric,value,sd\nx,6,1\n"})
     fit = ("calibrate.data=data.csv", "calibrate.factors={parameters.a: {low: 0, high: 3}}")
     more = ("calibrate.runs=200", "output.tables=true", "isolation=none")
     ran("--model", "m.py:f", *fit, *more, name="fit")
-    n_beyond = (quorumlab.load("fit").runs["parameters.a"] >= 2).sum()
-    text = Path("workspace/experiments/fit/paper/methods.md").read_text()
-    assert f"Of 200 runs, {n_beyond} gave no result and counted against their parameters" in text
+    runs, folder = quorumlab.load("fit").runs, Path("workspace/experiments/fit")
+    failed = runs["replicate"][runs["parameters.a"].between(low, high)]
+    text = (folder / "paper" / "methods.md").read_text()
+    assert f"Of 200 runs, {len(failed)} gave no result and counted against their parameters" in text
+    found = json.loads((folder / "calibration.json").read_text())
+    assert found["warnings"][-1].startswith(f"{len(failed)} of 200 runs failed")
+    for each in found["rounds"]:
+        assert each["n_failed"] == (failed < each["n_runs"]).sum()
 
 
 def test_methods_name_the_metrics_whose_comparisons_leave_runs_out():
