@@ -21,6 +21,7 @@ from sqlalchemy import (
     inspect,
     text,
 )
+from sqlalchemy.orm import registry
 from sqlalchemy.schema import CreateIndex, CreateTable
 from sqlmodel import Field, SQLModel
 
@@ -28,7 +29,11 @@ from quorumlab.sim_core.model_interface.entries import STEP_METRIC, EntryKind
 from quorumlab.sim_core.model_registry import entry_kinds
 
 
-class Experiment(SQLModel, table=True):
+class LedgerModel(SQLModel, registry=registry()):
+    """Keeps the ledger's tables apart from the SQLModel tables of a user's program."""
+
+
+class Experiment(LedgerModel, table=True):
     """An experiment with its configuration and points."""
 
     name: str = Field(primary_key=True)
@@ -52,7 +57,7 @@ class Experiment(SQLModel, table=True):
         return self.config | (self.points[0]["settings"] if self.points else {})
 
 
-class Run(SQLModel, table=True):
+class Run(LedgerModel, table=True):
     """A run: one configuration, seed and replicate; experiments may share it."""
 
     id: int | None = Field(default=None, primary_key=True)
@@ -80,7 +85,7 @@ class Run(SQLModel, table=True):
     """Claims since the last committed step. Counts repeated crashes at the same step."""
 
 
-class ExperimentRun(SQLModel, table=True):
+class ExperimentRun(LedgerModel, table=True):
     """Links an experiment's point and replicate to a run and its horizon."""
 
     experiment: str = Field(primary_key=True, foreign_key="experiment.name")
@@ -92,7 +97,7 @@ class ExperimentRun(SQLModel, table=True):
     published: bool = False
 
 
-class Summary(SQLModel, table=True):
+class Summary(LedgerModel, table=True):
     """Metrics of a run at a horizon."""
 
     run: int = Field(primary_key=True, foreign_key="run.id")
@@ -105,7 +110,7 @@ class Summary(SQLModel, table=True):
     """What the model said about the run, see `Progress.details`."""
 
 
-class CheckpointFile(SQLModel, table=True):
+class CheckpointFile(LedgerModel, table=True):
     """The location of a checkpoint. The file exists for as long as the row does."""
 
     run: int = Field(primary_key=True, foreign_key="run.id")
@@ -126,7 +131,7 @@ def _table_of_steps(name: str, *columns: Column[Any]) -> Table:
     """Return a per-step table. WITHOUT ROWID halves its size in SQLite."""
     return Table(
         name,
-        SQLModel.metadata,
+        LedgerModel.metadata,
         Column("run", BigInteger, primary_key=True, autoincrement=False),
         *columns,
         sqlite_with_rowid=False,
@@ -162,7 +167,7 @@ BLOCKS = _table_of_steps(
 """Blocks of the hash chains, with the digests of all entry kinds."""
 SERIES = Table(
     "series",
-    SQLModel.metadata,
+    LedgerModel.metadata,
     Column("run", BigInteger, primary_key=True, autoincrement=False),
     Column("step", BigInteger, primary_key=True, autoincrement=False),
     Column("name", String, primary_key=True),

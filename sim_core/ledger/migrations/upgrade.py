@@ -8,7 +8,6 @@ from pathlib import Path
 
 from sqlalchemy import Column, Connection, Engine, MetaData, String, Table, inspect, select, text
 from sqlalchemy.exc import DatabaseError
-from sqlmodel import SQLModel
 
 from quorumlab.sim_core.errors import LedgerVersion, WorkspaceError
 from quorumlab.sim_core.ledger.sqlite_files import copy_database
@@ -17,6 +16,7 @@ from quorumlab.sim_core.ledger.tables import (
     EXPERIMENT_RUNS,
     HEAD,
     STEP_METRIC_VIEW,
+    LedgerModel,
     all_tables,
 )
 from quorumlab.sim_core.machine.fault_points import fault_point
@@ -72,7 +72,7 @@ def upgrade(engine: Engine, place: str, *, file_to_copy: Path | None = None) -> 
         if found == HEAD:  # another process was faster
             return
         if found is None:
-            SQLModel.metadata.create_all(connection, tables=all_tables())
+            LedgerModel.metadata.create_all(connection, tables=all_tables())
             connection.execute(text(STEP_METRIC_VIEW[connection.dialect.name]))
             VERSIONS.create(connection)
         else:

@@ -7,10 +7,9 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from sqlalchemy import Table, select
-from sqlmodel import SQLModel
 
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import all_tables, row_tables
+from quorumlab.sim_core.ledger.tables import LedgerModel, all_tables, row_tables
 from quorumlab.sim_core.runs.simulate import RunSpec
 
 CONTENT = row_tables()
@@ -41,7 +40,7 @@ def set_value(
     database: sqlite3.Connection, table: str, row: Mapping[str, Any], column: str, value: Any
 ) -> None:
     """Set a column of one row."""
-    keys = [key.name for key in SQLModel.metadata.tables[table].primary_key]
+    keys = [key.name for key in LedgerModel.metadata.tables[table].primary_key]
     where = " AND ".join(f"{key} = ?" for key in keys)
     values = (value, *(row[key] for key in keys))
     assert database.execute(f"UPDATE {table} SET {column} = ? WHERE {where}", values).rowcount == 1
