@@ -20,6 +20,7 @@ from quorumlab.flows.config.overrides import choices_of, override_value
 from quorumlab.flows.config.registered import WORD, registration
 from quorumlab.flows.deployed import run_command, run_from_form
 from quorumlab.flows.environment import worker_overrides, workspace_folder
+from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.prefect.artifacts import verdict_rows
 
@@ -170,9 +171,10 @@ def compare(
     def work(console: Console) -> None:
         with opened(workspace_folder()) as (workspace, ledger):
             page = workspace.experiment(experiments[0]) / "comparison.html"
-            report, _ = compare_experiments(
-                ledger, experiments, console, baseline=baseline or None, html_file=page
-            )
+            with ResultFolder(page.parent).recording():
+                report, _ = compare_experiments(
+                    ledger, experiments, console, baseline=baseline or None, html_file=page
+                )
         description = f"{', '.join(experiments)}: points compared with {report.baseline}"
         create_table_artifact(verdict_rows(report), key="verdicts", description=description)
 

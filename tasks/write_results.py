@@ -15,6 +15,7 @@ from quorumlab.sim_core.analysis.optimisation.report import document
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
+from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
@@ -61,7 +62,10 @@ def write_results(
     Tables, plots and the report are skipped if they are up to date. Call `note` on the result
     after publishing the new files.
     """
-    with session.stage("write", "writing results"):
+    with (
+        session.stage("write", "writing results"),
+        ResultFolder(session.folder).recording(session.warn),
+    ):
         fault_point("write.begin")
         config, points = session.config.model_dump(mode="json"), outcome.findings.point_descriptions
         runs = [  # the ledger head covers the steps
@@ -224,7 +228,8 @@ def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:
     summary = read_json(path)
     for entry in (*summary["points"], *summary["runs"]):
         entry["mlflow_run_id"] = runs.get(entry["label"])
-    write_json(path, summary)
+    with ResultFolder(folder).recording():
+        write_json(path, summary)
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,6 @@ from __future__ import annotations
 import json
 import math
 import os
-import re
 import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
@@ -25,6 +24,7 @@ from rich.table import Table
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.ledger import RetentionConfig
 from quorumlab.sim_core.errors import QuorumlabError, RunFailed
+from quorumlab.sim_core.folders.result_folder import UNFINISHED, ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
@@ -49,12 +49,7 @@ REPORT = "clean-up.json"
 """Time and result of the last clean-up."""
 MEGABYTE = 1024 * 1024
 HOUR = 3_600
-TEMPORARY = re.compile(
-    r"\.(ledger|clean-up|summary|config|validation|runs|steps|report)\.(json|yaml|parquet|html)"
-    r"\.(?=.*[0-9_])[a-z0-9_]{8}|mlflow\.new\.db.*"
-)
-"""Names of unfinished files of `write_whole` and MLflow. Without a digit it may be a user's file, such as
-`.config.yaml.template`."""
+UNFINISHED_OF_MLFLOW = "mlflow.new.db"
 DERIVED = ("plots", "runs.parquet", "steps.parquet", "report.html")
 """Files of an experiment that `quorumlab resume` regenerates from the ledger."""
 
@@ -240,9 +235,11 @@ def database_removals(ledger: Ledger) -> list[Removal]:
 def unfinished_files(workspace: Workspace) -> list[Path]:
     """Return temporary files that are too old to be in use."""
     latest = time.time() - HOUR
-    folders = [workspace.folder, *workspace.experiment("x").parent.glob("*/")]
-    files = (path for folder in folders for path in folder.iterdir() if path.is_file())
-    return [p for p in files if TEMPORARY.fullmatch(p.name) and p.stat().st_mtime < latest]
+    results = (p for p in workspace.experiment("x").parent.glob("*/") if not p.is_symlink())
+    files = [path for folder in (workspace.folder, *results) for path in folder.iterdir()]
+    files = [path for path in files if UNFINISHED.fullmatch(path.name)]
+    files += workspace.folder.glob(f"{UNFINISHED_OF_MLFLOW}*")
+    return [path for path in files if path.is_file() and path.stat().st_mtime < latest]
 
 
 def _old_derived_files(
@@ -250,7 +247,8 @@ def _old_derived_files(
 ) -> list[Path]:
     """Return the oldest plots and tables whose removal brings the workspace under its size limit.
 
-    `n_removed` bytes are removed anyway. Files that this version cannot regenerate are kept.
+    `n_removed` bytes are removed anyway. The user's files are kept, and those that this version
+    cannot regenerate.
     """
     if retention.max_workspace_mb is None:
         return []
@@ -263,8 +261,9 @@ def _old_derived_files(
         is_current = experiment.environment.get("model_version") == version
         is_over = experiment.state == "finished" and not is_at_work(ledger.engine, experiment.name)
         if is_current and is_over:
-            paths = [workspace.experiment(experiment.name) / name for name in DERIVED]
-            own = [file for path in paths for file in [path, *path.rglob("*")] if file.is_file()]
+            place = workspace.experiment(experiment.name)
+            written = ResultFolder(place).own_files()
+            own = [path for path in written if path.relative_to(place).parts[0] in DERIVED]
             files += own
             excess -= sum(map(_bytes_of, own))
     return files

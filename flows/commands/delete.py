@@ -1,8 +1,8 @@
-"""The command `clean EXPERIMENT`: delete its folder, rows, checkpoints and MLflow runs."""
+"""The command `clean EXPERIMENT`: delete its files, rows, checkpoints and MLflow runs."""
 
 from __future__ import annotations
 
-import shutil
+import os
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
@@ -15,6 +15,7 @@ from quorumlab.flows.commands.clean import Removal, database_removals, removals_
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
+from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.experiment_locks import FOLDER, is_at_work
@@ -27,6 +28,8 @@ from quorumlab.sim_core.ledger.retention import (
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.text.escaping import for_terminal
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.deliver_outputs import remove_files
 
 
@@ -38,10 +41,11 @@ def delete_named(
     dry_run: bool = False,
     ask: Callable[[str], bool] | None = None,
 ) -> None:
-    """Delete an experiment: its folder, its rows, its checkpoints, its MLflow runs.
+    """Delete an experiment: its files, its rows, its checkpoints, its MLflow runs.
 
-    Runs shared with another experiment are kept. A process that is running the experiment loses
-    its claims. The command can be repeated after an interruption.
+    Runs shared with another experiment are kept, and so are files that the user has added or edited.
+    A process that is running the experiment loses its claims.
+    The command can be repeated after an interruption.
 
     `ask`, if given, asks the user for confirmation.
 
@@ -58,6 +62,9 @@ def delete_named(
         console.print(removals_table(_parts(ledger, name, place), "to delete"))
         if is_at_work(ledger.engine, name):
             console.print(f"[yellow]{name} is still running:[/] deleting it stops it")
+        kept = _what_stays(place)
+        if kept and (dry_run or ask is not None):
+            console.print(for_terminal(f"to keep {kept}"), soft_wrap=True)
         if dry_run:
             return
         state = "only its folder" if experiment is None else state_of(ledger, experiment)
@@ -66,11 +73,22 @@ def delete_named(
             return
         _delete(workspace, ledger, name, experiment, console)
         console.print(f"[green]deleted[/] {name}")
+        if kept:
+            console.print(for_terminal(f"kept {kept}"), soft_wrap=True)
+
+
+def _what_stays(place: Path) -> str | None:
+    if place.is_symlink():
+        return (
+            f"in {os.path.realpath(place)}: all files, as the experiment's folder is a link to it"
+        )
+    names = ResultFolder(place).other_files()
+    return f"in {place}, as you added or edited them: {listed(names)}" if names else None
 
 
 def _parts(ledger: Ledger, name: str, place: Path) -> list[Removal]:
     held = footprint(ledger, name)
-    files = [] if place.is_symlink() else [p for p in place.rglob("*") if p.is_file()]
+    files = ResultFolder(place).own_files()
     found = [
         Removal("runs", held.runs, 0),
         Removal("rows of these runs", held.rows, 0),
@@ -89,11 +107,7 @@ def _delete(
     revoke_claims(ledger, name)
     if experiment is not None:
         _delete_from_mlflow(workspace, ledger, experiment, console)
-    place = workspace.experiment(name)
-    if place.is_symlink():  # its target is the user's
-        place.unlink()
-    elif place.is_dir():
-        shutil.rmtree(place)
+    ResultFolder(workspace.experiment(name)).remove()
     remove_files(workspace.folder, own_run_keys(ledger, name))
     checkpoints = CheckpointFolder(workspace.checkpoints)
     for file in delete_experiment(ledger, name):

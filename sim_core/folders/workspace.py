@@ -5,8 +5,9 @@ from __future__ import annotations
 import json
 import os
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO
@@ -17,6 +18,10 @@ from quorumlab.sim_core.compat.keys import upgrade_settings
 from quorumlab.sim_core.config import LedgerConfig, PostgresLedger, SqliteLedger
 from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
 from quorumlab.sim_core.text.messages import describe_validation
+
+_MAY_WRITE: ContextVar[Callable[[Path, Path], bool]] = ContextVar(
+    "may_write", default=lambda *_: True
+)
 
 
 @dataclass(frozen=True)
@@ -131,6 +136,16 @@ def read_ledger_settings(workspace: Workspace) -> LedgerConfig:
         ) from error
 
 
+@contextmanager
+def asking_before_writing(may_write: Callable[[Path, Path], bool]) -> Iterator[None]:
+    """Let a function decide whether a file that the block has written whole moves to its path."""
+    token = _MAY_WRITE.set(may_write)
+    try:
+        yield
+    finally:
+        _MAY_WRITE.reset(token)
+
+
 def write_whole(path: Path, content: str | bytes) -> None:
     """Write a file so that a reader sees the old content or the new one, never a part.
 
@@ -155,7 +170,10 @@ def writing_whole(path: Path) -> Iterator[BinaryIO]:
             with os.fdopen(descriptor, "wb") as file:
                 yield file
             Path(temporary).chmod(0o644)
-            Path(temporary).replace(path)
+            if _MAY_WRITE.get()(Path(temporary), path):
+                Path(temporary).replace(path)
+            else:
+                Path(temporary).unlink()
         except BaseException:
             Path(temporary).unlink(missing_ok=True)
             raise

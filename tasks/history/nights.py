@@ -19,6 +19,7 @@ from quorumlab.sim_core.analysis.regression import compare_versions
 from quorumlab.sim_core.analysis.results import collect_results, run_warnings, shared_units
 from quorumlab.sim_core.config import ExperimentConfig, TrackingConfig
 from quorumlab.sim_core.errors import UserError, WorkspaceError
+from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.keep_old import MAX_NAME
@@ -206,7 +207,9 @@ def publish_night(ledger: Ledger, night: Night) -> None:
 
 
 def _write(workspace: Workspace, night: Night) -> None:
-    write_whole(workspace.experiment(night.name) / FILE, night.model_dump_json(indent=2).encode())
+    folder = workspace.experiment(night.name)
+    with ResultFolder(folder).recording():
+        write_whole(folder / FILE, night.model_dump_json(indent=2).encode())
 
 
 def _reference(workspace: Workspace, ledger: Ledger, study: str) -> str | None:

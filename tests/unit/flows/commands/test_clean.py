@@ -20,6 +20,8 @@ from quorumlab.flows.commands.delete import delete_named
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core.errors import OwnershipLost, UserError
+from quorumlab.sim_core.folders.result_folder import ResultFolder
+from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.verify import verify_run
@@ -178,7 +180,8 @@ def test_large_workspace_loses_old_tables_that_can_be_made_again(folder: Path) -
     run_inline(folder, *OTHER, "retention.max_workspace_mb=3")
     tables = {name: folder / "experiments" / name / "steps.parquet" for name in ("small", "other")}
     for path in tables.values():
-        path.write_bytes(bytes(2 << 20))
+        with ResultFolder(path.parent).recording():
+            write_whole(path, bytes(2 << 20))
     clean(folder)
     assert all(path.exists() for path in tables.values()), "they are not old"
     sql(folder, "UPDATE experiment SET updated_at = updated_at - 40 * 86400 - (name = 'small')")
@@ -191,6 +194,30 @@ def test_large_workspace_loses_old_tables_that_can_be_made_again(folder: Path) -
     sql(folder, version, found)
     clean(folder)
     assert [name for name, path in tables.items() if path.exists()] == ["other"]
+
+
+def test_added_and_edited_files_outlast_retention_rewriting_and_deletion(folder: Path) -> None:
+    settings = (
+        *SMALL,
+        "output.tables=true",
+        "retention.max_workspace_mb=1",
+        "retention.keep_days=0",
+    )
+    run_inline(folder, *settings)
+    place = folder / "experiments" / "small"
+    mine = {"plots/figure.tiff": bytes(2 << 20), "runs.parquet": b"mine", "mlflow.new.db": b"mine"}
+    for name, text in mine.items():
+        write_whole(place / name, text)
+        os.utime(place / name, (time.time() - 2 * HOUR,) * 2)
+    clean(folder)
+    assert not (place / "steps.parquet").exists()
+    done = call("resume", "small", "--workspace", str(folder), columns=400)
+    assert f"Yours is now {place}/runs.edited.parquet" in done.out + done.err
+    mine["runs.edited.parquet"] = mine.pop("runs.parquet")
+    said = clean(folder, "small", "--yes")
+    assert f"kept in {place}, as you added or edited them: {', '.join(sorted(mine))}" in said
+    left = filter(Path.is_file, place.rglob("*"))
+    assert {str(path.relative_to(place)): path.read_bytes() for path in left} == mine
 
 
 def test_free_space_of_the_database_is_given_back_while_nobody_works(folder: Path) -> None:

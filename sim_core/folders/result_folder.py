@@ -1,0 +1,150 @@
+"""Tell the files that quorumlab wrote into an experiment's folder from those of the user."""
+
+from __future__ import annotations
+
+import json
+import logging
+import os
+import re
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager
+from functools import partial
+from itertools import count
+from pathlib import Path
+
+from quorumlab.sim_core.compat.result_files import earlier_results
+from quorumlab.sim_core.folders.workspace import asking_before_writing
+from quorumlab.sim_core.hashing import sha256_of_file
+
+LOG = logging.getLogger("quorumlab.experiment")
+RECORD = ".written"
+"""Gets a line with hash and name before a file appears, so a kill leaves none unrecorded."""
+LINE = re.compile(
+    r'^([0-9a-f]{64}) ("(?:[ !#-\[\]-~]|\\["\\bfnrt]|\\u[0-9a-f]{4})*")$', re.MULTILINE
+)
+KNOWN_BY_NAME = re.compile(
+    r"made\.json|resources\.jsonl|live-\d+-\d+\.jsonl|optimisation-0\.1\.json"
+    r"|profiles/[0-9a-f]{12}/(time\.html|time\.txt|memory\.html|growth\.txt)"
+)
+"""Records that quorumlab keeps beside the results."""
+UNFINISHED = re.compile(
+    r"\.(ledger|clean-up|summary|config|validation|runs|steps|report)\.(json|yaml|parquet|html)"
+    r"\.(?=.*[0-9_])(?=.*[a-z])[a-z0-9_]{8}"
+)
+"""Names of unfinished files of `write_whole`. With only letters or only digits at its end, it may be a
+user's file, such as `.config.yaml.template`."""
+FOR_PAPERS = ("plots/", "paper/")
+"""No command reads these files, so an edited one can stay until there is a different result."""
+Hashes = dict[str, list[str]]
+
+
+class ResultFolder:
+    """The folder of an experiment. Nothing here lists or removes through a link."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+
+    def recording(self, warn: Callable[[str], None] = LOG.warning) -> AbstractContextManager[None]:
+        """Record what `write_whole` writes here in a block. A user's file in its way is renamed."""
+        return asking_before_writing(partial(self._make_room, self._hashes(), warn))
+
+    def own_files(self) -> list[Path]:
+        """Return the files that are as quorumlab wrote them."""
+        if self.folder.is_symlink():
+            return []
+        hashes = self._hashes()
+        return [self.folder / name for name in self._names() if self._is_own(name, hashes)]
+
+    def remove(self) -> None:
+        """Remove quorumlab's files, and the folders that this empties."""
+        if self.folder.is_symlink():  # its target is the user's
+            self.folder.unlink()
+        if not self.folder.is_dir():
+            return
+        self._begin_record(self._hashes())  # an interrupted removal can then be repeated
+        for path in self.own_files():
+            path.unlink(missing_ok=True)
+        if not self._of_earlier_releases():  # or what is left would pass for their files
+            (self.folder / RECORD).unlink(missing_ok=True)
+        profiles = self.folder / "profiles"
+        inner = [] if profiles.is_symlink() else list(profiles.glob("[0-9a-f]" * 12))
+        for path in (*inner, profiles, *(self.folder / name for name in FOR_PAPERS), self.folder):
+            if not path.is_symlink() and path.is_dir() and not any(path.iterdir()):
+                path.rmdir()
+
+    def other_files(self) -> list[str]:
+        """Return the names of the files and links that the user has added or edited."""
+        if self.folder.is_symlink():
+            return []
+        hashes = self._hashes()
+        return sorted(name for name in self._names() if not self._is_own(name, hashes))
+
+    def _names(self) -> Iterator[str]:
+        for parent, folders, files in os.walk(self.folder):
+            links = [name for name in folders if Path(parent, name).is_symlink()]
+            names = (os.path.relpath(Path(parent, name), self.folder) for name in (*files, *links))
+            yield from (name for name in names if name != RECORD)
+
+    def _is_plain(self, name: str) -> bool:
+        return (self.folder / name).is_file() and not (self.folder / name).is_symlink()
+
+    def _is_own(self, name: str, hashes: Hashes) -> bool:
+        if not self._is_plain(name):
+            return False
+        if name in hashes:
+            return sha256_of_file(self.folder / name) in hashes[name]
+        return bool(KNOWN_BY_NAME.fullmatch(name) or UNFINISHED.fullmatch(name))
+
+    def _hashes(self) -> Hashes:
+        """Return the hashes of what was written under each name, the latest last."""
+        if not (self.folder / RECORD).exists():
+            return {n: [sha256_of_file(self.folder / n)] for n in self._of_earlier_releases()}
+        hashes: Hashes = {}
+        for sha256, name in LINE.findall((self.folder / RECORD).read_text("ascii", "replace")):
+            hashes.setdefault(json.loads(name), []).append(sha256)
+        return hashes
+
+    def _of_earlier_releases(self) -> list[str]:
+        visible = (name for name in self._names() if "/." not in f"/{name}")
+        return earlier_results(self.folder, filter(self._is_plain, visible))
+
+    def _begin_record(self, hashes: Hashes) -> None:
+        if not (self.folder / RECORD).exists():
+            self._note({name: each[-1] for name, each in hashes.items()})
+
+    def _note(self, files: dict[str, str]) -> None:
+        with (self.folder / RECORD).open("a", encoding="ascii") as record:
+            record.write("".join(f"\n{sha} {json.dumps(name)}" for name, sha in files.items()))
+
+    def _make_room(
+        self, hashes: Hashes, warn: Callable[[str], None], new: Path, path: Path
+    ) -> bool:
+        """Record a new file, and return whether it is to take its place."""
+        if not path.is_relative_to(self.folder):
+            return True
+        name, sha256 = str(path.relative_to(self.folder)), sha256_of_file(new)
+        is_as_before = hashes.get(name, [])[-1:] == [sha256]
+        self._begin_record(hashes)
+        if self._is_in_the_way(name, hashes):
+            if is_as_before and name.startswith(FOR_PAPERS):
+                return False
+            kept = path.rename(_free_name(path))
+            warn(f"{name} was not as quorumlab wrote it, and is written anew. Yours is now {kept}")
+        if not is_as_before:
+            self._note({name: sha256})
+            hashes.setdefault(name, []).append(sha256)
+        return True
+
+    def _is_in_the_way(self, name: str, hashes: Hashes) -> bool:
+        path = self.folder / name
+        if not self._is_plain(name):
+            return path.is_symlink()
+        found = sha256_of_file(path)
+        # Another command may have written it since `hashes` were read.
+        return found not in hashes.get(name, ()) and found not in self._hashes().get(name, ())
+
+
+def _free_name(path: Path) -> Path:
+    endings = ("edited" if number == 1 else f"edited-{number}" for number in count(1))
+    names = (path.with_stem(f"{path.stem}.{ending}") for ending in endings)
+    return next(name for name in names if not os.path.lexists(name))
