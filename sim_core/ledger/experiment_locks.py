@@ -1,79 +1,206 @@
-"""Locks that show which experiments are running. They are only a hint: epochs guard the writes.
+"""Locks that show which commands are alive. They are only a hint: epochs guard the writes.
 
-A driver takes a shared lock on a file next to the ledger (SQLite) or in a transaction (PostgreSQL).
-The system releases it when the driver dies.
+Every command that works on an experiment shares one lock. The one that simulates it has a second
+lock to itself, its *turn*. Both are on files next to the ledger (SQLite) or in a transaction
+(PostgreSQL), so the system releases them when the command dies.
 """
 
 from __future__ import annotations
 
 import fcntl
 import hashlib
+import logging
 import os
+import threading
+import time
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
+from typing import Any, Protocol
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 from sqlalchemy.exc import DBAPIError
+from sqlalchemy.exc import TimeoutError as PoolTimeout
 
+LOG = logging.getLogger("quorumlab.ledger")
 FOLDER = "drivers"
+POLL_SECONDS = 0.5
+"""Time between two checks that PostgreSQL still has a command's locks."""
+GRACE_SECONDS = 3.0
+"""Time after PostgreSQL's start in which living commands take their locks again."""
+IS_HELD = """
+    SELECT EXISTS (
+        SELECT 1 FROM pg_locks JOIN pg_database ON pg_database.oid = database
+        WHERE locktype = 'advisory' AND granted AND datname = current_database()
+            AND (CAST(classid AS bigint) << 32 | CAST(objid AS bigint)) = {key:d} AND objsubid = 1
+    )"""
+SERVER_AGE = "SELECT extract(epoch FROM clock_timestamp() - pg_postmaster_start_time())"
+
+
+class Presence(Protocol):
+    """The locks of one command."""
+
+    def take_turn(self) -> bool:
+        """Become the command that simulates the experiment. Return False if another one is."""
 
 
 @contextmanager
-def present(engine: Engine, experiment: str) -> Iterator[None]:
+def present(engine: Engine, experiment: str) -> Iterator[Presence]:
     """Mark an experiment as running in this process until the block ends."""
-    if engine.dialect.name == "sqlite":
-        path = _lock_path(engine, experiment)
-        path.parent.mkdir(exist_ok=True)
-        with path.open("a+") as file:  # on NFS, a shared lock needs read access
-            fcntl.flock(file, fcntl.LOCK_SH)
-            yield
-        return
-    with _transaction(engine) as connection:
-        # Without parameters, the server keeps no snapshot, which would hold up its vacuuming.
-        connection.exec_driver_sql(
-            "SET LOCAL idle_in_transaction_session_timeout = 0; "
-            f"SELECT pg_advisory_xact_lock_shared({_key(experiment)})"
-        )
-        yield
+    kind = _FileLocks if engine.dialect.name == "sqlite" else _AdvisoryLocks
+    with closing(kind(engine, experiment)) as locks:
+        yield locks
 
 
 def is_at_work(engine: Engine, experiment: str) -> bool:
     """Return whether some process works on an experiment."""
     if engine.dialect.name == "sqlite":
-        path = _lock_path(engine, experiment)
-        if not path.exists():
+        return _is_in_the_way(_lock_path(engine, experiment), fcntl.LOCK_EX)
+    with engine.connect() as connection:
+        return _is_held(connection, experiment)
+
+
+def is_simulating(connection: Connection, experiment: str) -> bool:
+    """Return whether a living command has the turn of an experiment."""
+    if connection.dialect.name == "sqlite":
+        return _is_in_the_way(_lock_path(connection.engine, _turn(experiment)), fcntl.LOCK_SH)
+    return _is_held(connection, _turn(experiment))
+
+
+def remove_lock_files(engine: Engine, experiment: str) -> None:
+    """Remove the files of a deleted experiment's locks, unless a command still has them."""
+    if engine.dialect.name == "sqlite" and not is_at_work(engine, experiment):
+        for lock in experiment, _turn(experiment):
+            _lock_path(engine, lock).unlink(missing_ok=True)
+
+
+def _turn(experiment: str) -> str:
+    return f"{experiment}.turn"  # no experiment has a dot in its name
+
+
+class _FileLocks:
+    def __init__(self, engine: Engine, experiment: str) -> None:
+        _lock_path(engine, experiment).parent.mkdir(exist_ok=True)
+        with ExitStack() as stack:  # on NFS, a shared lock needs read access
+            shared = stack.enter_context(_lock_path(engine, experiment).open("a+"))
+            self._turn = stack.enter_context(_lock_path(engine, _turn(experiment)).open("a+"))
+            fcntl.flock(shared, fcntl.LOCK_SH)
+            self._files = stack.pop_all()
+
+    def take_turn(self) -> bool:
+        try:
+            fcntl.flock(self._turn, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
             return False
-        with path.open("a+" if os.access(path, os.W_OK) else "r") as file:
-            try:
-                fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
-            except BlockingIOError:
-                return True
-            return False
-    with _transaction(engine) as connection:
-        taken = text("SELECT pg_try_advisory_xact_lock(:key)")
-        return not connection.execute(taken, {"key": _key(experiment)}).scalar_one()
+        return True
+
+    def close(self) -> None:
+        fcntl.flock(self._turn, fcntl.LOCK_UN)  # a forked child may still have the file open
+        self._files.close()
 
 
-def _lock_path(engine: Engine, experiment: str) -> Path:
-    return Path(str(engine.url.database)).parent / FOLDER / experiment
+def _lock_path(engine: Engine, lock: str) -> Path:
+    return Path(str(engine.url.database)).parent / FOLDER / lock
 
 
-@contextmanager
-def _transaction(engine: Engine) -> Iterator[Connection]:
-    """Yield a dedicated connection, whose transaction and locks end with the block.
+def _is_in_the_way(path: Path, mode: int) -> bool:
+    """Return whether somebody's lock on a file prevents one of this mode."""
+    if not path.exists():
+        return False
+    with path.open("a+" if os.access(path, os.W_OK) else "r") as file:
+        try:
+            fcntl.flock(file, mode | fcntl.LOCK_NB)
+        except BlockingIOError:
+            return True
+        return False
 
-    Locks of a session would stay behind in a pooler such as PgBouncer.
+
+class _AdvisoryLocks:
+    """Locks of one long transaction. Those of a session would stay behind in a pooler.
+
+    PostgreSQL drops them with the connection, so a thread watches it and takes them again. The
+    statements have no parameters, or the server would keep a snapshot and hold up its vacuuming.
     """
-    connection = engine.connect().execution_options(isolation_level="READ COMMITTED")
-    connection.detach()
-    try:
-        yield connection
-    finally:
-        with suppress(DBAPIError):  # it may have been lost meanwhile, and its locks with it
-            connection.close()
+
+    def __init__(self, engine: Engine, experiment: str) -> None:
+        self._engine, self._experiment = engine, experiment
+        self._has_turn = False
+        self._in_use, self._closed = threading.Lock(), threading.Event()
+        self._connection: Connection | None = self._connect()
+        self._watcher = threading.Thread(target=self._watch, name="ledger-locks", daemon=True)
+        self._watcher.start()
+
+    def take_turn(self) -> bool:
+        with self._in_use, self._noticing_a_loss():
+            connection = self._connection
+            if connection is not None and not _is_held(connection, _turn(self._experiment)):
+                self._has_turn = self._lock_turn(connection)
+        return self._has_turn
+
+    def close(self) -> None:
+        self._closed.set()
+        self._watcher.join()
+        self._disconnect()
+
+    def _watch(self) -> None:
+        while not self._closed.wait(POLL_SECONDS):
+            with self._in_use, self._noticing_a_loss():
+                if self._connection is None:
+                    self._connection = self._connect()
+                    LOG.info("PostgreSQL has the lock of %s again", self._experiment)
+                if self._has_turn:
+                    self._lock_turn(self._connection)
+                else:
+                    self._connection.exec_driver_sql("SELECT 1")
+
+    @contextmanager
+    def _noticing_a_loss(self) -> Iterator[None]:
+        try:
+            yield
+        except (DBAPIError, PoolTimeout) as error:
+            if self._connection is not None:
+                LOG.warning(
+                    "PostgreSQL has dropped the lock of %s, which is taken again when it answers: %s",
+                    self._experiment,
+                    getattr(error, "orig", error),
+                )
+            self._disconnect()
+
+    def _connect(self) -> Connection:
+        with ExitStack() as on_failure:
+            connection = on_failure.enter_context(self._engine.connect())
+            connection.execution_options(isolation_level="READ COMMITTED").detach()
+            connection.exec_driver_sql(
+                "SET LOCAL idle_in_transaction_session_timeout = 0; "
+                f"SELECT pg_advisory_xact_lock_shared({_key(self._experiment)})"
+            )
+            driver: Any = connection.connection.dbapi_connection
+            driver.prepare_threshold = None  # a prepared statement keeps a snapshot too
+            on_failure.pop_all()
+        return connection
+
+    def _lock_turn(self, connection: Connection) -> bool:
+        statement = f"SELECT pg_try_advisory_xact_lock({_key(_turn(self._experiment))})"
+        return bool(connection.exec_driver_sql(statement).scalar_one())
+
+    def _disconnect(self) -> None:
+        connection, self._connection = self._connection, None
+        if connection is not None:
+            with suppress(DBAPIError):  # it may have been lost meanwhile, and its locks with it
+                connection.close()
 
 
-def _key(experiment: str) -> int:
-    digest = hashlib.sha256(f"quorumlab {experiment}".encode()).digest()
+def _is_held(connection: Connection, lock: str) -> bool:
+    """Return whether a command has a lock, or takes it again soon after the server's start."""
+    while True:
+        age_seconds = connection.exec_driver_sql(SERVER_AGE).scalar_one()
+        if connection.exec_driver_sql(IS_HELD.format(key=_key(lock))).scalar_one():
+            return True
+        if not 0 <= age_seconds < GRACE_SECONDS:
+            return False
+        time.sleep(POLL_SECONDS / 5)
+
+
+def _key(lock: str) -> int:
+    digest = hashlib.sha256(f"quorumlab {lock}".encode()).digest()
     return int.from_bytes(digest[:8], "big", signed=True)

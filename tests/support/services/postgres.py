@@ -7,7 +7,7 @@ import pwd
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import count
@@ -43,6 +43,7 @@ class Postgres:
     """A running server with trust authentication."""
 
     port: int
+    restart: Callable[[], None]
     _numbers: Iterator[int] = field(default_factory=count, repr=False)
 
     def url(self, database: str) -> str:
@@ -88,7 +89,8 @@ def postgres_server(programs: dict[str, str]) -> Iterator[Postgres]:
         run_as(owner, [*initdb, "--encoding=UTF8", "--no-locale", "--no-sync"], folder)
         port = start(programs["pg_ctl"], data, owner, folder)
         try:
-            yield Postgres(port)
+            restart = [programs["pg_ctl"], "-D", str(data), "-l", str(folder / "log"), "restart"]
+            yield Postgres(port, lambda: run_as(owner, restart, folder))
         finally:
             stop = [programs["pg_ctl"], "-D", str(data), "-m", "immediate", "-w", "stop"]
             run_as(owner, stop, folder)

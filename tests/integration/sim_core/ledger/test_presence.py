@@ -12,7 +12,7 @@ from sqlalchemy import Engine
 
 from quorumlab.sim_core.config import PostgresLedger
 from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.experiment_locks import is_at_work, present
+from quorumlab.sim_core.ledger.experiment_locks import is_at_work, is_simulating, present
 from tests.support.services.postgres import Postgres
 
 AT_WORK = """
@@ -50,6 +50,28 @@ def test_work_on_an_experiment_is_seen_until_its_end(engine: Engine):
     assert not is_at_work(engine, "experiment")
 
 
+def test_one_command_at_a_time_has_the_turn(engine: Engine):
+    with present(engine, "experiment") as second:
+        with present(engine, "experiment") as first, present(engine, "another") as another:
+            turns = [each.take_turn() for each in (first, second, first, another)]
+            assert turns == [True, False, True, True]
+        assert second.take_turn()
+
+
+def test_locks_outlast_a_restart_of_postgresql(postgres: Postgres, caplog):
+    engine = open_engine(Path("unused"), PostgresLedger(url=postgres.create()))
+    with present(engine, "experiment") as waiting, present(engine, "experiment") as first:
+        assert first.take_turn()
+        postgres.restart()
+        assert is_at_work(engine, "experiment")
+        assert not waiting.take_turn()
+        with engine.connect() as connection:
+            assert is_simulating(connection, "experiment")
+    assert not is_at_work(engine, "experiment")
+    engine.dispose()
+    assert "PostgreSQL has dropped the lock of experiment" in caplog.text
+
+
 def test_killed_process_is_not_at_work(engine: Engine, url: str, tmp_path: Path):
     with subprocess.Popen(
         [sys.executable, "-c", AT_WORK, str(tmp_path / "ledger.db"), url],
@@ -70,8 +92,9 @@ def test_lock_outlasts_the_limit_for_idle_transactions_and_holds_up_no_vacuum(po
         Path("unused"), PostgresLedger(url=postgres.create(), lock_timeout_seconds=0.2)
     )
     holders = "pg_stat_activity JOIN pg_locks USING (pid) WHERE locktype = 'advisory'"
-    with present(engine, "experiment"), engine.connect() as connection:
+    with present(engine, "experiment") as locks, engine.connect() as connection:
+        assert locks.take_turn()
         connection.exec_driver_sql("SELECT pg_sleep(0.4)")
         held = connection.exec_driver_sql(f"SELECT backend_xmin, backend_xid FROM {holders}").all()
     engine.dispose()
-    assert held == [(None, None)]
+    assert held == [(None, None)] * 2
