@@ -24,12 +24,13 @@ from quorumlab.flows.config.calibration import expect_calibration, expect_no_cal
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.config.overrides import choose_model, override_value
 from quorumlab.flows.environment import is_in_flow, worker_overrides, workspace_folder
+from quorumlab.flows.failed_extension import ExtensionFailed
 from quorumlab.sim_core.analysis.bands import LEVELS
 from quorumlab.sim_core.analysis.calibration.findings import Calibration
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
-from quorumlab.sim_core.analysis.records import metric_names
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
 from quorumlab.sim_core.analysis.series import expect_named, stored_series, with_expressions
 from quorumlab.sim_core.analysis.stored_calibration import stored_calibration
@@ -43,6 +44,7 @@ from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.models.network.sources import Source, top_sources
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_row import WITH_RESULT
 from quorumlab.sim_core.text.messages import expect_known
 
 if TYPE_CHECKING:
@@ -241,9 +243,15 @@ class Results:
         Raises:
             UserError: there is no such run.
         """
-        horizons = {record.run_id: record.horizon for record in self._results.records}
-        expect_known("run", [run_id], list(horizons))
-        return RunFiles(self.folder.parents[1]).paths(run_id, horizons[run_id])
+        run = self._run(run_id)
+        if run.state not in WITH_RESULT:  # another experiment may have finished it
+            return {}
+        return RunFiles(self.folder.parents[1]).paths(run_id, run.horizon, run.attempt)
+
+    def _run(self, run_id: str) -> RunRecord:
+        runs = {record.run_id: record for record in self._results.records}
+        expect_known("run", [run_id], list(runs))
+        return runs[run_id]
 
     def top_sources(
         self, run_id: str, *, first_step: int = 0, last_step: int | None = None
@@ -260,8 +268,10 @@ class Results:
         """
         import pandas as pd
 
+        run = self._run(run_id)
+        last = run.steps - 1 if last_step is None else min(last_step, run.steps - 1)
         with opened(self.folder.parents[1]) as (_, ledger):
-            found = top_sources(ledger, run_id, first_step=first_step, last_step=last_step)
+            found = top_sources(ledger, run_id, run.attempt, first_step=first_step, last_step=last)
         return pd.DataFrame(found, columns=Source._fields)
 
 
@@ -305,6 +315,8 @@ def run(
         if raise_on_failure:
             raise
         console.print(str(error), style="bold red", markup=False)
+        if isinstance(error, ExtensionFailed):
+            return load(error.name, workspace=config.workspace)
     return load(plan_runs(config, found).name, workspace=config.workspace)
 
 

@@ -8,15 +8,17 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
+from typing import NoReturn
 
 from quorumlab.flows.config.search import Search, is_optimisation
+from quorumlab.flows.failed_extension import extension_failed, way_back
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import ExperimentConflict, OwnershipLost, RunFailed
+from quorumlab.sim_core.errors import OwnershipLost, RunFailed
+from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension_aside
 from quorumlab.sim_core.metrics.meanings import Meanings
-from quorumlab.sim_core.model_interface.provenance import ProjectVersions
-from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, Point
-from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.history.earlier_results import compare_with_old
@@ -62,21 +64,25 @@ def run_experiment(
         with _running(session, plan):
             with session.telemetry.sampling():
                 effort = stages.run(simulate, session, plan, stages, _search(config))
-            _expect_own_runs(session)
+            if has_lost_results(session.ledger, plan.name):
+                _give_up_extension(session, stages, effort)
             outcome = _report(session, stages, effort)
         if kept is not None and config.experiment.keep_old:
             compare_with_old(session, outcome, kept.name)
-    return expect_finished(outcome)
+        if outcome.state != State.FINISHED:
+            raise RunFailed(f"{_why_unfinished(outcome)}\n{way_back(session)}".rstrip())
+    return outcome
 
 
-def _expect_own_runs(session: Session) -> None:
-    """Check the runs before their results are read. Another command may have run at the same time."""
-    versions = ProjectVersions.of(load_model(session.config.model))
-    if versions.has_foreign_runs(session.ledger, session.name):
-        raise ExperimentConflict(
-            f"another command has simulated runs of {session.name} with other files. To simulate "
-            f"them with this experiment's own: quorumlab resume {session.name}"
-        )
+def _give_up_extension(
+    session: Session, stages: Orchestrator, effort: SimulationEffort
+) -> NoReturn:
+    """Give an experiment its earlier result back, and report its extension under another name."""
+    aside = set_extension_aside(session.ledger, session.workspace, session.name)
+    section = session.config.experiment.model_copy(update={"name": aside})
+    config = session.config.model_copy(update={"experiment": section})
+    outcome = _report(replace(session, name=aside, config=config), stages, effort)
+    raise extension_failed(session.name, aside, _why_unfinished(outcome))
 
 
 def _report(
@@ -149,12 +155,16 @@ def expect_finished(outcome: Outcome) -> Outcome:
     Raises:
         RunFailed: saying which runs have none, and why.
     """
-    if outcome.state == State.FINISHED:
-        return outcome
+    if outcome.state != State.FINISHED:
+        raise RunFailed(_why_unfinished(outcome))
+    return outcome
+
+
+def _why_unfinished(outcome: Outcome) -> str:
     counts, records = outcome.counts, outcome.findings.records
     parts = [f"{counts[s]} {s}" for s in (State.FAILED, State.QUARANTINED) if counts[s]]
-    restored = "restore a quarantined" if counts["quarantined"] else "repeat a failed"
-    advice = f"To {restored} run: quorumlab replay RUN"
+    damaged = (r for r in records if is_damage(r.state, r.error))
+    advice = f"To {'restore a quarantined' if any(damaged) else 'repeat a failed'} run: quorumlab replay RUN"
     if n_left := sum(record.state not in ENDED for record in records):
         parts.append(f"{n_left} not run")
         advice = f"To run them all: quorumlab resume {outcome.name}"
@@ -166,4 +176,4 @@ def expect_finished(outcome: Outcome) -> Outcome:
         why = first.error.partition("\n")[0]
         reason = f"; first: run {first.run_id[:12]} ({first.label}): {why}"
     broken = ", ".join(parts) or "validation refused"
-    raise RunFailed(f"{broken} of {counts['planned']} runs{reason}. {advice}")
+    return f"{broken} of {counts['planned']} runs{reason}. {advice}"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from quorumlab.sim_core.analysis.results import collect_results
-from quorumlab.sim_core.ledger.lost_results import FAILED_REPLICATES
+from quorumlab.sim_core.ledger.extensions import forget_earlier
 from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
@@ -47,10 +47,11 @@ def read_results(
     ending: dict[str, Any] = {"state": state, "validation": validation}
     if fit.is_set:
         failed = [record.replicate for record in findings.records if record.state == State.FAILED]
-        points = [point | {FAILED_REPLICATES: failed} for point in experiment.points]
+        points = [point | {"failed": failed} for point in experiment.points]
         ending["points"] = findings.point_descriptions = points
     if effort is not None:
         ledger.set_experiment(session.name, **ending)
+        forget_earlier(ledger, session.name)
     elif not all_have_results:
         state = experiment.state if experiment.state not in ENDED else state
     elif (state, validation) != (experiment.state, experiment.validation):

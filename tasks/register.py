@@ -5,10 +5,13 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from functools import partial
+from itertools import count
 from typing import Any
 
-from quorumlab.sim_core.ledger.growth import check_growth, has_results
-from quorumlab.sim_core.ledger.retention import delete_experiment
+from quorumlab.sim_core.ledger.deletion import delete_experiment
+from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back, keep_earlier
+from quorumlab.sim_core.ledger.growth import check_growth, experiment_to_continue, has_results
 from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.meanings import as_json
@@ -16,22 +19,31 @@ from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics
 from quorumlab.sim_core.model_interface.provenance import ProjectVersions
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.tasks.execution.deliver_outputs import remove_files
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
+
+TURN_POLL_SECONDS = 0.2
 
 
 def register(session: Session, plan: Plan) -> Plan:
     """Register an experiment. Return its plan with the runs that earlier commands have added.
 
+    If another command is simulating this very experiment, wait until it has ended.
+
     Raises:
         ExperimentConflict: the name exists and is another experiment.
     """
     ledger, config = session.ledger, session.config
-    existing = ledger.experiment(plan.name)
+    _await_turn(session)
+    existing = experiment_to_continue(ledger, plan, config)
+    if existing is not None and existing.key != session.experiment().key:
+        go_back(ledger, plan.name)
+        session.note(f"{plan.name} goes back to what it was before its unfinished extension")
     began = existing.created_at if existing else None  # it identifies failed runs in MLflow too
     if existing is not None and existing.key != plan.key and not has_results(ledger, existing):
-        delete_experiment(ledger, plan.name)
+        delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))
         existing = None
     if existing is not None:
         if config.optimise.factors and len(existing.points) > len(plan.points):
@@ -39,13 +51,33 @@ def register(session: Session, plan: Plan) -> Plan:
         check_growth(existing, plan, config)
         if config.experiment.until is not None or config.optimise.factors:
             plan = plan_runs(config, plan.points, _replicates_so_far(session, plan))
+        _keep_result(session, existing, plan)
+        if config.validation.mode != "strict":
+            ledger.quarantine(plan.name, {})
     versions = ProjectVersions.of(load_model(config.model))
     unused = versions.notes_before_registering(ledger, plan.name, config.model_dump(mode="json"))
     write_plan(session, plan, existing, began)
     for note in (*unused, *versions.notes_after_registering(ledger, plan.name)):
-        session.log.info("%s", note)
-        session.listener.note(note)
+        session.note(note)
     return plan
+
+
+def _await_turn(session: Session) -> None:
+    for n_refusals in count():
+        if session.presence.take_turn():
+            return
+        if n_refusals == 1:  # the first may come from a command that only looks at the lock
+            session.note(f"waiting for the other command that is running {session.name}")
+        time.sleep(TURN_POLL_SECONDS)
+
+
+def _keep_result(session: Session, existing: Experiment, plan: Plan) -> None:
+    """Keep what an ended experiment says, unless this command only tries its extension again."""
+    detail = existing.config.get("ledger", {}).get("detail")
+    is_same = (existing.key, detail) == (plan.key, session.config.ledger.detail)
+    is_retry = is_same and existing.state == State.FAILED
+    if existing.state in ENDED and not (is_retry and earlier_experiment(session.ledger, plan.name)):
+        keep_earlier(session.ledger, plan.name)
 
 
 def _replicates_so_far(session: Session, plan: Plan) -> list[int]:

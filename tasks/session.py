@@ -16,7 +16,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost
 from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.experiment_locks import present
+from quorumlab.sim_core.ledger.experiment_locks import Presence, present
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -43,6 +43,10 @@ class ProgressListener:
 
     def ended(self, run_key: str, error: str | None) -> None:
         """A run has ended."""
+
+    def reused(self, run_key: str) -> None:
+        """Another command has finished a run."""
+        self.ended(run_key, None)
 
     def tried(self, aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float) -> None:
         """Trials of an optimisation have ended; the others take about so many seconds."""
@@ -79,6 +83,7 @@ class Session:
     log_target: LogTarget
     elapsed: Callable[[], float]
     """Returns the seconds since the session was opened."""
+    presence: Presence
 
     @property
     def folder(self) -> Path:
@@ -117,6 +122,11 @@ class Session:
         finally:
             LOG.info("%s took %.3f s", name, self.elapsed() - began)
 
+    def note(self, text: str) -> None:
+        """Show a note, and log it."""
+        self.listener.note(text)
+        self.log.info("%s", text)
+
     def warn(self, text: str) -> None:
         """Show a warning, and log it."""
         _warn(self.listener, self.log, text)
@@ -153,7 +163,7 @@ def open_session(
     target = LogTarget(settings=config.logging, folder=workspace.folder / "logs", experiment=name)
     with ExitStack() as stack:
         stack.callback(ledger.dispose)
-        stack.enter_context(present(ledger.engine, name))
+        presence = stack.enter_context(present(ledger.engine, name))
         stack.enter_context(open_log(target))
         telemetry = Telemetry(
             name,
@@ -175,6 +185,7 @@ def open_session(
                 log=log,
                 log_target=target,
                 elapsed=lambda: clock() - began,
+                presence=presence,
             )
         except BaseException as error:
             LOG.error("experiment stops: %s", str(error) or type(error).__name__)  # noqa: TRY400

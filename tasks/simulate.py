@@ -10,15 +10,13 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.config.metrics import named_metrics
-from quorumlab.sim_core.ledger.lost_results import lost_runs
 from quorumlab.sim_core.ledger.retention import remove_garbage
-from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
-from quorumlab.sim_core.model_interface.capabilities import OwnEntries, Placement, SeedCheck
+from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
-from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
+from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.versions.copies import remove_abandoned
 from quorumlab.sim_core.versions.delivery import Delivery
@@ -37,6 +35,8 @@ from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 
 POLL_SECONDS = 1.0
+SHARED_POLL_SECONDS = 0.25
+"""Time between two looks at shared runs, when there is nothing else to do."""
 STOP_SECONDS = 10.0
 """Time for stopped batches to commit their steps and to release their runs."""
 
@@ -53,7 +53,7 @@ def simulate(
     `search` chooses further points, and a calibration further values. Without missing runs, no executor starts.
 
     Raises:
-        Interrupted: another process has claimed a run.
+        Interrupted: another command has taken this one for dead, or the experiment was deleted.
         ServiceLost: Ray has ended.
         ServiceUnavailable: the executor does not start.
     """
@@ -90,7 +90,6 @@ def simulate(
                         checks_seed=SeedCheck.of(missing[0].model).checks_seed and not is_checked,
                         steps_outside=current.steps_outside,
                     )
-                _warn_of_erased_results(session, missing, rows)
                 is_checked = True
                 executed.append(len(missing))
         if delivery.record.pending_runs():
@@ -101,39 +100,9 @@ def simulate(
 
 
 def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
-    """Return the runs that have no result yet, or rows of too little detail."""
-    found = {row.run_key: row for row in rows}
-    missing = []
-    for run in plan.runs:
-        row = found.get(run.spec.run_key)
-        if row is None or not row.has_result or _lacks_detail(row, run.spec):
-            missing.append(run.spec)
-    return missing
-
-
-def _lacks_detail(row: RunRow, spec: RunSpec) -> bool:
-    wanted = OwnEntries.of(spec.model).kept(spec.detail)
-    return not wanted <= kept_kinds(spec.model, row.run_key, row.detail)
-
-
-def _warn_of_erased_results(
-    session: Session, executed: Sequence[RunSpec], before: Sequence[RunRow]
-) -> None:
-    """Name the experiments that have lost results, because their runs started again for more detail."""
-    ledger, specs = session.ledger, {spec.run_key: spec for spec in executed}
-    erased = {r.id for r in before if r.run_key in specs and _lacks_detail(r, specs[r.run_key])}
-    for name in ledger.experiments_using(sorted(erased)) if erased else ():
-        experiment = ledger.experiment(name)
-        if experiment is None or experiment.state not in ENDED:
-            continue
-        rows = ledger.runs_of(name)
-        if experiment.state == State.FINISHED:  # a calibration's failed runs are no loss
-            rows = lost_runs(experiment, rows)
-        if n := sum(row.id in erased and not row.has_result for row in rows):
-            session.warn(
-                f"{name} shares runs that were simulated again for more detail, and now lacks "
-                f"the result of {n}. To restore it: quorumlab resume {name}"
-            )
+    """Return the runs that have no result yet."""
+    finished = {row.run_key for row in rows if row.has_result}
+    return [run.spec for run in plan.runs if run.spec.run_key not in finished]
 
 
 def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -> Executor:
@@ -206,7 +175,11 @@ class _Dispatcher:
             batch_runs=waiting.most_runs,
         )
         try:
-            while waiting or running:
+            while waiting or running or context.shared:
+                if context.shared and not waiting:
+                    waiting.add(context.shared.look())
+                if early_failure is not None and context.shared.finished:
+                    early_failure.review(waiting, {context.shared.finished[0].run_key: None})
                 adaptation.allow(executor.max_in_flight)
                 while waiting and len(running) < adaptation.in_flight:
                     batch = waiting.take(_n_workers(adaptation.in_flight), adaptation.batch_runs)
@@ -214,20 +187,21 @@ class _Dispatcher:
                     running.append(future)
                     future.add_done_callback(ended.put)
                 with contextlib.suppress(queue.Empty):
-                    future = ended.get(timeout=POLL_SECONDS)
+                    future = ended.get(timeout=POLL_SECONDS if running else SHARED_POLL_SECONDS)
                     running.remove(future)
                     done = future.result()
                     self._executions |= done
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
                         self._has_unseen_metrics = False
                         expect_no_misspelt_metric(self._session)
-                    if early_failure is not None:
+                    if early_failure is not None and done:
                         errors = {key: context.errors.get(key) for key in done}
                         early_failure.review(waiting, errors)
                 while context.deliverable and ended.empty():  # the workers get their batches first
                     run = self._files.of(*context.deliverable.popleft()).name
                     self._delivery.deliver(run, is_last=False)
-                orchestrator.show_progress(progress[0] + context.steps, progress[1])
+                n_steps = context.steps + sum(spec.steps for spec in context.shared.finished)
+                orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)
         finally:

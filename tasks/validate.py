@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import OwnExpectation
 from quorumlab.sim_core.errors import RunInvalid
-from quorumlab.sim_core.ledger.expectations import Run
+from quorumlab.sim_core.ledger.expectations import CHAIN, Run
 from quorumlab.sim_core.ledger.validation import (
     ValidationReport,
     changed_runs,
@@ -44,8 +44,19 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
     session.log.info("validation: %d expectations, %d failures", len(report.expectations), n_failed)
     fault_point("validate.end")
     if session.config.validation.mode == "strict":
-        session.ledger.quarantine(session.name, reasons)
+        held = {run.id: reasons[run.run_key] for run in finished if run.run_key in reasons}
+        session.ledger.quarantine(session.name, held)
+        _mark_damage(session, finished, report)
     return report
+
+
+def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport) -> None:
+    """Tell all experiments of broken hash chains. Any other failure is this experiment's judgement."""
+    breaks = {f.run_id: f"{CHAIN}: {f.detail}" for f in report.failed if f.expectation == CHAIN}
+    session.ledger.mark_damage(
+        {run.id: breaks[run.run_key] for run in runs if run.run_key in breaks},
+        [run.id for run in runs if not run.is_finished and run.run_key not in breaks],
+    )
 
 
 def uses_great_expectations(config: ExperimentConfig) -> bool:

@@ -47,6 +47,7 @@ HIDDEN = {
     "draw",
     "drawn",
     "further_steps",
+    "attempt",
 }
 OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"
 CALIBRATION, POSTERIOR = "calibration.json", "posterior.csv"

@@ -15,12 +15,12 @@ import pytest
 from hypothesis import settings
 
 from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.store import Claim, Ledger
+from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.network.mesa_view import NetworkModel
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.traffic.datasets import DATASETS
-from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from tests.support.commands.program import PrefectServer, Program
@@ -139,11 +139,15 @@ def register() -> Callable[..., None]:
 def execute() -> Callable[..., list[Segment]]:
     """Return a function that claims, resumes and commits a run, and returns its segments."""
 
-    def run(ledger: Ledger, spec: RunSpec) -> list[Segment]:
-        claim: Claim = ledger.claim([spec])[0]
-        checkpoint = None
+    def run(ledger: Ledger, spec: RunSpec, name: str = "experiment") -> list[Segment]:
+        (claim,) = ledger.claim(name, [spec]).claims
+        step, head, checkpoint = 0, None, None
         if claim.checkpoints:
             checkpoint = ledger._checkpoints.read(claim.checkpoints[0])
+            saved = decode(checkpoint, spec.run_key, spec.model)
+            step, head = saved.step, saved.head.hex()
+        if step != claim.steps:
+            claim = ledger.branch(claim, spec, step, head)
         segments = list(simulate(replace(spec, detail=claim.detail), checkpoint))
         for segment in segments:
             ledger.commit(claim, segment)

@@ -22,7 +22,7 @@ from quorumlab.dashboard.queries import open_ledger
 from quorumlab.flows.commands.inspect import spec_of
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import BLOCKS, RUNS
+from quorumlab.sim_core.ledger.tables import BLOCKS, EXPERIMENT_RUNS, RUNS
 from quorumlab.sim_core.network.adversaries import joined_nodes
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
@@ -114,7 +114,7 @@ def show() -> None:
     with st.container(horizontal=True, vertical_alignment="bottom"):
         is_playing = st.toggle("Play", key="play", disabled=last == 0)
         delay = st.select_slider("Seconds per step", DELAYS, 1.0, key="delay", width=220)
-    st.fragment(_steps, run_every=delay if is_playing else None)(replay, run["run"], last)
+    st.fragment(_steps, run_every=delay if is_playing else None)(replay, name, run["run"], last)
 
 
 @st.cache_resource(show_spinner=False, ttl=3600, max_entries=8)
@@ -123,7 +123,7 @@ def _replay(key: str, name: str) -> Replay:
         return replay_of(ledger, key, name)
 
 
-def _steps(replay: Replay, key: str, last: int) -> None:
+def _steps(replay: Replay, name: str, key: str, last: int) -> None:
     """Show the selected step. During playback, advance on each refresh."""
     state, place = st.session_state, f"step of {key}"
     state.setdefault(place, last)
@@ -142,7 +142,7 @@ def _steps(replay: Replay, key: str, last: int) -> None:
         f"Step {step}: {', '.join(f'{n} {behaviour}' for behaviour, n in behaviours)}. {LEGEND}"
     )
     ui.show_chart(draw_network(found.nodes, found.links), caption, key="network")
-    if ui.query(recorded_digests, key, step) != found.digests:
+    if ui.query(recorded_digests, name, key, step) != found.digests:
         st.error("This step does not match its hash in the ledger. Run `quorumlab verify`.")
     nodes, blocked = st.columns(2)
     with nodes:
@@ -198,9 +198,11 @@ def replay_of(ledger: Ledger, run_key: str, name: str) -> Replay:
     return Replay(spec)
 
 
-def recorded_digests(ledger: Ledger, run_key: str, step: int) -> bytes | None:
-    """Return the digests of a step in the ledger."""
+def recorded_digests(ledger: Ledger, name: str, run_key: str, step: int) -> bytes | None:
+    """Return the digests of a step of an experiment's run."""
     wanted = select(BLOCKS.c.digests).join(RUNS, RUNS.c.id == BLOCKS.c.run)
+    links = EXPERIMENT_RUNS.c
+    wanted = wanted.join(EXPERIMENT_RUNS, links.run == RUNS.c.id).where(links.experiment == name)
     with ledger.reading() as connection:
         return connection.execute(
             wanted.where(RUNS.c.run_key == run_key, BLOCKS.c.step == step)

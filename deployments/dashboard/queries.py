@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import pandas as pd
-from sqlalchemy import case, event, func, select
+from sqlalchemy import event, func, select
 
 from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.analysis.frames import steps_in_parts
@@ -19,8 +19,9 @@ from quorumlab.sim_core.analysis.series import stored_series
 from quorumlab.sim_core.folders.workspace import existing_workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
+from quorumlab.sim_core.ledger.experiments import LINKED_RUNS, OWN_COLUMNS
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
+from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import COLUMNS, PREFIX
 from quorumlab.sim_core.models.network.model import NETWORK
@@ -33,7 +34,6 @@ MAX_ROWS = 500_000
 """Maximum number of ledger rows read for a chart."""
 METRICS: Any = ENTRY_TABLES["metrics"]
 USES = EXPERIMENT_RUNS.c
-STEPS_DONE = case((RUNS.c.steps < USES.horizon, RUNS.c.steps), else_=USES.horizon)
 
 
 @contextmanager
@@ -61,28 +61,24 @@ def experiments(ledger: Ledger) -> dict[str, str]:
 
 def run_table(ledger: Ledger, name: str) -> pd.DataFrame:
     """Return one row per run of an experiment. The column `run` is its key."""
-    # A longer experiment may continue a run that this one has finished.
-    is_finished = (RUNS.c.state == "running") & SUMMARIES.c.run.is_not(None)
-    has_summary = (SUMMARIES.c.run == RUNS.c.id) & (SUMMARIES.c.horizon == USES.horizon)
     columns = [
         RUNS.c.run_key.label("run"),
         USES.point,
         USES.replicate,
-        case((is_finished, "finished"), else_=RUNS.c.state).label("state"),
-        STEPS_DONE.label("steps"),
+        OWN_COLUMNS["state"].label("state"),
+        USES.steps_done.label("steps"),
         USES.horizon.label("of"),
-        RUNS.c.wall_seconds.label("seconds"),
-        RUNS.c.error,
+        OWN_COLUMNS["wall_seconds"].label("seconds"),
+        OWN_COLUMNS["error"].label("error"),
         RUNS.c.id,
         RUNS.c.detail,
-        func.coalesce(SUMMARIES.c.head, RUNS.c.head).label("head"),
+        USES.ledger_head.label("head"),
         func.coalesce(RUNS.c.config["model"].as_string(), NETWORK.name).label("model"),
         RUNS.c.config["simulation"]["nodes"].as_integer().label("nodes"),
     ]
     wanted = (
         select(*columns)
-        .join(EXPERIMENT_RUNS, USES.run == RUNS.c.id)
-        .outerjoin(SUMMARIES, has_summary)
+        .select_from(LINKED_RUNS)
         .where(USES.experiment == name)
         .order_by(USES.point, USES.replicate)
     )
@@ -107,8 +103,7 @@ def newest_step(ledger: Ledger, name: str) -> dict[str, int]:
     wanted = (
         select(func.sum(METRICS.c.nodes_up), func.sum(METRICS.c.pending))
         .select_from(EXPERIMENT_RUNS)
-        .join(RUNS, RUNS.c.id == USES.run)
-        .join(METRICS, (METRICS.c.run == RUNS.c.id) & (METRICS.c.step == STEPS_DONE - 1))
+        .join(METRICS, (METRICS.c.run == USES.run) & (METRICS.c.step == USES.steps_done - 1))
         .where(USES.experiment == name)
     )
     with ledger.reading() as connection:
@@ -172,7 +167,7 @@ def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd
     labels = point_labels(ledger, name)[:MAX_CURVES]
     table, value = METRICS, METRICS.c[metric]
     with ledger.reading() as connection:
-        longest = select(func.max(STEPS_DONE)).join(EXPERIMENT_RUNS, USES.run == RUNS.c.id)
+        longest = select(func.max(USES.steps_done))
         steps = connection.execute(longest.where(USES.experiment == name)).scalar_one() or 1
         every = -(-steps * len(labels) // max_points)
         mean = func.avg(value).label("mean")
@@ -181,7 +176,7 @@ def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd
             .join(table, table.c.run == USES.run)
             .where(USES.experiment == name, USES.point < len(labels))
             .where(USES.replicate < max(1, MAX_ROWS // (steps * len(labels))))
-            .where(table.c.step < USES.horizon, table.c.step % every == 0, value.is_not(None))
+            .where(table.c.step < USES.steps_done, table.c.step % every == 0, value.is_not(None))
             .group_by(USES.point, table.c.step)
             .order_by(USES.point, table.c.step)
         )

@@ -68,7 +68,7 @@ def use_ledger(what: str) -> float:
         engine = open_engine(Path(folder) / "ledger.db")
         ledger = Ledger(engine, CheckpointFolder(Path(folder) / "checkpoints"))
         writing = pool.map(partial(seconds_of, insert), range(50))
-        queries = [seconds_of(ledger.row_counts, [0]) for _ in range(100 * (what == "query"))]
+        queries = [seconds_of(ledger.row_counts, {0: 1}) for _ in range(100 * (what == "query"))]
         inserted = list(writing)
         ledger.dispose()
     return 1e3 * float(np.percentile(queries, 95) if queries else np.median(inserted))

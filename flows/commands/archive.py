@@ -26,7 +26,6 @@ from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.copying import copy_experiments
 from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.lost_results import expect_no_loss
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -106,7 +105,6 @@ def _chosen(ledger: Ledger, names: Sequence[str]) -> list[Experiment]:
         if (fit := ledger.experiment(name)) and readable_config(fit).calibrate.is_set:
             found[name] = fit
     for name, experiment in found.items():
-        expect_no_loss(experiment, ledger.runs_of(name))
         if (state := state_of(ledger, experiment)) not in ENDED:
             advice = (
                 "Wait for it" if state == State.RUNNING else f"Finish it: quorumlab resume {name}"
@@ -139,15 +137,15 @@ def _copy(ledger: Ledger, experiments: Sequence[Experiment], project: ProjectFil
         project.add_read_files(
             {k: v for row in rows for k, v in row.details.get("inputs", {}).items()}
         )
-        for row in rows:
-            for name, path in files.paths(row.run_key, row.horizon).items():
+        for row in (each for each in rows if each.has_result):
+            for name, path in files.paths(row.run_key, row.horizon, row.attempt).items():
                 content = path.read_bytes()
                 if is_secret(name, content):
                     project.left_out[f"{name} of some runs"] = f"{CONFIDENTIAL}, and is an output"
                     continue
                 if b"\0" not in content and project.paths.are_in(content):
                     content = project.paths.removed(content.decode(errors="replace")).encode()
-                write_whole(copies.of(row.run_key, row.horizon) / name, content)
+                write_whole(copies.of(row.run_key, row.horizon, row.attempt) / name, content)
     project.add_all(list(project.included))
     project.add_descriptions()
     staged.folder.mkdir(parents=True, exist_ok=True)

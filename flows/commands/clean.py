@@ -13,6 +13,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from pydantic import ValidationError
@@ -27,7 +28,9 @@ from quorumlab.sim_core.errors import QuorumlabError, RunFailed
 from quorumlab.sim_core.folders.result_folder import UNFINISHED, ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.deletion import delete_unused, unused_attempts
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
+from quorumlab.sim_core.ledger.extensions import earlier_experiment
 from quorumlab.sim_core.ledger.retention import (
     compact,
     drop_checkpoints,
@@ -40,10 +43,11 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name
 from quorumlab.sim_core.versions.copies import abandoned, remove, remove_abandoned
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import VersionStore
+from quorumlab.tasks.execution.deliver_outputs import remove_files
 
 REPORT = "clean-up.json"
 """Time and result of the last clean-up."""
@@ -158,6 +162,7 @@ def find_removals(
     found = [
         _file_removal("checkpoints without a row in the ledger", garbage),
         Removal(finished, len(prunable), sum(checkpoint.n_bytes for checkpoint in prunable), drop),
+        _unused_attempts(workspace, ledger),
         _file_removal("versions of models without an experiment", _unused_versions(ledger)),
         _file_removal("unfinished files", unfinished_files(workspace)),
         *_left_by_kills(workspace, ledger),
@@ -168,11 +173,29 @@ def find_removals(
     return [removal for removal in found if removal.n]
 
 
+def _unused_attempts(workspace: Workspace, ledger: Ledger) -> Removal:
+    """Return the attempts that no experiment points to, unless their outputs are still to be delivered."""
+    pending = {run.partition("-")[0] for run in DeliveryRecord(workspace.folder).pending_runs()}
+    found = [
+        a for a in unused_attempts(ledger) if attempt_name(a.run_key, a.attempt) not in pending
+    ]
+    folders = RunFiles(workspace.folder).folders_of((a.run_key, a.attempt) for a in found)
+
+    def delete() -> None:
+        for name in delete_unused(ledger, found, partial(remove_files, workspace.folder)):
+            CheckpointFolder(workspace.checkpoints).remove(name)
+
+    n_bytes = sum(map(bytes_below, folders))
+    return Removal("attempts that no experiment uses", len(found), n_bytes, delete)
+
+
 def _unused_versions(ledger: Ledger) -> list[Path]:
     """Return the stored files of projects that no experiment has, or may be about to register."""
+    present = ledger.experiments()
+    earlier = filter(None, (earlier_experiment(ledger, each.name) for each in present))
     settings = [
         values
-        for experiment in ledger.experiments()
+        for experiment in (*present, *earlier)
         for values in (experiment.config, *(point["settings"] for point in experiment.points))
     ]
     used = {values["frozen"] for values in settings if values.get("frozen")}

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 from pydantic import ValidationError
@@ -18,13 +19,12 @@ from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, Us
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.experiment_locks import FOLDER, is_at_work
-from quorumlab.sim_core.ledger.retention import (
+from quorumlab.sim_core.ledger.deletion import (
     delete_experiment,
     footprint,
-    own_run_keys,
     revoke_claims,
 )
+from quorumlab.sim_core.ledger.experiment_locks import is_at_work, remove_lock_files
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
@@ -108,14 +108,12 @@ def _delete(
     if experiment is not None:
         _delete_from_mlflow(workspace, ledger, experiment, console)
     ResultFolder(workspace.experiment(name)).remove()
-    remove_files(workspace.folder, own_run_keys(ledger, name))
     checkpoints = CheckpointFolder(workspace.checkpoints)
-    for file in delete_experiment(ledger, name):
+    for file in delete_experiment(ledger, name, partial(remove_files, workspace.folder)):
         checkpoints.remove(file)
     for removal in database_removals(ledger):
         removal.remove()
-    if not is_at_work(ledger.engine, name):
-        (workspace.folder / FOLDER / name).unlink(missing_ok=True)
+    remove_lock_files(ledger.engine, name)
 
 
 def _delete_from_mlflow(

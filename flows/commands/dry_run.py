@@ -7,7 +7,6 @@ from collections.abc import Iterator, Mapping, Sequence
 
 import psutil
 from rich.console import Console
-from sqlalchemy import select
 
 from quorumlab.flows.benchmarks.samples import watching
 from quorumlab.flows.commands.run import check_before_start, say_what_is_shared
@@ -21,8 +20,8 @@ from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, fact
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.experiments import in_parts
-from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
+from quorumlab.sim_core.ledger.attempts import attempts_at
+from quorumlab.sim_core.ledger.choice import with_result
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
@@ -67,16 +66,9 @@ def _without_result(config: ExperimentConfig, plan: Plan) -> list[PlannedRun]:
     """Return the runs that no experiment in the workspace has finished."""
     if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
         return list(plan.runs)
-    results = select(RUNS.c.run_key, SUMMARIES.c.horizon).join(
-        SUMMARIES, SUMMARIES.c.run == RUNS.c.id
-    )
     with opened(config.workspace) as (_, ledger), ledger.reading() as connection:
-        finished = {
-            (key, horizon)
-            for part in in_parts([run.spec.run_key for run in plan.runs])
-            for key, horizon in connection.execute(results.where(RUNS.c.run_key.in_(part)))
-        }
-    return [run for run in plan.runs if (run.spec.run_key, run.spec.steps) not in finished]
+        found = attempts_at(connection, plan.name, [run.spec for run in plan.runs])
+    return [run for run in plan.runs if not with_result(run.spec, found.get(run.spec.run_key, ()))]
 
 
 def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Note]:

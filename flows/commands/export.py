@@ -21,7 +21,6 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.lost_results import expect_no_loss
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.rows import stream_entries
 from quorumlab.sim_core.ledger.store import Ledger
@@ -53,7 +52,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     """Write an experiment to a new or empty folder.
 
     Raises:
-        UserError: there is no such experiment, or it has lost results; the folder is not empty.
+        UserError: there is no such experiment, or the folder is not empty.
     """
     from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
 
@@ -62,7 +61,6 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
     with opened(folder) as (place, ledger):
         experiment = find_experiment(ledger, name)
         runs = ledger.runs_of(name)
-        expect_no_loss(experiment, runs)
         config = readable_config(experiment)
         results = collect_results(ledger, name)
         (target / "ledger").mkdir(parents=True)
@@ -75,8 +73,9 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)
         kinds = OwnEntries.of(stored_model(config.model)).entries
-        for run in runs:
-            for file, path in RunFiles(place.folder).paths(run.run_key, run.horizon).items():
+        kept = RunFiles(place.folder)
+        for run in (each for each in runs if each.has_result):
+            for file, path in kept.paths(run.run_key, run.horizon, run.attempt).items():
                 write_whole(target / "run_files" / run.run_key / file, path.read_bytes())
         tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
         for kind in track(tables, "ledger", console=console, transient=True):
@@ -111,7 +110,8 @@ def _write_table(
 
     with pq.ParquetWriter(path, batch_of([]).schema, compression="zstd") as writer:
         for run in runs:
-            end = run.horizon if run.steps > 1 else math.inf  # one step may have long series
+            is_one_call = run.steps == run.steps_done == 1  # it may have long series
+            end = math.inf if is_one_call else run.steps_done
             for rows in stream_entries(ledger, run.id, table.name):  # one batch at a time
                 within = [(run.run_key, *row[1:]) for row in rows if row[1] < end]
                 writer.write_batch(batch_of(within))

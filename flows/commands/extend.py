@@ -13,10 +13,8 @@ from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.overrides import refuse_hostile
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shown
-from quorumlab.sim_core.versions.store import version_of
 
 ACCEPTED = re.compile(
     r"experiment\.(replicates|until(\.\w+)?)|simulation\.steps|calibrate\.runs"
@@ -94,9 +92,7 @@ def _with_steps(config: ExperimentConfig, point: Point, steps: int) -> Point:
         raise ConfigurationError(f"the points of {name} differ in {STEPS}. {INSTEAD}")
     if steps < had:
         raise ConfigurationError(f"{name} has {had} steps already. Give the new total")
-    version = version_of(config.workspace, values)
-    is_fixed = values.get("extendable") is False or (version and unrepeatable_horizons(version))
-    if is_fixed and steps > had:
+    if values.get("extendable") is False and steps > had:
         raise ConfigurationError(
             f"the runs of {name} cannot get more steps: its model has none, takes their number, "
             f"or ignores its seed. {INSTEAD}"

@@ -19,7 +19,6 @@ from quorumlab.sim_core.errors import CheckpointMismatch, UserError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
-from quorumlab.sim_core.ledger.lost_results import as_it_finished, describe_loss, lost_runs
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of
 from quorumlab.sim_core.ledger.store import Ledger
@@ -28,7 +27,7 @@ from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import ABSENT, stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.run_row import RunRow, State
+from quorumlab.sim_core.runs.run_row import RunRow, State, is_damage
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
@@ -58,7 +57,7 @@ def show_experiments(folder: Path, console: Console) -> None:
             is_name = heading in ("experiment", "model")
             table.add_column(heading, no_wrap=not is_name, overflow="fold")
         for experiment in ledger.experiments():
-            rows = as_it_finished(experiment, ledger.runs_of(experiment.name))
+            rows = ledger.runs_of(experiment.name)
             source = source_of(experiment, workspace.folder)
             done = sum(row.steps_done for row in rows)
             cells = (
@@ -82,7 +81,7 @@ def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspac
     """Yield what an experiment is, how far it has come, and what it has found."""
     source, n = source_of(experiment, workspace.folder), len(experiment.points)
     yield f"{date_of(experiment)}; {source.title}, {code_of(source, experiment.environment)}"
-    states = Counter(State.FINISHED if row.is_finished else row.state for row in rows)
+    states = Counter(row.state for row in rows)
     counts = ", ".join(f"{count:,} {state}" for state, count in sorted(states.items()))
     yield f"{n:,} point{'s' * (n > 1)}, {len(rows):,} runs: {counts}"
     yield from str(experiment.config.get("output", {}).get("command", "")).splitlines()
@@ -105,7 +104,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
     """
     with opened(folder) as (workspace, ledger):
         experiment = find_experiment(ledger, name)
-        rows = as_it_finished(experiment, ledger.runs_of(name))
+        rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
         resumes = _resume_steps(ledger, [row for row in rows if not row.has_result])
     console.print(for_terminal(f"{name}: {state}", "bold"))
@@ -125,7 +124,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             str(row.replicate),
             row.state,
             f"{row.steps_done}/{row.horizon}",
-            (row.summary_head or row.head or "-")[:12],
+            (row.ledger_head or "-")[:12],
             *([f"step {resumes[row.id]}"] if row.id in resumes else []),
         )
     console.print(table)
@@ -140,13 +139,12 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             console.print(f"{row.run_key[:12]} {row.state}: {reason}")
     states = Counter(row.state for row in rows)
     console.print(", ".join(f"{n} {state}" for state, n in sorted(states.items())))
-    for what, verb in (("failed", "repeat"), ("quarantined", "restore")):
-        if states[what]:
-            console.print(f"to {verb} a {what} run: quorumlab replay RUN")
+    if states[State.FAILED]:
+        console.print("to repeat a failed run: quorumlab replay RUN")
+    if any(is_damage(row.state, row.error) for row in rows):
+        console.print("to restore a quarantined run: quorumlab replay RUN")
     if state in ("abandoned", "interrupted"):
         console.print(f"not running; to continue: quorumlab resume {name}")
-    if lost := lost_runs(experiment, rows):
-        console.print(describe_loss(name, len(lost)))
 
 
 def _resume_steps(ledger: Ledger, rows: Sequence[RunRow]) -> dict[int, int]:
@@ -179,11 +177,14 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
     with opened(folder) as (workspace, ledger):
         names = [each.name for each in ledger.experiments()]
         chosen = names if target is None else [target] if target in names else []
-        rows = {r.run_key: r for name in chosen or names for r in ledger.runs_of(name)}
+        uses = [row for name in chosen or names for row in ledger.runs_of(name)]
         if target is not None and not chosen:
-            rows = {key: row for key, row in rows.items() if key.startswith(target)}
-            if not rows:
+            uses = [row for row in uses if row.run_key.startswith(target)]
+            if not uses:
                 raise UserError(f"no experiment or run {target!r} in {workspace.folder}")
+        rows = {row.id: row for row in uses}
+        lost = (row for row in uses if row.state == State.QUARANTINED and not row.has_result)
+        broken += [f"run {row.run_key[:12]}: {row.error}" for row in lost]
         with ledger.reading() as connection:
             broken += [f"{workspace.database}: {text}" for text in damage(connection)]
         for found in verify_runs(ledger, rows.values()).values():

@@ -39,8 +39,6 @@ from quorumlab.sim_core.errors import (
 )
 from quorumlab.sim_core.folders.workspace import existing_workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.dead_claims import count_lost_results, release_dead_claims
-from quorumlab.sim_core.ledger.lost_results import describe_loss
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import experiment_config
@@ -137,19 +135,6 @@ def _unpublished(ledger: Ledger, name: str) -> int:
     return sum(not r.published for r in ledger.runs_of(name) if r.state in ENDED)
 
 
-def _lost_results(ledger: Ledger, name: str) -> str | None:
-    """Return what a finished experiment lacks and how to get it back; None if it is whole."""
-    n_lost = count_lost_results(ledger, name)
-    return describe_loss(name, n_lost) if n_lost else None
-
-
-def _prepare_to_publish(ledger: Ledger, name: str) -> None:
-    """Release dead claims, but never let a part of the results replace the whole in MLflow."""
-    if lost := _lost_results(ledger, name):
-        raise UserError(lost)
-    release_dead_claims(ledger, name)
-
-
 def repair(found: Repair, folder: Path, console: Console) -> str:
     """Carry out a repair; return its result for the table."""
     if found.record is not None:
@@ -168,8 +153,6 @@ def repair(found: Repair, folder: Path, console: Console) -> str:
             refuse_unregistered(config, points)
             resume_experiment(folder, found.experiment, console)
         else:
-            with opened(folder) as (_, ledger):
-                _prepare_to_publish(ledger, found.experiment)
             launch_experiment(config, points, execute=False, console=console)
     except RunFailed as error:
         done = f"{done}: {error}"
@@ -219,8 +202,7 @@ def reconcile_workspace(
         names = {r.experiment for r in repairs if r.record is None and not dry_run}
         left = [r for r in find_repairs(ledger, []) if r.experiment in names]
         wrong = [f"{r.experiment}: {r.found}" for r in left]
-        wrong += filter(None, (_lost_results(ledger, e.name) for e in ledger.experiments()))
-        rows = {r.run_key: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
+        rows = {r.id: r for e in ledger.experiments() for r in ledger.runs_of(e.name)}
         broken = verify_runs(ledger, rows.values()).values()
         wrong += [f"run {b.run_key[:12]}, step {b.step}: {b.message}" for b in broken]
     for text in wrong:
@@ -258,31 +240,25 @@ def publish_experiments(folder: Path, name: str | None, to: str | None, console:
     The address `to` of an MLflow server replaces the experiment's, or the workspace's own.
 
     Raises:
-        UserError: there is no such experiment, it has not ended, or it lacks results.
+        UserError: there is no such experiment, or it has not ended.
         ServiceUnavailable: MLflow does not answer.
     """
-    lost: dict[str, str] = {}
     with opened(folder) as (_, ledger):
         if name is None:
             ended = [e.name for e in ledger.experiments() if e.state in ENDED]
-            lost = {each: text for each in ended if (text := _lost_results(ledger, each))}
-            chosen = [each for each in ended if each not in lost and _unpublished(ledger, each)]
+            chosen = [each for each in ended if _unpublished(ledger, each)]
         else:
             experiment = find_experiment(ledger, name)
             if experiment.state not in ENDED:
                 raise UserError(f"{name} is {state_of(ledger, experiment)}: resume it first")
             chosen = [name]
-    if not chosen and not lost:
+    if not chosen:
         console.print("nothing to publish")
     for each in chosen:
         _publish(folder, each, to, console)
-    if lost:
-        raise UserError("\n".join(lost.values()))
 
 
 def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
-    with opened(folder) as (_, ledger):
-        _prepare_to_publish(ledger, name)
     config = stored_config(folder, name)
     tracking = config.tracking if config.tracking.kind != "off" else TrackingConfig()
     if to is not None:

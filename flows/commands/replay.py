@@ -6,7 +6,7 @@ import math
 import os
 import tempfile
 from collections import deque
-from contextlib import ExitStack
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
@@ -19,84 +19,139 @@ from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_stre
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.experiment_locks import present
-from quorumlab.sim_core.ledger.experiments import planned_run
-from quorumlab.sim_core.ledger.lost_results import lost_runs
+from quorumlab.sim_core.ledger.restoring import give_up, horizons_in_use, restore
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
-from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
-from quorumlab.sim_core.runs.signatures import signed
+from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.deliver_outputs import delivering
 from quorumlab.tasks.plan import renewed
 
+Use = tuple[Experiment, RunRow]
+"""A run in an experiment."""
+
 
 def replay_run(folder: Path, start: str, console: Console) -> bool:
     """Execute one run again from its record; return whether it gives the same numbers.
 
-    The rows of a quarantined or broken run are replaced. Outputs are delivered if they are missing.
+    A damaged run is restored if it gets its stored hashes. Outputs are delivered if they are missing.
 
     Raises:
         UserError: no run, or several, begin with `start`.
     """
-    with opened(folder) as (_, ledger), ExitStack() as stack:
-        experiment, row = find_run(ledger, start)
-        key = row.run_key
-        is_broken = row.state == State.QUARANTINED or verify_run(ledger, row) is not None
-        is_older = not is_broken and row.model_version != model_of(row).version()
-        spec = (
-            as_today(ledger, experiment, row)
-            if is_older
-            else spec_of(ledger, key, [experiment.name])
+    with opened(folder) as (_, ledger):
+        attempts: dict[int, list[Use]] = {}
+        for use in _uses_of(ledger, start):
+            attempts.setdefault(use[1].id, []).append(use)
+        ended = [uses for uses in attempts.values() if uses[-1][1].state in ENDED]
+        chosen = sorted(ended or [[*attempts.values()][-1]], key=lambda u: not u[-1][1].has_result)
+        verdicts = []
+        for uses in chosen:
+            if len(chosen) > 1:
+                console.print(f"in {listed([experiment.name for experiment, _ in uses])}:")
+            if _is_damaged(ledger, [row for _, row in uses]):
+                verdicts.append(_restore(ledger, uses, console))
+            else:
+                verdicts.append(_compare(ledger, *uses[-1], console))
+    return all(verdicts)
+
+
+def _is_damaged(ledger: Ledger, rows: Sequence[RunRow]) -> bool:
+    """Return whether an attempt breaks a rule of the ledger in any of its experiments."""
+    if any(is_damage(row.state, row.error) for row in rows) or verify_run(ledger, rows[0]):
+        return True
+    results = {row.horizon: row for row in rows if row.has_result}
+    return not all(validate_runs(ledger, [row]).success for row in results.values())
+
+
+def _ready(spec: RunSpec, experiment: Experiment, row: RunRow, console: Console) -> RunSpec:
+    """Return a run as it was simulated, but without a time limit."""
+    spec = replace(spec, max_seconds=math.inf)
+    if row.detail in DETAILS:
+        spec = replace(spec, detail=row.detail)
+    if may_have_twin_streams(experiment.config):
+        spec = replace(spec, config=spec.config.model_copy(update={"seeding": "shared"}))
+    spec.model.check(spec.resolved().config)
+    say_what_is_shared(spec.config, "the replay", console)
+    return spec
+
+
+def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Console) -> bool:
+    key, is_older = row.run_key, row.model_version != model_of(row).version()
+    spec = (
+        as_today(ledger, experiment, row) if is_older else spec_of(ledger, key, [experiment.name])
+    )
+    spec = _ready(spec, experiment, row, console)
+    with console.status("replaying"):
+        (last,) = deque(simulate(spec), maxlen=1)
+    head = last.head.hex()
+    if head == row.ledger_head and row.has_result:
+        _restore_files(ledger, last, row, console)
+    _show_heads(key, head, row.ledger_head, console)
+    if not row.has_result:
+        console.print(f"its result is not stored; {_how_to_store(experiment)}")
+    is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
+    agrees = head == row.ledger_head or (
+        (is_older or is_read_anew) and _has_same_results(row, last, console)
+    )
+    if row.has_result and not agrees:
+        console.print("the replay is different. The stored result stays as it is")
+    if agrees and may_have_twin_streams(experiment.config):
+        _try_separate_streams(
+            replace(spec, config=as_today(ledger, experiment, row).config), last, console
         )
-        spec = replace(spec, max_seconds=math.inf)
-        if row.detail in DETAILS:
-            spec = replace(spec, detail=row.detail)
-        has_twins = may_have_twin_streams(experiment.config)
-        if has_twins:
-            spec = replace(spec, config=spec.config.model_copy(update={"seeding": "shared"}))
-        spec.model.check(spec.resolved().config)
-        say_what_is_shared(spec.config, "the replay", console)
-        if is_broken:
-            stack.enter_context(present(ledger.engine, experiment.name))  # its claim is not dead
-            ledger.erase(key, **planned_run(spec, spec.identity))
-            (claim,) = ledger.claim([spec])
-        with console.status("replaying"):
-            for last in simulate(spec):
-                if is_broken:
-                    ledger.commit(claim, signed(last, spec.model))
-        head, stored_head = last.head.hex(), row.summary_head or row.head
-        if is_broken or (head == stored_head and row.has_result):
-            _restore_files(ledger, last, console)
-        if is_broken:
-            console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
-            for name in ledger.experiments_using([row.id]):
-                console.print(f"to update the results of {name}: quorumlab resume {name}")
-            return True
-        console.print(
-            f"run {key[:12]}: ledger head {head[:12]}, the record has {(stored_head or 'none')[:12]}"
-        )
-        if not row.has_result:
-            console.print(f"its result is not stored; {_how_to_store(experiment, row)}")
-        is_read_anew = has_no_binding(experiment.config)  # today's readers may find more metrics
-        agrees = head == stored_head or (
-            (is_older or is_read_anew) and _has_same_results(row, last, console)
-        )
-        if agrees and has_twins:
-            _try_separate_streams(
-                replace(spec, config=as_today(ledger, experiment, row).config), last, console
-            )
     return agrees
 
 
-def _how_to_store(experiment: Experiment, row: RunRow) -> str:
-    if experiment.state == State.FINISHED and not lost_runs(experiment, [row]):
+def _restore(ledger: Ledger, uses: Sequence[Use], console: Console) -> bool:
+    """Simulate each result of a damaged attempt, and mend it if all get their stored hashes."""
+    experiment, row = max(uses, key=lambda use: (use[1].state in WITH_RESULT, use[1].horizon))
+    key, stored = row.run_key, horizons_in_use(ledger, row.id)
+    if not stored:
+        give_up(ledger, row.id)
+        console.print(
+            f"run {key[:12]} is damaged and has no result. To simulate it anew: "
+            f"quorumlab resume {experiment.name}"
+        )
+        return False
+    spec = _ready(spec_of(ledger, key, [experiment.name]), experiment, row, console)
+    results: list[Segment] = []
+    for horizon, heads in sorted(stored.items()):
+        simulation = spec.config.simulation.model_copy(update={"steps": horizon})
+        own = replace(spec, config=spec.config.model_copy(update={"simulation": simulation}))
+        with console.status("replaying"):
+            steps = [replace(segment, checkpoint=None) for segment in simulate(own)]
+        results.append(steps[-1])
+        if (head := steps[-1].head.hex()) not in heads:
+            _show_heads(key, head, min(heads, key=str), console)
+            console.print(
+                "the replay is different, so the damaged run is not restored. To leave it out: "
+                f"quorumlab resume {experiment.name}. Another experiment.name then simulates it anew"
+            )
+            return False
+    restore(ledger, row.id, spec, steps, results)
+    _restore_files(ledger, results[-1], row, console)
+    console.print(f"run {key[:12]} restored: ledger head {head[:12]}")
+    for name in sorted(experiment.name for experiment, _ in uses):
+        console.print(f"to update the results of {name}: quorumlab resume {name}")
+    return True
+
+
+def _show_heads(key: str, head: str, stored: str | None, console: Console) -> None:
+    console.print(
+        f"run {key[:12]}: ledger head {head[:12]}, the record has {(stored or 'none')[:12]}"
+    )
+
+
+def _how_to_store(experiment: Experiment) -> str:
+    if experiment.state == State.FINISHED:
         return (
             f"it failed in {experiment.name}, whose posterior leaves it out. "
             "To include it, calibrate again with another experiment.name"
@@ -104,21 +159,24 @@ def _how_to_store(experiment: Experiment, row: RunRow) -> str:
     return f"to store it: quorumlab resume {experiment.name}"
 
 
-def find_run(ledger: Ledger, start: str) -> tuple[Experiment, RunRow]:
+def find_run(ledger: Ledger, start: str) -> Use:
     """Return a run in the experiment where it is longest. One in which it has ended is preferred.
 
     Raises:
         UserError: no run, or several, begin with `start`.
     """
-    uses = [(each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name)]
-    uses.sort(key=lambda use: (use[1].has_result or use[1].state in ENDED, use[1].horizon))
-    longest = {use[1].run_key: use for use in uses}
-    matching = [use for key, use in longest.items() if key.startswith(start)]
-    if len(matching) != 1:
+    return _uses_of(ledger, start)[-1]
+
+
+def _uses_of(ledger: Ledger, start: str) -> list[Use]:
+    """Return a run in each of its experiments, that of `find_run` last."""
+    every = ((each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name))
+    uses = [use for use in every if use[1].run_key.startswith(start)]
+    if (n_runs := len({row.run_key for _, row in uses})) != 1:
         raise UserError(
-            f"{len(matching)} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
+            f"{n_runs} runs begin with {start!r}; quorumlab status EXPERIMENT lists runs"
         )
-    return matching[0]
+    return sorted(uses, key=lambda use: (use[1].state in ENDED, use[1].horizon, use[1].has_result))
 
 
 def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
@@ -150,7 +208,7 @@ def _has_same_results(row: RunRow, last: Segment, console: Console) -> bool:
     return False
 
 
-def _restore_files(ledger: Ledger, last: Segment, console: Console) -> None:
+def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console) -> None:
     """Deliver the outputs that the user's folder lacks."""
     if last.outputs is None or not os.access(ledger.workspace, os.W_OK):
         return
@@ -158,10 +216,10 @@ def _restore_files(ledger: Ledger, last: Segment, console: Console) -> None:
         tempfile.TemporaryDirectory(prefix="quorumlab-") as folder,
         delivering(ledger.workspace, Terminal(console).warn) as delivery,
     ):
-        files = RunFiles(Path(folder))
+        files, sender = RunFiles(Path(folder)), (row.attempt, 0)
         for part in parts_of(last):
-            files.receive(part, 0)
-        kept = files.keep(last, 0)
+            files.receive(part, sender)
+        kept = files.keep(last, row.attempt, sender)
         delivery.deliver_missing(kept.name, last.outputs, kept)
 
 

@@ -25,7 +25,6 @@ from quorumlab.sim_core.errors import FileWriteError, UserError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.lost_results import as_it_finished
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.verify import verify_runs
@@ -125,7 +124,8 @@ def _faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
     file = Workspace(ledger.workspace).experiment(name) / "runs.parquet"
     if not file.exists():
         return
-    table = pd.read_parquet(file)
+    # Before 0.4.0, this count included the steps that a longer experiment had added.
+    table = pd.read_parquet(file).drop(columns="ledger_rows", errors="ignore")
     if table.get("run_id", pd.Series()).tolist() != runs["run_id"].tolist():
         yield f"{name}: runs.parquet has other runs than the ledger"
         return
@@ -185,7 +185,7 @@ def _repeated(
     ledger: Ledger, experiment: Experiment, console: Console, *, every_run: bool
 ) -> Repetition:
     name = experiment.name
-    stored = as_it_finished(experiment, ledger.runs_of(name))
+    stored = ledger.runs_of(name)
     finished = [row for row in stored if row.is_finished]
     rows = finished if every_run else sample_of(finished)
     if not rows:

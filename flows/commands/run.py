@@ -23,6 +23,7 @@ from quorumlab.flows.environment import (
     quiet_prefect_console,
 )
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
+from quorumlab.flows.failed_extension import earlier_sizes
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.warm_up import warm_up
@@ -30,20 +31,27 @@ from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.folders.workspace import (
     Workspace,
+    existing_workspace,
     open_workspace,
     read_ledger_settings,
     write_whole,
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.growth import check_growth, has_results, why_start_over
-from quorumlab.sim_core.ledger.lost_results import lost_runs
+from quorumlab.sim_core.ledger.extensions import earlier_experiment
+from quorumlab.sim_core.ledger.growth import (
+    check_growth,
+    experiment_to_continue,
+    has_results,
+    why_start_over,
+)
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
+from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.model_interface.provenance import ProjectVersions
+from quorumlab.sim_core.model_interface.provenance import ProjectVersions, Provenance
 from quorumlab.sim_core.model_registry import load_model, stored_model
 from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
-from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.versions.sharing import shared_in_words
 from quorumlab.sim_core.versions.store import version_of
@@ -135,39 +143,50 @@ def resume_experiment(
         RunFailed: a run failed or is invalid.
     """
     keys, config = read_keys(overrides), stored_config(workspace, name)
-    versions = ProjectVersions.of(stored_model(config.model))
     warn = Terminal(console or Console(highlight=False)).warn
     with opened(workspace) as (_, ledger):
         stored, rows = find_experiment(ledger, name), ledger.runs_of(name)
-        is_as_stored = not keys and not versions.has_foreign_runs(ledger, name)
+        earlier = earlier_experiment(ledger, name)
     may_ask_for_more = config.experiment.until is not None or bool(config.optimise.factors)
     may_ask_for_more |= config.calibrate.is_set
-    has_detail = all(row.detail == config.ledger.detail for row in rows)
-    is_over = stored.state in ENDED or (has_detail and not may_ask_for_more)
+    is_over = stored.state in ENDED or (not may_ask_for_more and _are_own(stored, rows, config))
     is_whole = all(row.has_result for row in rows)
     if config.calibrate.is_set:  # failed runs are part of its result
-        is_whole = stored.state == State.FINISHED and not lost_runs(stored, rows)
+        is_whole = stored.state == State.FINISHED and all(
+            row.has_result or row.state == State.FAILED for row in rows
+        )
         if change := change_of_data(config):
             warn(change)
-    if is_as_stored and is_over and is_whole:
+    if not keys and is_over and is_whole:
         with opened(workspace) as (_, ledger), delivering(ledger.workspace, warn) as delivery:
             deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
         return
-    config, points = renewed(*stored_experiment(workspace, name))
+    sizes = earlier_sizes(earlier, stored) if earlier and stored.state != State.FINISHED else {}
+    if earlier and sizes and all(keys.get(key) == size for key, size in sizes.items()):
+        stored, overrides = earlier, ()  # it goes back to what it was before its extension
+    config, points = renewed(
+        _config_of(existing_workspace(workspace), stored), stored_points(stored)[1]
+    )
     if keys:
         config, points = extended(config, points, keys)
         if config.output.command and (more := of_the_study(overrides)):
             config = with_more_command(config, ["quorumlab", "resume", name, *more])
-    with opened(workspace) as (_, ledger):
-        if apart := versions.with_own_keys(ledger, config, points):
-            warn(f"another experiment has simulated runs of {name} with other files")
-            config, points = apart
     if keys and name == f"{config.experiment.title}-{stored.key[:8]}":
         # A name made from the settings stays with them, so that their command can be repeated.
         section = config.experiment.model_copy(update={"name": None})
         config = config.model_copy(update={"experiment": section})
     launch_experiment(config, points, console=console)
+
+
+def _are_own(experiment: Experiment, rows: Sequence[RunRow], config: ExperimentConfig) -> bool:
+    """Return whether results have an experiment's detail and files. Before 0.4.0, it took any."""
+    model, place = Provenance.of(stored_model(config.model)), {"workspace": config.workspace}
+    points = [experiment.config | point["settings"] | place for point in experiment.points]
+    return all(
+        row.detail == config.ledger.detail and model.can_reuse(points[row.point], row.details)
+        for row in rows
+    )
 
 
 def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tuple[Plan, bool]:
@@ -184,7 +203,7 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
     finished: set[str] = set()
     if Workspace(config.workspace.expanduser().absolute()).has_ledger:
         with opened(config.workspace) as (_, ledger):
-            existing = ledger.experiment(plan.name)
+            existing = experiment_to_continue(ledger, plan, config)
             if (
                 existing is not None
                 and has_results(ledger, existing)
@@ -262,8 +281,12 @@ def stored_config(workspace: Path, name: str) -> ExperimentConfig:
         UserError: there is no such experiment.
     """
     with opened(workspace) as (place, ledger):
-        config = readable_config(find_experiment(ledger, name))
-    section = config.experiment.model_copy(update={"name": name})
+        return _config_of(place, find_experiment(ledger, name))
+
+
+def _config_of(place: Workspace, experiment: Experiment) -> ExperimentConfig:
+    config = readable_config(experiment)
+    section = config.experiment.model_copy(update={"name": experiment.name})
     changes: dict[str, object] = {"experiment": section, "workspace": place.folder}
     settings = read_ledger_settings(place)
     if "postgresql" in (settings.kind, config.ledger.kind):  # the server may have moved since

@@ -74,7 +74,7 @@ def _store(ledger: Ledger, trial: Trial, n_copies: int) -> None:
         updated_at=now,
     )
     ledger.register(experiment, [(0, spec) for spec in specs])
-    claims = ledger.claim(specs)
+    claims = ledger.claim(name, specs).claims
     for segment in trial.segments:
         copies = [(claim, replace(segment, run_key=claim.run_key)) for claim in claims]
         for error in filter(None, ledger.commit_all(copies)):

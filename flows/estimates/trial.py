@@ -12,7 +12,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.flows.estimates.stopwatch import Stopwatch
-from quorumlab.sim_core.ledger.store import KEPT_CHECKPOINTS
+from quorumlab.sim_core.ledger.checkpoint_rows import KEPT_CHECKPOINTS
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing, Rehearsing
 from quorumlab.sim_core.model_interface.simulation import (
     ExecutionOptions,

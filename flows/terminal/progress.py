@@ -65,6 +65,7 @@ class Terminal(ProgressListener):
         """Write to `console`. If it is not a terminal, print a line for every 10 % of the steps."""
         self.console = console
         self._lock = threading.Lock()
+        self._steps_left: dict[str, int] = {}
         self._bar_of: dict[str, TaskID] = {}
         self._stage: TaskID | None = None
         self._n_runs = self._n_ended = 0
@@ -100,6 +101,7 @@ class Terminal(ProgressListener):
             self._bar_of = {}
             steps = {run.spec.run_key: run.spec.steps for run in plan.runs}
             done = {key: committed.get(key, 0) for key in steps}
+            self._steps_left = {key: steps[key] - done[key] for key in steps}
             before, after = plan.steps_outside
             self._n_runs = plan.n_in_all or len(steps)
             self._n_ended = sum(done[key] >= steps[key] for key in steps)
@@ -132,6 +134,8 @@ class Terminal(ProgressListener):
     def committed(self, run_key: str, steps: int) -> None:
         """Advance the bar of the run's point."""
         with self._lock:
+            steps = min(steps, self._steps_left[run_key])  # a run that starts over repeats some
+            self._steps_left[run_key] -= steps
             self._done += steps
             if run_key in self._bar_of:
                 self.display.advance(self._bar_of[run_key], steps)
@@ -151,6 +155,11 @@ class Terminal(ProgressListener):
             if error and (first_line := error.partition("\n")[0]) not in self._known_errors:
                 self._known_errors.add(first_line)
                 self.console.print(f"[red]run {run_key[:12]} failed:[/] {escape(error)}")
+
+    def reused(self, run_key: str) -> None:
+        """Count a run and the steps that it lacked."""
+        self.committed(run_key, self._steps_left[run_key])
+        self.ended(run_key, None)
 
     def tried(self, aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float) -> None:
         """Show how many trials have ended, and the best of them."""

@@ -64,12 +64,12 @@ def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:
     import pandas as pd
 
     runs = pd.DataFrame(
-        [(r.number, r.run_id, r.label, r.replicate, r.horizon) for r in records],
+        [(r.number, r.run_id, r.label, r.replicate, r.steps) for r in records],
         columns=["run", "run_id", "label", "replicate", "horizon"],
     )
     groups: dict[tuple[str, int], dict[int, RunRecord]] = {}
     for r in records:  # of several experiments, which may share runs
-        groups.setdefault((r.config["model"], r.horizon), {})[r.number] = r
+        groups.setdefault((r.config["model"], r.steps), {})[r.number] = r
     steps = [_steps(ledger, model, own).assign(horizon=n) for (model, n), own in groups.items()]
     found = pd.concat(steps) if steps else pd.DataFrame(columns=["run", "horizon", "step"])
     frame = runs.merge(found, on=["run", "horizon"], how="inner")
@@ -102,7 +102,7 @@ def _steps(ledger: Ledger, model: str, records: Mapping[int, RunRecord]) -> pd.D
 
     from quorumlab.sim_core.ledger.series import read_series
 
-    horizons = {number: record.horizon for number, record in records.items()}
+    horizons = {number: record.steps for number, record in records.items()}
     if (own := OwnEntries.of(stored_model(model)).step_metrics(ledger, list(horizons))) is not None:
         return own[own["step"] < own["run"].map(horizons)]
     stored = read_series(ledger, horizons)

@@ -44,7 +44,7 @@ class RunRecord:
     meanings: Meanings = field(default_factory=Meanings, repr=False)
     """What its metrics mean. The runs of an experiment share it."""
     further_steps: int = 0
-    """Steps beyond the horizon that another experiment has asked for. Its times include them."""
+    """Steps beyond the horizon that its times include, if a release before 0.4.0 has stored it."""
     scales: Mapping[str, Fraction | None] = field(default_factory=dict, repr=False)
     """What brings its stored series to the units of `metrics`, see `units.Scales`."""
     caveats: tuple[str, ...] = field(default=(), repr=False)
@@ -55,6 +55,8 @@ class RunRecord:
     """Number of its draw of the uncertain inputs, if there are any."""
     drawn: Mapping[str, Any] | None = field(default=None, repr=False)
     """The values of that draw, by key."""
+    attempt: int = 1
+    """Which of the attempts at the run the experiment points to."""
 
     def with_warnings(self, warnings: Sequence[str]) -> RunRecord:
         """Return the run with more sentences to show beside its results."""

@@ -42,7 +42,7 @@ def series_of(
     """Yield each run of one experiment with its series. `names` are those that are needed."""
     for first in range(0, len(records), RUNS_AT_ONCE):
         part = records[first : first + RUNS_AT_ONCE]
-        horizons = {record.number: record.horizon for record in part}
+        horizons = {record.number: record.steps for record in part}
         table = OwnEntries.of(stored_model(part[0].config["model"])).step_metrics(
             ledger, list(horizons)
         )

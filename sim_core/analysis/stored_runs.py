@@ -15,7 +15,6 @@ from quorumlab.sim_core.analysis.units import Scales, Units, common_units, conve
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
-from quorumlab.sim_core.ledger.lost_results import as_it_finished, describe_loss, lost_runs
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
@@ -23,7 +22,7 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.draws import DRAWN
-from quorumlab.sim_core.runs.run_row import RunRow, State
+from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
@@ -69,10 +68,9 @@ def run_records(
     # Imported here, because it needs `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 
-    experiment, stored = ledger.experiment(name), ledger.runs_of(name, replicates=replicates)
-    if experiment is None or not stored:
+    experiment, rows = ledger.experiment(name), ledger.runs_of(name, replicates=replicates)
+    if experiment is None or not rows:
         return []
-    rows = as_it_finished(experiment, stored)
     weights = validated(ComparisonConfig, experiment.config.get("comparison", {})).cost
     settings = named_metrics(experiment.config)
     parts = settings.pop("comparison.cost")
@@ -83,7 +81,7 @@ def run_records(
     units = units or common_units(rows, declared)
     shown = under_own_names(units.shown, taken=())
     meanings = Meanings(declared, named, has_cost=bool(weights), cost_parts=priced, units=shown)
-    counts = ledger.row_counts([row.id for row in rows])
+    counts = ledger.row_counts({row.id: row.steps_done for row in rows})
     records, known, reused = [], executions or {}, Execution()
     seeds = experiment.config.get("uncertainty", {}).get("seeds", 1)
     configs: dict[int, dict[str, Any]] = {}
@@ -98,12 +96,12 @@ def run_records(
                 point_index=row.point,
                 label=labels[row.point],
                 point=dict(values[row.point]),
-                state=str(State.FINISHED if row.is_finished else row.state),
+                state=str(row.state),
                 steps=row.steps_done,
                 steps_executed=executed.steps_executed,
                 steps_shared=executed.steps_shared,
                 resumed_from_step=executed.resumed_from_step,
-                ledger_head=row.summary_head or row.head,
+                ledger_head=row.ledger_head,
                 ledger_rows=counts[row.id],
                 metrics=_metrics(row, scales, has_cost=bool(weights)),
                 claimed_at=row.claimed_at or 0.0,
@@ -117,16 +115,19 @@ def run_records(
                 error=row.error,
                 details=row.details,
                 meanings=meanings,
-                further_steps=row.steps - row.steps_done,
+                further_steps=row.timed_steps - row.steps_done,
                 scales=scales,
                 draw=row.replicate // seeds if drawn else None,
                 drawn=drawn,
+                attempt=row.attempt,
             )
         )
     if conflicts := units.warnings():
         records = [record.with_warnings(conflicts) for record in records]
-    if lost := lost_runs(experiment, rows):
-        records = [record.with_warnings([describe_loss(name, len(lost))]) for record in records]
+    n_open = sum(row.state not in ENDED for row in rows)
+    if n_open and experiment.state == State.INTERRUPTED:
+        text = f"{name} lacks the result of {n_open:,} of its runs; to get them: quorumlab resume {name}"
+        records = [record.with_warnings([text]) for record in records]
     model = Provenance.of(stored_model(experiment.config["model"]))
     if caveats := model.caveats_of(experiment.config, (row.details for row in rows)):
         records = [record.with_warnings(caveats) for record in records]
@@ -191,7 +192,7 @@ def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:
             own[name] = None if factor is None else converted(value, factor)
     return {
         **under_own_names(own, (*RESOURCES, COST) if has_cost else RESOURCES),
-        "steps_per_minute": row.steps * 60 / seconds if seconds else None,
+        "steps_per_minute": row.timed_steps * 60 / seconds if seconds else None,
         "peak_rss_mb": row.peak_rss_mb,
         "cpu_seconds": row.cpu_seconds,
         "wall_seconds": seconds,

@@ -49,7 +49,8 @@ def copy_experiments(
                 for table in row_tables():
                     _copy(reading, writing, table, part, dict)
         unpublished = {"mlflow_run_id": None, "published": False}
-        writing.execute(insert(EXPERIMENT_RUNS), [link | unpublished for link in links])
+        cleaned = [link | unpublished | {"run_error": clean(link["run_error"])} for link in links]
+        writing.execute(insert(EXPERIMENT_RUNS), cleaned)
 
     target.write(write)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any
@@ -10,13 +11,16 @@ from typing import Any
 from sqlalchemy import (
     ColumnElement,
     Connection,
+    Select,
     Table,
     Text,
+    case,
     cast,
+    exists,
     func,
     literal_column,
+    or_,
     select,
-    text,
     update,
 )
 from sqlalchemy.dialects import sqlite
@@ -27,6 +31,7 @@ from quorumlab.sim_core.ledger.tables import (
     CHECKPOINTS,
     EXPERIMENT_RUNS,
     EXPERIMENTS,
+    LINK_TABLES,
     RUNS,
     SERIES,
     SUMMARIES,
@@ -35,47 +40,39 @@ from quorumlab.sim_core.ledger.tables import (
 )
 from quorumlab.sim_core.ledger.transactions import Database, execute_many
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn
-from quorumlab.sim_core.runs.run_row import RunRow, State
-from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.run_row import WITH_RESULT, RunRow, State
 
 KEYS_AT_ONCE = 1_000
 """Values in one IN (...)."""
-ERASED: dict[str, Any] = {
-    "state": State.PLANNED,
-    "steps": 0,
-    "head": None,
-    "claimed_at": None,
-    "wall_seconds": 0.0,
-    "cpu_seconds": 0.0,
-    "peak_rss_mb": 0.0,
-    "error": None,
-    "tries": 0,
-}
-"""A run's row before anything happens, except its epoch."""
 BEFORE_DRAW = f',"{DRAWN}":'
-PLAN_RUN = """
-    INSERT INTO run (run_key, config, model_version, seed, replicate, detail,
-        epoch, state, steps, wall_seconds, cpu_seconds, peak_rss_mb, tries)
-    VALUES (?, ?, ?, ?, ?, ?, 0, 'planned', 0, 0, 0, 0, 0) ON CONFLICT DO NOTHING"""
-USE_RUN = """
-    INSERT INTO experimentrun (experiment, run, point, replicate, horizon, published)
-    SELECT ?, id, ?, ?, ?, false FROM run WHERE run_key = ?
-    ON CONFLICT (experiment, run) DO UPDATE SET point = excluded.point, horizon = excluded.horizon,
-        published = experimentrun.horizon = excluded.horizon AND experimentrun.published"""
+LINKS = EXPERIMENT_RUNS.c
+_IS_DAMAGED = (LINKS.run_state == State.FINISHED) & (RUNS.c.state == State.QUARANTINED)
+_IS_LOST = LINKS.run_state.in_(WITH_RESULT) & SUMMARIES.c.run.is_(None)
+LINKED_RUNS = EXPERIMENT_RUNS.join(RUNS, LINKS.run == RUNS.c.id).outerjoin(
+    SUMMARIES,
+    (SUMMARIES.c.run == RUNS.c.id)
+    & (SUMMARIES.c.horizon == LINKS.horizon)
+    & LINKS.run_state.in_(WITH_RESULT),
+)
+"""Each run of an experiment with its attempt, and with the result that it points to."""
+OWN_COLUMNS: dict[str, ColumnElement[Any]] = {
+    "state": case((_IS_DAMAGED | _IS_LOST, State.QUARANTINED.value), else_=LINKS.run_state),
+    "error": case(
+        (_IS_LOST, "its result is missing from the ledger"),
+        (_IS_DAMAGED, RUNS.c.error),
+        else_=LINKS.run_error,
+    ),
+    **{
+        name: func.coalesce(
+            SUMMARIES.c[f"{name}_so_far"], case((LINKS.steps_done > 0, RUNS.c[name]), else_=0.0)
+        )
+        for name in ("wall_seconds", "cpu_seconds", "peak_rss_mb")
+    },
+}
+"""What an experiment says in place of these columns of an attempt, from `LINKED_RUNS`."""
 
 
-def planned_run(spec: RunSpec, settings: dict[str, Any]) -> dict[str, Any]:
-    """Return the columns of a run, besides its key, that follow from its specification."""
-    return {
-        "config": settings,
-        "seed": spec.seed,
-        "replicate": spec.replicate,
-        "model_version": spec.model.version(),
-        "detail": spec.detail,
-    }
-
-
-def _with_draw(settings: str, drawn: Drawn | None) -> str:
+def with_draw(settings: str, drawn: Drawn | None) -> str:
     """Return the text of a run's settings, given that of its point."""
     return f"{settings[:-1]}{BEFORE_DRAW}{as_json(drawn)}}}" if drawn else settings
 
@@ -119,32 +116,6 @@ class ExperimentTables(Database):
 
         return postgresql.insert(table)
 
-    def register(self, experiment: Experiment, planned: Sequence[tuple[int, RunSpec]]) -> None:
-        """Write an experiment, and point and specification of its runs; those that exist are shared."""
-        columns = experiment.model_dump()
-        configs = {id(spec.config): spec for _, spec in planned}  # which runs of a point share
-        settings = {
-            key: (as_json(spec.model.identity(spec.config)), spec.model.version())
-            for key, spec in configs.items()
-        }
-        runs = [
-            (s.run_key, _with_draw(text, s.drawn), version, s.seed, s.replicate, s.detail)
-            for _, s in planned
-            for text, version in [settings[id(s.config)]]
-        ]
-        uses = [(experiment.name, point, s.replicate, s.steps, s.run_key) for point, s in planned]
-        changing = {k: v for k, v in columns.items() if k not in ("name", "created_at")}
-
-        def write(connection: Connection) -> None:
-            statement = self._insert(EXPERIMENTS).values(**columns)
-            connection.execute(
-                statement.on_conflict_do_update(index_elements=["name"], set_=changing)
-            )
-            execute_many(connection, PLAN_RUN, runs)
-            execute_many(connection, USE_RUN, uses)
-
-        self.write(write)
-
     def experiment(self, name: str) -> Experiment | None:
         """Return the row of an experiment, or None.
 
@@ -184,35 +155,34 @@ class ExperimentTables(Database):
     ) -> list[RunRow]:
         """Return the runs of an experiment with their summaries, by point and replicate.
 
-        `begun_only` leaves out those that were never claimed, and `replicates` all other replicates.
-        A run that has finished only at another experiment's horizon is planned in this one.
+        `begun_only` leaves out those that are planned and have no step, and `replicates` all other
+        replicates.
 
         Raises:
             LedgerFailed: a row is damaged.
         """
+        own = OWN_COLUMNS | {"config": cast(RUNS.c.config, Text)}
         statement = (
             select(
-                *(column for column in RUNS.c if column.name != "config"),
-                cast(RUNS.c.config, Text).label("config"),
-                EXPERIMENT_RUNS.c.point,
-                EXPERIMENT_RUNS.c.horizon,
-                EXPERIMENT_RUNS.c.mlflow_run_id,
-                EXPERIMENT_RUNS.c.published,
+                *(own.get(column.name, column).label(column.name) for column in RUNS.c),
+                LINKS.point,
+                LINKS.horizon,
+                LINKS.steps_done,
+                LINKS.ledger_head,
+                LINKS.mlflow_run_id,
+                LINKS.published,
                 SUMMARIES.c.metrics.label("summary"),
                 SUMMARIES.c.head.label("summary_head"),
                 SUMMARIES.c.validated,
                 SUMMARIES.c.details,
+                func.coalesce(SUMMARIES.c.timed_steps, LINKS.steps_done).label("timed_steps"),
             )
-            .join(EXPERIMENT_RUNS, EXPERIMENT_RUNS.c.run == RUNS.c.id)
-            .outerjoin(
-                SUMMARIES,
-                (SUMMARIES.c.run == RUNS.c.id) & (SUMMARIES.c.horizon == EXPERIMENT_RUNS.c.horizon),
-            )
-            .where(EXPERIMENT_RUNS.c.experiment == name)
-            .order_by(EXPERIMENT_RUNS.c.point, EXPERIMENT_RUNS.c.replicate)
+            .select_from(LINKED_RUNS)
+            .where(LINKS.experiment == name)
+            .order_by(LINKS.point, LINKS.replicate)
         )
         if begun_only:
-            statement = statement.where(RUNS.c.epoch != 0)
+            statement = statement.where((LINKS.run_state != State.PLANNED) | (LINKS.steps_done > 0))
         if replicates is not None:
             is_among = EXPERIMENT_RUNS.c.replicate.between(replicates.start, replicates.stop - 1)
             statement = statement.where(is_among)
@@ -222,38 +192,28 @@ class ExperimentTables(Database):
         runs, read_once = [dict(zip(names, row, strict=True)) for row in rows], cache(read_json)
         for run in runs:  # the replicates of a point have the same text
             run["config"] = _read_settings(run["config"], read_once)
-            if run["state"] == State.FINISHED and run["summary"] is None:
-                run["state"] = State.PLANNED.value
         return checked_runs(name, runs)
 
-    def experiments_using(self, runs: Sequence[int]) -> list[str]:
-        """Return the names of the experiments that have any of these runs, in alphabetical order."""
-        names, found = select(EXPERIMENT_RUNS.c.experiment).distinct(), set[str]()
-        with self.reading() as connection:
-            for part in in_parts(runs):
-                found.update(connection.scalars(names.where(among(EXPERIMENT_RUNS.c.run, part))))
-        return sorted(found)
-
     def has_steps(self, name: str) -> bool:
-        """Return whether any run of an experiment has committed a step."""
-        begun = select(RUNS.c.id).join(EXPERIMENT_RUNS, EXPERIMENT_RUNS.c.run == RUNS.c.id)
-        begun = begun.where(EXPERIMENT_RUNS.c.experiment == name, RUNS.c.steps > 0)
+        """Return whether any run of an experiment has a step, or had one before its extension."""
+        begun = (exists().where(t.c.experiment == name, t.c.steps_done > 0) for t in LINK_TABLES)
         with self.reading() as connection:
-            return connection.execute(begun.limit(1)).first() is not None
+            return bool(connection.scalar(select(or_(*begun))))
 
-    def row_counts(self, runs: Sequence[int]) -> dict[int, int]:
-        """Return how many entries and blocks the ledger has of each run. Each value is an entry."""
-        counts: dict[int, int] = dict.fromkeys(runs, 0)
+    def row_counts(self, steps: Mapping[int, int]) -> dict[int, int]:
+        """Return how many entries and blocks attempts have in so many steps. Each value is an entry."""
+        counts, by_steps = dict.fromkeys(steps, 0), defaultdict[int, list[int]](list)
+        for run, n_steps in steps.items():
+            by_steps[n_steps].append(run)
         with self.reading() as connection:
             for table in row_tables():
                 if connection.scalar(select(table.c.run).limit(1)) is None:
                     continue  # most tables are the network's
-                n_rows = func.sum(SERIES.c.n_values) if table is SERIES else func.count()
-                grouped = select(table.c.run, n_rows).group_by(table.c.run)
-                for part in in_parts(runs):
-                    wanted = grouped.where(among(table.c.run, part))
-                    for run, count in connection.execute(wanted).all():
-                        counts[run] += int(count)
+                for n_steps, runs in by_steps.items():
+                    for part in in_parts(runs):
+                        wanted = _counting(table, n_steps).where(among(table.c.run, part))
+                        for run, count in connection.execute(wanted).all():
+                            counts[run] += int(count)
         return counts
 
     def count_checkpoints(self, name: str) -> int:
@@ -275,17 +235,45 @@ class ExperimentTables(Database):
         if rows := [(found, run, horizon) for run, horizon, found in fingerprints]:
             self.write(lambda connection: execute_many(connection, statement, rows))
 
-    def quarantine(self, name: str, reasons: Mapping[str, str]) -> None:
-        """Quarantine runs of an experiment, given by run key with the reason; release its other runs."""
-        mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == name)
-        held = RUNS.c.id.in_(mine) & (RUNS.c.state == State.QUARANTINED)
-        values = [{"key": key, "reason": reason} for key, reason in sorted(reasons.items())]
-        statement = "UPDATE run SET state = 'quarantined', error = :reason WHERE run_key = :key"
+    def quarantine(self, name: str, reasons: Mapping[int, str]) -> None:
+        """Quarantine results in one experiment, by attempt with the reason; release its others."""
+        held = update(EXPERIMENT_RUNS).where(
+            LINKS.experiment == name, LINKS.run_state == State.QUARANTINED
+        )
+        rows = [(reason, name, run) for run, reason in sorted(reasons.items())]
+        statement = """
+            UPDATE experimentrun SET run_state = 'quarantined', run_error = ?
+            WHERE experiment = ? AND run = ? AND run_state = 'finished'"""
 
         def replace_all(connection: Connection) -> None:
             """Release all first: a list of the exceptions could exceed the database's limit."""
-            connection.execute(update(RUNS).where(held).values(state=State.FINISHED, error=None))
-            if values:
-                connection.execute(text(statement), values)
+            connection.execute(held.values(run_state=State.FINISHED, run_error=None))
+            execute_many(connection, statement, rows)
 
         self.write(replace_all)
+
+    def mark_damage(self, damaged: Mapping[int, str], sound: Iterable[int] = ()) -> None:
+        """Record which attempts are damaged, and why. No experiment counts or reuses their results."""
+        mark = "UPDATE run SET state = 'quarantined', error = ? WHERE id = ? AND state <> 'running'"
+        lift = (
+            "UPDATE run SET state = 'finished', error = NULL WHERE id = ? AND state = 'quarantined'"
+        )
+        marked, lifted = [(why, run) for run, why in damaged.items()], [(run,) for run in sound]
+
+        def write(connection: Connection) -> None:
+            execute_many(connection, mark, marked)
+            execute_many(connection, lift, lifted)
+
+        if marked or lifted:
+            self.write(write)
+
+
+def _counting(table: Table, n_steps: int) -> Select[tuple[int, int]]:
+    """Return the query for the number of each attempt's entries in its first steps."""
+    if table is SERIES:  # that of a run of one step, such as a function, has any length
+        is_cut = (SERIES.c.step + SERIES.c.n_values > n_steps) & (RUNS.c.steps > 1)
+        n_values = case((is_cut, n_steps - SERIES.c.step), else_=SERIES.c.n_values)
+        counted = select(SERIES.c.run, func.sum(n_values)).join(RUNS, RUNS.c.id == SERIES.c.run)
+        is_within = (SERIES.c.step < n_steps) | (RUNS.c.steps == n_steps)
+        return counted.where(is_within).group_by(SERIES.c.run)
+    return select(table.c.run, func.count()).where(table.c.step < n_steps).group_by(table.c.run)

@@ -8,6 +8,7 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.extensions import earlier_experiment
 from quorumlab.sim_core.ledger.row_checks import label_of, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -19,6 +20,19 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed
 
 DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
+
+
+def experiment_to_continue(
+    ledger: Ledger, plan: Plan, config: ExperimentConfig
+) -> Experiment | None:
+    """Return the experiment of a plan's name: as it was before its extension, if the plan is that."""
+    existing = ledger.experiment(plan.name)
+    if existing is None or existing.key == plan.key or existing.state == State.FINISHED:
+        return existing
+    if config.optimise.factors:  # the key of a search changes with each trial
+        return existing
+    earlier = earlier_experiment(ledger, plan.name)
+    return earlier if earlier is not None and earlier.key == plan.key else existing
 
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:

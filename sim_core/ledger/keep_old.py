@@ -5,19 +5,19 @@ from __future__ import annotations
 import time
 from itertools import count
 
-from sqlalchemy import Connection, delete, select, update
+from sqlalchemy import Connection, select
 
 from quorumlab.sim_core.errors import ExperimentConflict, FileWriteError
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work
+from quorumlab.sim_core.ledger.extensions import EARLIER, MAX_NAME, PRESENT, copy_rows, delete_rows
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, EXPERIMENTS, Experiment
+from quorumlab.sim_core.ledger.tables import EXPERIMENTS, Experiment
 from quorumlab.sim_core.runs.run_row import State
 
 FORMER_NAME = "former_name"
 """Key in the environment of a kept experiment. MLflow learns of the new name at the next publication."""
-MAX_NAME = 64
 
 
 def keep_old(ledger: Ledger, workspace: Workspace, name: str) -> str:
@@ -62,14 +62,10 @@ def _rename(connection: Connection, experiment: Experiment, dated: str) -> None:
     row = connection.execute(select(EXPERIMENTS).where(is_old).with_for_update()).one_or_none()
     if row is None:  # another process, or an earlier try of this transaction, has renamed it
         return
-    changes = {
-        "name": dated,
-        "config": row.config | {"experiment": row.config["experiment"] | {"name": dated}},
-        "environment": row.environment | {FORMER_NAME: row.name},
-        # `reconcile` would resume an abandoned one
-        "state": State.INTERRUPTED if row.state == State.RUNNING else row.state,
-    }
-    connection.execute(EXPERIMENTS.insert().values(row._asdict() | changes))
-    uses = update(EXPERIMENT_RUNS).where(EXPERIMENT_RUNS.c.experiment == row.name)
-    connection.execute(uses.values(experiment=dated))
-    connection.execute(delete(EXPERIMENTS).where(is_old))
+    environment = row.environment | {FORMER_NAME: row.name}
+    # `reconcile` would resume an abandoned one
+    state = State.INTERRUPTED if row.state == State.RUNNING else row.state
+    copy_rows(connection, PRESENT, PRESENT, row.name, dated, environment=environment, state=state)
+    copy_rows(connection, EARLIER, EARLIER, row.name, dated)
+    for tables in PRESENT, EARLIER:
+        delete_rows(connection, tables, row.name)

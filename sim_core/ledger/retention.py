@@ -1,4 +1,4 @@
-"""Maintenance of a ledger: its damage and size, rows and files that are not needed, and deleted experiments."""
+"""Maintenance of a ledger: its damage and size, and checkpoints that are not needed."""
 
 from __future__ import annotations
 
@@ -9,34 +9,22 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, Select, delete, exists, func, select, text, update
+from sqlalchemy import Connection, Engine, Row, Select, exists, func, select, text
 from sqlalchemy.exc import DatabaseError
 
 from quorumlab.sim_core.errors import LedgerBroken
+from quorumlab.sim_core.ledger.checkpoint_rows import delete_checkpoints
 from quorumlab.sim_core.ledger.experiments import in_parts
-from quorumlab.sim_core.ledger.store import Ledger, delete_checkpoints, erase_runs
+from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import (
     CHECKPOINTS,
     EXPERIMENT_RUNS,
-    EXPERIMENTS,
     RUNS,
     SUMMARIES,
 )
 from quorumlab.sim_core.ledger.transactions import explained, kind_of
 from quorumlab.sim_core.runs.checkpoints import NAME, CheckpointFolder
 from quorumlab.sim_core.runs.run_row import State
-
-
-@dataclass(frozen=True)
-class ExperimentFootprint:
-    """Size of one experiment in the ledger; `shared` runs, which others use too, do not count."""
-
-    runs: int
-    shared: int
-    rows: int
-    checkpoints: int
-    checkpoint_bytes: int
-    mlflow_runs: int
 
 
 def prunable_checkpoints(ledger: Ledger) -> Sequence[Row[Any]]:
@@ -82,72 +70,6 @@ def drop_checkpoints(ledger: Ledger, checkpoints: Sequence[Row[Any]]) -> list[st
     return ledger.write(write) if checkpoints else []
 
 
-def footprint(ledger: Ledger, name: str) -> ExperimentFootprint:
-    """Return what the ledger has for an experiment."""
-    uses = select(func.count(), func.count(EXPERIMENT_RUNS.c.mlflow_run_id.distinct()))
-    sizes = select(func.count(), func.coalesce(func.sum(CHECKPOINTS.c.n_bytes), 0))
-    with ledger.reading() as connection:
-        own = list(connection.execute(_own_runs(name)).scalars())
-        n_uses, published = connection.execute(
-            uses.where(EXPERIMENT_RUNS.c.experiment == name)
-        ).one()
-        files, n_bytes = connection.execute(
-            sizes.where(CHECKPOINTS.c.run.in_(_own_runs(name)))
-        ).one()
-    rows = sum(ledger.row_counts(own).values())
-    return ExperimentFootprint(len(own), n_uses - len(own), rows, files, int(n_bytes), published)
-
-
-def revoke_claims(ledger: Ledger, name: str) -> None:
-    """Refuse all further writes to runs that an experiment has for itself."""
-
-    def write(connection: Connection) -> None:
-        for part in in_parts(_locked(connection, _own_runs(name))):
-            raised = update(RUNS).values(epoch=RUNS.c.epoch + 1)
-            connection.execute(raised.where(RUNS.c.id.in_(part)))
-
-    ledger.write(write)
-
-
-def delete_experiment(ledger: Ledger, name: str) -> list[str]:
-    """Delete an experiment with the rows of the runs that it alone uses; return their checkpoints' files."""
-
-    def write(connection: Connection) -> list[str]:
-        own = _locked(connection, _own_runs(name))
-        connection.execute(delete(EXPERIMENT_RUNS).where(EXPERIMENT_RUNS.c.experiment == name))
-        connection.execute(delete(EXPERIMENTS).where(EXPERIMENTS.c.name == name))
-        return erase_runs(connection, own)
-
-    return ledger.write(write)
-
-
-def release_runs(ledger: Ledger, name: str, runs: Sequence[int]) -> None:
-    """Take runs out of an experiment, and delete the rows of those that no other one uses."""
-
-    def write(connection: Connection) -> None:
-        uses = delete(EXPERIMENT_RUNS).where(EXPERIMENT_RUNS.c.experiment == name)
-        for part in in_parts(runs):
-            own = _locked(connection, _own_runs(name).where(RUNS.c.id.in_(part)))
-            connection.execute(uses.where(EXPERIMENT_RUNS.c.run.in_(part)))
-            erase_runs(connection, own)  # `clean` removes their checkpoints
-
-    if runs:
-        ledger.write(write)
-
-
-def own_run_keys(ledger: Ledger, name: str) -> list[str]:
-    """Return the keys of the runs that no other experiment uses."""
-    keys = select(RUNS.c.run_key).where(RUNS.c.id.in_(_own_runs(name)))
-    with ledger.reading() as connection:
-        return list(connection.execute(keys).scalars())
-
-
-def _own_runs(name: str) -> Select[tuple[int]]:
-    others = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment != name)
-    mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == name)
-    return select(RUNS.c.id).where(RUNS.c.id.in_(mine), RUNS.c.id.not_in(others))
-
-
 def _locked(connection: Connection, runs: Select[tuple[int]]) -> list[int]:
     """Return the ids of runs, locked until the transaction ends."""
     return list(connection.execute(runs.order_by(RUNS.c.id).with_for_update()).scalars())
@@ -167,19 +89,20 @@ def find_garbage(
     runs = select(RUNS.c.run_key, RUNS.c.epoch, RUNS.c.state)
     if experiment is not None:
         mine = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)
-        runs = runs.where(RUNS.c.id.in_(mine))
+        own = RUNS.alias().c
+        runs = runs.where(RUNS.c.run_key.in_(select(own.run_key).where(own.id.in_(mine))))
     with ledger.reading() as connection:  # after the files were listed
-        last_epochs = {
-            row.run_key[:24]: row.epoch - (row.state == State.RUNNING)
-            for row in connection.execute(runs)
-        }
+        attempts = connection.execute(runs.order_by(RUNS.c.epoch)).all()
         known = set(connection.execute(select(CHECKPOINTS.c.name)).scalars())
+    last_epochs = {row.run_key[:24]: row.epoch for row in attempts}
+    owners = {(row.run_key[:24], row.epoch) for row in attempts if row.state == State.RUNNING}
     if experiment is not None:
         names = [match for match in names if match["key"] in last_epochs]
     return [
         match[0]
         for match in names
         if match[0] not in known
+        and (match["key"], int(match["epoch"])) not in owners
         and int(match["epoch"]) <= last_epochs.get(match["key"], int(match["epoch"]))
     ]
 

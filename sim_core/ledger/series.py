@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
-from sqlalchemy import select
+from sqlalchemy import Connection, select
 
 from quorumlab.sim_core.ledger.experiments import among, in_parts
 from quorumlab.sim_core.ledger.row_checks import damaged
@@ -22,13 +22,23 @@ from quorumlab.sim_core.runs.series_chain import Span
 from quorumlab.sim_core.runs.simulate import Segment
 
 
-def series_rows(run: int, segment: Segment, first_new: int) -> Iterator[tuple[Any, ...]]:
-    """Yield the rows of a segment's series, from the first step that the ledger lacks."""
-    if first_new < segment.next_step:
-        n_known = first_new - segment.first_step
+def series_rows(run: int, segment: Segment) -> Iterator[tuple[Any, ...]]:
+    """Yield the rows of a segment's series."""
+    if segment.first_step < segment.next_step:
         for name, text in segment.series.items():
-            new = encode_values(decode_values(text)[n_known:]) if n_known else text
-            yield run, first_new, name, count_values(new), new
+            yield run, segment.first_step, name, count_values(text), text
+
+
+def first_series_rows(connection: Connection, run: int, steps: int) -> Iterator[tuple[Any, ...]]:
+    """Yield the rows of a run's first steps, without the column `run`.
+
+    Raises:
+        LedgerFailed: a row is damaged.
+    """
+    wanted = select(SERIES).where(SERIES.c.run == run, SERIES.c.step < steps)
+    for first, name, values in _spans(run, connection.execute(wanted.order_by(SERIES.c.step))):
+        own = values[: steps - first]
+        yield first, name, len(own), encode_values(own)
 
 
 def spans_of(rows: Iterable[Sequence[Any]]) -> list[Span]:
@@ -78,7 +88,7 @@ def read_series(
             rows = connection.execute(wanted).all()
         for (run, steps), own in groupby(rows, key=itemgetter(0, 5)):
             spans = _spans(run, (row[:5] for row in own))
-            yield run, _arrays(spans, None if steps == 1 else horizons[run])
+            yield run, _arrays(spans, None if steps == 1 and horizons[run] else horizons[run])
 
 
 def _arrays(spans: Sequence[Span], horizon: int | None) -> Series:

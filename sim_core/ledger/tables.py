@@ -18,6 +18,7 @@ from sqlalchemy import (
     LargeBinary,
     String,
     Table,
+    UniqueConstraint,
     inspect,
     text,
 )
@@ -58,10 +59,12 @@ class Experiment(LedgerModel, table=True):
 
 
 class Run(LedgerModel, table=True):
-    """A run: one configuration, seed and replicate; experiments may share it."""
+    """An attempt at a run: at one configuration, seed and replicate. Experiments may share it."""
+
+    __table_args__ = (UniqueConstraint("run_key", "attempt", name="run_attempt"),)
 
     id: int | None = Field(default=None, primary_key=True)
-    run_key: str = Field(unique=True)
+    run_key: str
     config: dict[str, Any] = Field(sa_column=Column(JSON, nullable=False))
     seed: int = Field(sa_type=BigInteger)
     replicate: int
@@ -70,7 +73,7 @@ class Run(LedgerModel, table=True):
     epoch: int = 0
     """Fencing token, incremented by each claim. Writes from an older epoch are dropped."""
     state: str = "planned"
-    """planned, running, finished, failed, quarantined"""
+    """How its last claim stands: planned, running, finished or failed. Quarantined if it is damaged."""
     steps: int = 0
     """Steps committed so far."""
     head: str | None = None
@@ -83,10 +86,14 @@ class Run(LedgerModel, table=True):
     error: str | None = None
     tries: int = Field(default=0, sa_column_kwargs={"server_default": "0"})
     """Claims since the last committed step. Counts repeated crashes at the same step."""
+    attempt: int = Field(default=1, sa_column_kwargs={"server_default": "1"})
 
 
 class ExperimentRun(LedgerModel, table=True):
-    """Links an experiment's point and replicate to a run and its horizon."""
+    """Links an experiment's point and replicate to an attempt. Only that experiment's commands write it.
+
+    Later columns have other names than those of `run`, or users' joins would become ambiguous.
+    """
 
     experiment: str = Field(primary_key=True, foreign_key="experiment.name")
     run: int = Field(primary_key=True, foreign_key="run.id", index=True)
@@ -95,10 +102,17 @@ class ExperimentRun(LedgerModel, table=True):
     horizon: int
     mlflow_run_id: str | None = None
     published: bool = False
+    run_state: str = Field(default="planned", sa_column_kwargs={"server_default": "planned"})
+    """In this experiment: planned, running, finished, failed or quarantined."""
+    steps_done: int = Field(default=0, sa_column_kwargs={"server_default": "0"})
+    """The steps of the attempt that belong to the experiment."""
+    ledger_head: str | None = None
+    """The hash after these steps."""
+    run_error: str | None = None
 
 
 class Summary(LedgerModel, table=True):
-    """Metrics of a run at a horizon."""
+    """The result of an attempt at a horizon. It is written once."""
 
     run: int = Field(primary_key=True, foreign_key="run.id")
     horizon: int = Field(primary_key=True)
@@ -108,6 +122,11 @@ class Summary(LedgerModel, table=True):
     """Fingerprint of the run when it last passed validation; see `validation.changed_runs`."""
     details: dict[str, Any] | None = Field(default=None, sa_column=Column(JSON(none_as_null=True)))
     """What the model said about the run, see `Progress.details`."""
+    wall_seconds_so_far: float = Field(default=0.0, sa_column_kwargs={"server_default": "0"})
+    cpu_seconds_so_far: float = Field(default=0.0, sa_column_kwargs={"server_default": "0"})
+    peak_rss_mb_so_far: float = Field(default=0.0, sa_column_kwargs={"server_default": "0"})
+    timed_steps: int | None = None
+    """Before schema 10, a run had one time for all its horizons. These are the steps that it covers."""
 
 
 class CheckpointFile(LedgerModel, table=True):
@@ -154,9 +173,21 @@ def _column(kind: EntryKind, name: str) -> Column[Any]:
     return Column(name, column_type, nullable=name in kind.optional)
 
 
+def _earlier(table: Table) -> Table:
+    """Return a table with the same columns, for what an experiment was before its extension."""
+    columns = (
+        Column(c.name, c.type, primary_key=c.primary_key, nullable=c.nullable, autoincrement=False)
+        for c in table.columns
+    )
+    return Table(f"earlier_{table.name}", LedgerModel.metadata, *columns)
+
+
 EXPERIMENTS = core_table(Experiment)
 RUNS = core_table(Run)
 EXPERIMENT_RUNS = core_table(ExperimentRun)
+EARLIER_EXPERIMENTS, EARLIER_EXPERIMENT_RUNS = _earlier(EXPERIMENTS), _earlier(EXPERIMENT_RUNS)
+LINK_TABLES = EXPERIMENT_RUNS, EARLIER_EXPERIMENT_RUNS
+"""The tables that point to attempts."""
 SUMMARIES = core_table(Summary)
 CHECKPOINTS = core_table(CheckpointFile)
 BLOCKS = _table_of_steps(
@@ -199,10 +230,11 @@ def row_tables() -> tuple[Table, ...]:
 
 def all_tables() -> tuple[Table, ...]:
     """Return the tables of a ledger."""
-    return (EXPERIMENTS, RUNS, EXPERIMENT_RUNS, SUMMARIES, CHECKPOINTS, *row_tables())
+    earlier = EARLIER_EXPERIMENTS, EARLIER_EXPERIMENT_RUNS
+    return (EXPERIMENTS, RUNS, EXPERIMENT_RUNS, *earlier, SUMMARIES, CHECKPOINTS, *row_tables())
 
 
-HEAD = 9
+HEAD = 10
 """Schema version. A change of the tables needs a new one, and a revision in `migrations`."""
 
 

@@ -15,7 +15,7 @@ from sqlalchemy import select
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.expectations import Run
-from quorumlab.sim_core.ledger.experiments import among
+from quorumlab.sim_core.ledger.experiments import LINKS, among
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.rows import Row, pack_records
 from quorumlab.sim_core.ledger.series import spans_of
@@ -89,6 +89,8 @@ def in_batches(runs: Iterable[Run]) -> Iterator[list[Run]]:
 def _verify(ledger: Ledger, run_ids: Sequence[int]) -> dict[int, Break]:
     """Return the first break of each run, reading all tables in one transaction."""
     summaries = select(SUMMARIES.c.run, SUMMARIES.c.horizon, SUMMARIES.c.head)
+    links = select(LINKS.run, LINKS.steps_done, LINKS.ledger_head)
+    links = links.where(among(LINKS.run, run_ids), LINKS.ledger_head.is_not(None))
     names = (
         "id",
         "run_key",
@@ -104,10 +106,10 @@ def _verify(ledger: Ledger, run_ids: Sequence[int]) -> dict[int, Break]:
     with ledger.reading() as connection, ExitStack() as stack:
         rows = connection.execute(wanted.order_by(RUNS.c.id)).all()
         heads = defaultdict[int, dict[int, str]](dict)
-        for run, horizon, head in connection.execute(
-            summaries.where(among(SUMMARIES.c.run, run_ids))
-        ).all():
-            heads[run][horizon] = head
+        stored = summaries.where(among(SUMMARIES.c.run, run_ids)).union_all(links)
+        for run, horizon, head in connection.execute(stored).all():
+            if heads[run].setdefault(horizon, head) != head:
+                heads[run][horizon] = ""  # one of them is wrong
         cursors = {}
         for table in row_tables():
             ordered = select(table).where(among(table.c.run, run_ids)).order_by(*table.primary_key)
@@ -163,7 +165,7 @@ Mismatches = Iterator[tuple[int, str, str]]
 
 
 def _breaks(run: Columns, steps: Mapping[str, _Steps], heads: Mapping[int, str]) -> Mismatches:
-    """Yield the breaks in a run. `heads` has those of its summaries, by horizon."""
+    """Yield the breaks in a run. `heads` has those of its summaries and links, by horizon."""
     if run["detail"] not in DETAILS:
         yield 0, "run", f"unknown detail {shown(run['detail'])}"
     identity = {name: run[name] for name in ("config", "seed", "replicate")}

@@ -59,6 +59,10 @@ class Provenance(Capability):
         """Return how the files of two experiments differ, as far as that is known."""
         return []
 
+    def can_reuse(self, settings: Stored, details: Stored) -> bool:
+        """Return whether a stored result, with these `Progress.details`, answers a run of its key."""
+        return True
+
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return why an experiment must start over, if these keys of its runs' identity have changed.
 
@@ -89,13 +93,3 @@ class ProjectVersions(Capability):
     def notes_after_registering(self, ledger: Ledger, name: str) -> Sequence[str]:
         """Return what to tell the user about the version that an experiment runs."""
         return ()
-
-    def has_foreign_runs(self, ledger: Ledger, name: str) -> bool:
-        """Return whether another version has simulated runs of this experiment with other files."""
-        return False
-
-    def with_own_keys(
-        self, ledger: Ledger, config: ExperimentConfig, points: Sequence[Point]
-    ) -> tuple[ExperimentConfig, Sequence[Point]] | None:
-        """Return a stored experiment with new run keys, if it would otherwise get such runs."""
-        return None

@@ -71,6 +71,8 @@ class Progress:
     """Further `files` that are too large for memory. The engine removes them once it has read them."""
     outputs: Outputs | None = None
     """Which of the files belong into the user's folder, once the ledger has the run."""
+    has_started_over: bool = False
+    """Whether a resumed run could not use its state, so that these are its steps from step 0."""
 
 
 class Simulation(Protocol):

@@ -18,6 +18,8 @@ PART_BYTES = 4 * 2**20
 """Several parts must fit into the smallest object store of Ray."""
 ARRIVING = ".arriving"
 """End of the name of a folder with parts of large files."""
+Sender = tuple[int, int]
+"""Attempt and epoch of the claim with which a worker began a run."""
 
 
 @dataclass(frozen=True)
@@ -41,22 +43,22 @@ def parts_of(segment: Segment) -> Iterator[FilePart]:
 
 
 class RunFiles:
-    """One folder for each run and horizon. Runs without files have none."""
+    """One folder for each attempt and horizon. Runs without files have none."""
 
     def __init__(self, workspace: Path) -> None:
         self.folder = workspace / "run_files"
 
-    def of(self, run_key: str, horizon: int) -> Path:
-        """Return the folder of a run."""
-        return self.folder / f"{run_key[:KEY_DIGITS]}-{horizon}"
+    def of(self, run_key: str, horizon: int, attempt: int = 1) -> Path:
+        """Return the folder of a result."""
+        return self.folder / f"{attempt_name(run_key, attempt)}-{horizon}"
 
-    def receive(self, part: FilePart, attempt: int) -> None:
-        """Store a part of a large file until `keep` is called for the same attempt at its run.
+    def receive(self, part: FilePart, sender: Sender) -> None:
+        """Store a part of a large file until `keep` is called for the same sender.
 
         Raises:
             FileWriteError: it cannot be written.
         """
-        path = self._arriving(part.run_key, attempt) / content_hash(part.name)
+        path = self._arriving(part.run_key, *sender) / content_hash(part.name)
         try:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.touch(0o600)
@@ -68,14 +70,14 @@ class RunFiles:
             shutil.rmtree(path.parent, ignore_errors=True)  # frees the disk; `clean` gets the rest
             raise FileWriteError(place=self.folder, reason=error.strerror) from error
 
-    def keep(self, segment: Segment, attempt: int) -> Path:
-        """Store the files of a run's last segment in place of earlier ones. Return their folder.
+    def keep(self, segment: Segment, attempt: int, sender: Sender) -> Path:
+        """Store the files of a run's last segment in place of any without a result. Return their folder.
 
         Raises:
             FileWriteError: a file cannot be written, or its name leads out of the folder.
         """
-        folder = self.of(segment.run_key, segment.next_step)
-        arriving = self._arriving(segment.run_key, attempt)
+        folder = self.of(segment.run_key, segment.next_step, attempt)
+        arriving = self._arriving(segment.run_key, *sender)
         for name in (*segment.files, *segment.large_files):
             if Path(name).is_absolute() or ".." in Path(name).parts:
                 raise FileWriteError(place=name, reason="it is outside the run's folder")
@@ -91,13 +93,13 @@ class RunFiles:
                     (folder / output.stored_name).chmod(output.mode & 0o777 | 0o600)
         except OSError as error:
             raise FileWriteError(place=folder, reason=error.strerror) from error
-        for earlier in range(attempt + 1) if segment.large_files else ():
-            shutil.rmtree(self._arriving(segment.run_key, earlier), ignore_errors=True)
+        for earlier in range(sender[1] + 1) if segment.large_files else ():
+            shutil.rmtree(self._arriving(segment.run_key, sender[0], earlier), ignore_errors=True)
         return folder
 
-    def paths(self, run_key: str, horizon: int) -> dict[str, Path]:
+    def paths(self, run_key: str, horizon: int, attempt: int = 1) -> dict[str, Path]:
         """Return a run's files by name."""
-        folder = self.of(run_key, horizon)
+        folder = self.of(run_key, horizon, attempt)
         found = (path for path in sorted(folder.rglob("*")) if path.is_file())
         return {str(path.relative_to(folder)): path for path in found if not path.is_symlink()}
 
@@ -105,12 +107,19 @@ class RunFiles:
         """Return the folders with parts of files. Unless a command is running, a kill has left them."""
         return list(self.folder.glob(f"*{ARRIVING}"))
 
-    def remove(self, run_keys: Iterable[str]) -> None:
-        """Delete the files of runs, at all horizons."""
-        starts = {key[:KEY_DIGITS] for key in run_keys}
-        for folder in list(self.folder.glob("*-*")):
-            if folder.name[:KEY_DIGITS] in starts:
-                shutil.rmtree(folder)
+    def folders_of(self, attempts: Iterable[tuple[str, int]]) -> list[Path]:
+        """Return the folders of attempts, given by run key and number, at all horizons."""
+        names = {attempt_name(*each) for each in attempts}
+        return [each for each in self.folder.glob("*-*") if each.name.partition("-")[0] in names]
 
-    def _arriving(self, run_key: str, attempt: int) -> Path:
-        return self.folder / f"{run_key[:KEY_DIGITS]}-{attempt}{ARRIVING}"
+    def _arriving(self, run_key: str, attempt: int, epoch: int) -> Path:
+        return self.folder / f"{attempt_name(run_key, attempt)}-{epoch}{ARRIVING}"
+
+
+def attempt_name(run_key: str, attempt: int) -> str:
+    """Return how the names of an attempt's folders begin.
+
+    >>> attempt_name("5f14", 1), attempt_name("5f14", 2)
+    ('5f14', '5f14.2')
+    """
+    return run_key[:KEY_DIGITS] + (f".{attempt}" if attempt > 1 else "")

@@ -33,7 +33,7 @@ class State(StrEnum):
     FINISHED = "finished"
     FAILED = "failed"
     QUARANTINED = "quarantined"
-    """A run whose rows are invalid."""
+    """A run whose result fails a check, or whose rows are damaged."""
     INTERRUPTED = "interrupted"
     """An experiment whose command was stopped."""
     ABANDONED = "abandoned"
@@ -41,7 +41,15 @@ class State(StrEnum):
 
 
 ENDED = (State.FINISHED, State.FAILED, State.QUARANTINED)
+WITH_RESULT = (State.FINISHED, State.QUARANTINED)
 _STATES: dict[str, State] = {state: state for state in State}
+OWN_EXPECTATION = "expect_"
+"""How the name of a user's expectation begins, and so the error of a run that fails it."""
+
+
+def is_damage(state: str, error: str | None) -> bool:
+    """Return whether a run is quarantined by a rule of the ledger, which `replay` may mend."""
+    return state == State.QUARANTINED and not (error or "").startswith(OWN_EXPECTATION)
 
 
 def _printable(text: str) -> str:
@@ -67,6 +75,9 @@ Seconds = Annotated[StrictFloat, Field(ge=0)]
 class RunRow(Mapping[str, Any]):
     """A run of an experiment, with its result at that experiment's horizon.
 
+    State, error and times are the experiment's own. `steps` and `head` are those of the whole
+    attempt, which another experiment may have continued.
+
     It is a mapping too, since that is how the validation rules of plug-ins read it.
     """
 
@@ -88,8 +99,15 @@ class RunRow(Mapping[str, Any]):
     peak_rss_mb: Seconds
     error: StrictStr | None
     tries: Count
+    attempt: Count
     point: Count
     horizon: Annotated[StrictInt, Field(ge=1, le=MAX_STEPS)]
+    steps_done: Annotated[StrictInt, Field(ge=0, le=MAX_STEPS)]
+    """Committed steps that belong to the experiment."""
+    ledger_head: Text | None
+    """The hash after these steps."""
+    timed_steps: Count
+    """The steps that its times cover. They may be more if a release before 0.4.0 has stored it."""
     mlflow_run_id: Text | None
     published: bool
     summary: dict[str, StrictFloat | None] | None
@@ -105,7 +123,7 @@ class RunRow(Mapping[str, Any]):
 
     @property
     def is_finished(self) -> bool:
-        """Whether it has a result that counts. Another experiment may be extending it."""
+        """Whether it has a result that counts."""
         return self.has_result and self.state != State.QUARANTINED
 
     @property
@@ -113,11 +131,6 @@ class RunRow(Mapping[str, Any]):
         """The model's metrics at the horizon; none without a result."""
         infinite = {name: sign * math.inf for name, sign in self.details.get(INFINITE, {}).items()}
         return {**(self.summary or {}), **infinite}
-
-    @property
-    def steps_done(self) -> int:
-        """Committed steps up to the horizon."""
-        return min(self.steps, self.horizon)
 
     def __getitem__(self, column: str) -> Any:
         return vars(self)[column]

@@ -205,7 +205,10 @@ def simulate_replicates(
             progress = advanced.popleft()  # release each early: states can be large
             cpu, rss = cpu_seconds / n_runs + progress.cpu_seconds, peak_mb + progress.rss_mb
             used = Resources(seconds / n_runs + progress.ahead_seconds, cpu, rss, loading / n_runs)
-            segment = _segment(run, progress, first, step, heads[index], used)
+            if progress.has_started_over:
+                segment = _segment(run, progress, 0, step, first_hash(run.run_key), used)
+            else:
+                segment = _segment(run, progress, first, step, heads[index], used)
             heads[index] = segment.head
             del progress
             yield segment

@@ -17,7 +17,7 @@ from quorumlab.sim_core.analysis.stored_calibration import (
 from quorumlab.sim_core.analysis.stored_runs import run_records
 from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
-from quorumlab.sim_core.ledger.retention import release_runs
+from quorumlab.sim_core.ledger.deletion import release_runs
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.register import write_plan
@@ -78,10 +78,8 @@ def _registered(session: Session, trial: Plan, fit: Fit, asked: Round, stage: st
     plan = plan_runs(session.config, trial.points, draws=asked.draws, first=asked.replicates.start)
     wanted = {run.spec.run_key for run in plan.runs}
     rows = session.ledger.runs_of(session.name, replicates=asked.replicates)
-    if {row.run_key for row in rows} != wanted:
-        replaced = [row.id for row in rows if row.run_key not in wanted]
-        release_runs(session.ledger, session.name, replaced)
-        write_plan(session, plan, session.experiment(), proposals=fit.stored_proposals)
+    release_runs(session.ledger, session.name, [r.id for r in rows if r.run_key not in wanted])
+    write_plan(session, plan, session.experiment(), proposals=fit.stored_proposals)
     return replace(plan, stage=stage)
 
 

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from quorumlab.sim_core.ledger.deletion import Unused
 from quorumlab.sim_core.ledger.store import Claim, Ledger
-from quorumlab.sim_core.runs.run_files import KEY_DIGITS, RunFiles
+from quorumlab.sim_core.runs.run_files import RunFiles, Sender, attempt_name
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.versions.delivery import Delivery
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 
 
-def keep_files(ledger: Ledger, claim: Claim, segment: Segment) -> None:
+def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -> None:
     """Store the files of a run's last segment, before the ledger gets its result.
 
     Raises:
@@ -21,20 +23,24 @@ def keep_files(ledger: Ledger, claim: Claim, segment: Segment) -> None:
     """
     files, record = RunFiles(ledger.workspace), DeliveryRecord(ledger.workspace)
     if segment.outputs is None:
-        files.keep(segment, claim.epoch)
+        is_new = not files.of(claim.run_key, segment.next_step, claim.attempt).exists()
+        if is_new or ledger.is_running(claim):  # or they are the files of another command's result
+            files.keep(segment, claim.attempt, sender)
         return
     with record.locked():
         if ledger.is_running(claim):  # or another command has the run, and may have delivered it
-            record.add(files.keep(segment, claim.epoch).name, segment.outputs)
+            record.add(files.keep(segment, claim.attempt, sender).name, segment.outputs)
 
 
-def remove_files(workspace: Path, run_keys: Collection[str]) -> None:
-    """Delete the files of runs from the workspace. What is pending of them is never delivered."""
-    record, starts = DeliveryRecord(workspace), {key[:KEY_DIGITS] for key in run_keys}
+def remove_files(workspace: Path, unused: Collection[Unused]) -> None:
+    """Delete the files of attempts from the workspace. What is pending of them is never delivered."""
+    record, attempts = DeliveryRecord(workspace), [(a.run_key, a.attempt) for a in unused]
+    names = {attempt_name(*each) for each in attempts}
     for run in record.pending_runs():
-        if run[:KEY_DIGITS] in starts:
+        if run.partition("-")[0] in names:
             record.finish(run)
-    RunFiles(workspace).remove(run_keys)
+    for folder in RunFiles(workspace).folders_of(attempts):
+        shutil.rmtree(folder)
 
 
 @contextmanager
@@ -63,9 +69,8 @@ def deliver_pending(ledger: Ledger, name: str, delivery: Delivery, *, is_last: b
     """
     if pending := delivery.record.pending_runs():
         files = RunFiles(ledger.workspace)
-        rows = ledger.runs_of(name)
-        horizons = ledger.horizons_of([row.id for row in rows])
-        for row in rows:
-            for horizon in horizons[row.id]:
-                if (run := files.of(row.run_key, horizon).name) in pending:
+        results = ledger.results_of([row.run_key for row in ledger.runs_of(name)])
+        for key, own in results.items():
+            for horizon, attempt in own:
+                if (run := files.of(key, horizon, attempt).name) in pending:
                     delivery.deliver(run, is_last=is_last)

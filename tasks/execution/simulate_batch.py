@@ -24,17 +24,17 @@ from quorumlab.sim_core.errors import (
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.ledger.writer import LedgerWriter
-from quorumlab.sim_core.model_interface.capabilities import SeedCheck
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
-from quorumlab.sim_core.runs.run_files import FilePart, RunFiles
+from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed, verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.deliver_outputs import keep_files
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.schedule import Pace
+from quorumlab.tasks.execution.shared_runs import SharedRuns
 from quorumlab.tasks.monitoring.logs import Log, about_run
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.session import Session
@@ -63,8 +63,9 @@ class BatchContext:
         """Steps that were committed."""
         self.errors: dict[str, str] = {}
         """Why runs have failed, by run key."""
-        self.deliverable: deque[tuple[str, int]] = deque()
-        """Key and horizon of the runs whose result is in the ledger, and that have outputs."""
+        self.deliverable: deque[tuple[str, int, int]] = deque()
+        """Key, horizon and attempt of the runs whose result is in the ledger, and that have outputs."""
+        self.shared = SharedRuns(session)
         self.stopping = threading.Event()
         """Set when the experiment ends early: batches release the runs that are not over."""
 
@@ -74,7 +75,8 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
 
     When a worker dies, its runs resume from their checkpoints in another one. Any of them may have
     killed it, so each resumes alone. The run that kills its worker fails after
-    `limits.attempts` deaths without progress, and the others finish.
+    `limits.attempts` deaths without progress, and the others finish. Runs that another command
+    has finished or is simulating go to `context.shared` instead.
     """
     log.info("batch %d begins: %d runs", batch.index, len(batch.specs))
     work = _Work(batch.index, context, log)
@@ -109,28 +111,33 @@ class _Work:
         self._session, self._ledger = context.session, context.session.ledger
         self._specs: dict[str, RunSpec] = {}
         self._claims: dict[str, Claim] = {}
+        self._senders: dict[str, Sender] = {}
+        self._left: set[str] = set()
+        """The runs that other commands have taken care of."""
+        self._ends: dict[str, tuple[int, bytes]] = {}
+        """Step and hash of the last segment of each run. One that has only resumed has no hash."""
         self._pending: deque[tuple[Future[None], Segment]] = deque()
 
     def is_over(self, run_key: str) -> bool:
-        """Return whether a run has its result, or has failed."""
-        return run_key in self.done and self.done[run_key].is_over
+        """Return whether a run has its result, has failed, or is left to another command."""
+        return run_key in self._left or (run_key in self.done and self.done[run_key].is_over)
 
     def attempt(self, specs: Sequence[RunSpec]) -> None:
         """Execute runs until they are over, their worker dies, or they must run one by one."""
         specs = [spec for spec in specs if not self.is_over(spec.run_key)]
         self._specs = {spec.run_key: spec for spec in specs}
-        self._claims = {claim.run_key: claim for claim in self._ledger.claim(specs)}
-        for spec in specs:
-            if spec.run_key not in self._claims:  # another command was faster
-                self.done[spec.run_key] = Execution(spec.steps, is_over=True)
-                self._session.listener.ended(spec.run_key, None)
-        specs = [spec for spec in specs if spec.run_key in self._claims]
+        standing = self._ledger.claim(self._session.name, specs)
+        self._claims, self._ends = {claim.run_key: claim for claim in standing.claims}, {}
+        self._left |= self._specs.keys() - self._claims.keys()
+        self._context.shared.add(standing)
+        specs = standing.free
         if len(specs) > 1 and any(claim.was_abandoned for claim in self._claims.values()):
             self.one_by_one = True
             return
         if not specs or (len(specs) == 1 and self._has_killed(specs[0])):
             return
         jobs = [self._job(spec) for spec in specs]
+        self._senders = {key: (c.attempt, c.epoch) for key, c in self._claims.items()}
         with (
             self._session.telemetry.batch(self._index, len(specs)) as trace,
             self._context.occupancy.batch(self._index, len(specs)) as placed,
@@ -156,14 +163,16 @@ class _Work:
         if isinstance(item, Attachment):
             self._keep(item)
         elif isinstance(item, FilePart):
-            RunFiles(self._session.workspace.folder).receive(item, self._claims[item.run_key].epoch)
+            RunFiles(self._session.workspace.folder).receive(item, self._senders[item.run_key])
         elif isinstance(item, RunError):
             self._await_written()
             with about_run(self._specs[item.run_key]):
                 self._fail(self._claims[item.run_key], item.message)
         else:
+            self._follow(item)
             if item.has_files:  # first, so that no result lacks them
-                keep_files(self._ledger, self._claims[item.run_key], item)
+                claim, sender = self._claims[item.run_key], self._senders[item.run_key]
+                keep_files(self._ledger, claim, item, sender)
                 item = replace(item, files={})
             spec, used = self._specs[item.run_key], item.resources
             self._session.telemetry.segment(trace, item, spec)
@@ -174,6 +183,15 @@ class _Work:
             self._pending.append((written, item))
             while self._pending and self._pending[0][0].done():
                 self._count(*self._pending.popleft())
+
+    def _follow(self, segment: Segment) -> None:
+        """Give a run a new attempt if its worker has started it over."""
+        key, end = segment.run_key, (segment.next_step, segment.head)
+        if segment.first_step == 0 and self._ends.get(key, end) != end:
+            self._await_written()
+            self._claims[key] = self._ledger.branch(self._claims[key], self._specs[key])
+            self.done[key] = Execution()
+        self._ends[key] = end
 
     def _has_killed(self, spec: RunSpec) -> bool:
         """Fail a run if its process has died too often, and return whether it has.
@@ -192,19 +210,16 @@ class _Work:
     def _job(self, spec: RunSpec) -> Job:
         """Return a run with its newest checkpoint; without a profiler where its worker has died."""
         claim = self._claims[spec.run_key]
-        start, checkpoint, session = 0, None, self._session
+        start, head, checkpoint, session = 0, None, None, self._session
         if claim.checkpoints:
             with about_run(spec), session.telemetry.operations.timed("checkpoint.read"):
-                start, checkpoint = load_checkpoint(
+                start, head, checkpoint = load_checkpoint(
                     spec.model, claim, session.checkpoints, self._log, session.listener.warn
                 )
-        if (
-            checkpoint is None
-            and 0 < claim.steps < spec.steps
-            and SeedCheck.of(spec.model).checks_seed
-        ):
-            # Such a model may ignore its seed, and new steps would not follow the stored ones.
-            self._claims[spec.run_key] = self._ledger.drop_steps(claim)
+        if start != claim.steps:  # stored steps are never written again
+            self._claims[spec.run_key] = self._ledger.branch(claim, spec, start, head)
+        if start:
+            self._ends[spec.run_key] = start, b""
         self.done[spec.run_key] = Execution(resumed_from_step=start)
         profile = spec.profile if self._death is None else "off"
         if (spec.detail, spec.profile) != (claim.detail, profile):
@@ -228,7 +243,9 @@ class _Work:
             if is_over:
                 LOG.info("run finished")
                 if segment.outputs is not None:
-                    self._context.deliverable.append((key, segment.next_step))
+                    self._context.deliverable.append(
+                        (key, segment.next_step, self._claims[key].attempt)
+                    )
                 self._session.telemetry.ended(None)
                 self._session.listener.ended(key, None)
 
@@ -265,18 +282,18 @@ def load_checkpoint(
     folder: CheckpointFolder,
     log: Log,
     warn: Callable[[str], None] = lambda _: None,
-) -> tuple[int, bytes | None]:
-    """Return step and bytes of a run's newest checkpoint that is whole; step 0 and None without."""
+) -> tuple[int, str | None, bytes | None]:
+    """Return step, hash and bytes of a run's newest checkpoint that is whole; step 0 without one."""
     for stored in claim.checkpoints:
         try:
             content = verified(folder.read(stored), claim.run_key, model, stored.name)
-            step = decode(content, claim.run_key, model, source=stored.name).step
-            LOG.debug("resumes at step %d from checkpoint %s", step, stored.name)
-            return step, content
+            saved = decode(content, claim.run_key, model, source=stored.name)
+            LOG.debug("resumes at step %d from checkpoint %s", saved.step, stored.name)
+            return saved.step, saved.head.hex(), content
         except CheckpointMismatch as error:
             if stored is claim.checkpoints[-1]:
                 log.warning("%s; the run is simulated again from step 0", error)
                 warn(f"run {claim.run_key[:12]} starts over: {error}")
             else:
                 log.warning("%s; the one before it is used", error)
-    return 0, None
+    return 0, None, None

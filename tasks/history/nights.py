@@ -22,7 +22,7 @@ from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment
-from quorumlab.sim_core.ledger.keep_old import MAX_NAME
+from quorumlab.sim_core.ledger.extensions import MAX_NAME
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model

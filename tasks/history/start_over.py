@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.folders.workspace import open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.growth import has_results, why_start_over
+from quorumlab.sim_core.ledger.growth import experiment_to_continue, has_results, why_start_over
 from quorumlab.sim_core.ledger.keep_old import keep_old
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
@@ -37,7 +37,7 @@ def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperimen
     engine = open_engine(workspace.database, config.ledger)
     ledger = Ledger(engine, CheckpointFolder(workspace.checkpoints))
     try:
-        existing = ledger.experiment(plan.name)
+        existing = experiment_to_continue(ledger, plan, config)
         if existing is None or not has_results(ledger, existing):
             return None
         reason = why_start_over(ledger, existing, plan, config)

@@ -22,7 +22,7 @@ from quorumlab.sim_core.ledger.tables import (
 from quorumlab.sim_core.machine.fault_points import fault_point
 
 LOG = logging.getLogger("quorumlab.ledger")
-RELEASED = (4, 7, 8, HEAD)
+RELEASED = (4, 7, 8, 9, HEAD)
 """The schemas that can be opened."""
 VERSIONS = Table("alembic_version", MetaData(), Column("version_num", String(32), primary_key=True))
 SCHEMA_LOCK = 0x71756F72

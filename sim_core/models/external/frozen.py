@@ -37,7 +37,7 @@ SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "work
 """The settings that decide what is frozen."""
 
 
-def todays_version(source: ExternalSettings) -> Version:
+def todays_version(source: ExternalSettings, experiment: object = None) -> Version:
     """Return the version of a model's project, which is the same for all points of an experiment.
 
     Raises:
@@ -48,10 +48,11 @@ def todays_version(source: ExternalSettings) -> Version:
         source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates"}),
     )
     store = VersionStore(cache.workspace or source.workspace)
-    return cache.once(key, lambda: _freeze(source, store))
+    name = None if experiment is None else str(experiment)  # it is not validated yet
+    return cache.once(key, lambda: _freeze(source, store, name))
 
 
-def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
+def _freeze(source: ExternalSettings, store: VersionStore, experiment: str | None) -> Version:
     from quorumlab.sim_core.models.external.reuse import identified  # workers need no database
 
     start = project_folder().resolve()
@@ -67,7 +68,7 @@ def _freeze(source: ExternalSettings, store: VersionStore) -> Version:
     hold(draft, contents)
     host = Host(source, draft, store)
     libraries = described(host)["libraries"] | executable_of(source.program)
-    version = identified(draft, libraries, name_of(source.program), fresh=source.fresh)
+    version = identified(draft, libraries, name_of(source.program), experiment, fresh=source.fresh)
     hold(version, {})
     adopt(host, version)
     return version

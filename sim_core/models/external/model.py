@@ -29,7 +29,6 @@ from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
 from quorumlab.sim_core.models.external.ahead import look_ahead
-from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.cluster import needs_of, on_node
 from quorumlab.sim_core.models.external.detection.detect import detected, with_binding
 from quorumlab.sim_core.models.external.frozen import (
@@ -124,15 +123,14 @@ class External(
         if not values.get("program"):
             raise ConfigurationError("model=external needs a model. Pass --model FILE.py:NAME")
         given = _settings_in(values)
-        version = todays_version(given)
+        version = todays_version(given, values.get("experiment", {}).get("name"))
         given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})
         found = _detected(given, values)
-        saves, steps = values["checkpoints"], found.simulation.steps
         return values | {
             **_findings(found, values),
             "code": version.code,
             "frozen": version.id,
-            "extendable": _is_extendable(version, binding_of(found), steps, saves),
+            "extendable": _is_extendable(version, found),
         }
 
     def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
@@ -255,16 +253,17 @@ class _FirstProtocol(External):
     digest = Hashing.digest
 
 
-def _is_extendable(version: Version, binding: Binding, steps: int, saves: Any) -> bool:
-    """Return whether runs of different horizons can be one run in the ledger."""
-    from quorumlab.sim_core.models.external.reuse import unrepeatable_horizons
+def _is_extendable(version: Version, settings: ExternalSettings) -> bool:
+    """Return whether runs of different horizons have the same key."""
+    from quorumlab.sim_core.models.external.reuse import horizons_in_keys
 
-    if binding.kind != "steps":  # the others get their number of steps
-        return binding.kind == "program" and bool(saves)
-    horizons = current_planning_cache().once(
-        f"horizons {version.code}", lambda: unrepeatable_horizons(version)
+    kind, program = binding_of(settings).kind, name_of(settings.program)
+    if kind != "steps":  # the others get their number of steps
+        return kind == "program" and bool(settings.checkpoints)
+    horizons: set[int] = current_planning_cache().once(
+        f"horizons {version.code} {program}", lambda: horizons_in_keys(version, program)
     )
-    return not horizons or steps in list(horizons)
+    return settings.simulation.steps not in horizons
 
 
 def _settings_in(values: dict[str, Any]) -> ExternalSettings:

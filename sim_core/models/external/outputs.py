@@ -73,11 +73,6 @@ class RunFolder:
         self._earlier = Use.of(saved.used) if saved.step else NOTHING
         self.used: Record = {}
         """What the run has used of its version."""
-        if saved.used and not self._usage.contents.agrees_with(saved.used):
-            raise ModelFailed(
-                "another command has continued this run with other files. quorumlab resume "
-                "simulates it with this experiment's own"
-            )
         start = host.checkout.start
         if names := [
             n for n, was in saved.inputs.items() if fingerprint(absolute(n, start)) != was

@@ -36,17 +36,3 @@ class ExternalVersions(ProjectVersions):
         from quorumlab.sim_core.models.external.reuse_notes import version_notes
 
         return list(version_notes(ledger, name))
-
-    def has_foreign_runs(self, ledger: Ledger, name: str) -> bool:
-        """Return whether runs of the experiment have used files that its version lacks."""
-        from quorumlab.sim_core.models.external.foreign_runs import has_foreign_runs
-
-        return has_foreign_runs(ledger, name)
-
-    def with_own_keys(
-        self, ledger: Ledger, config: ExperimentConfig, points: Sequence[Point]
-    ) -> tuple[ExperimentConfig, Sequence[Point]] | None:
-        """Give the experiment's version a code of its own, if that is needed."""
-        from quorumlab.sim_core.models.external.foreign_runs import with_own_keys
-
-        return with_own_keys(ledger, config, points)

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterable, Sequence
+from functools import lru_cache
 from pathlib import Path, PurePath
 
 from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_streams
@@ -14,6 +16,7 @@ from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.versions.store import changed_files, version_of
+from quorumlab.sim_core.versions.use import Contents
 
 
 class ExternalProvenance(Provenance):
@@ -36,6 +39,15 @@ class ExternalProvenance(Provenance):
         """Return the files and libraries in which two frozen versions differ."""
         return changed_files(workspace, old, new)
 
+    def can_reuse(self, settings: Stored, details: Stored) -> bool:
+        """Return whether the result's run has used only what the settings' version has too.
+
+        Versions share run keys until a run uses a file in which they differ. A later run may be the first.
+        """
+        if not (used := details.get("used")):  # it ran with the very files that its key hashes
+            return True
+        return _agrees(Path(settings["workspace"]), settings["frozen"], json.dumps(used))
+
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return a reason if an earlier release has seeded or read the model in another way."""
         if "corrections" in keys and keys <= {"corrections", "parameters", "seeding"}:
@@ -54,6 +66,18 @@ class ExternalProvenance(Provenance):
         untried = None if is_tried else (config.get("binding") or {}).get("if_untried")
         twins = TWIN_STREAMS if may_have_twin_streams(config) else None
         return [text for text in (untried, twins) if text]
+
+
+@lru_cache(maxsize=256)
+def _agrees(workspace: Path, frozen: str, record: str) -> bool:
+    contents = _contents(workspace, frozen)
+    return contents is None or contents.agrees_with(json.loads(record))
+
+
+@lru_cache(maxsize=8)
+def _contents(workspace: Path, frozen: str) -> Contents | None:
+    version = version_of(workspace, {"frozen": frozen})
+    return None if version is None else Contents(version)
 
 
 def binding_notes(config: Stored) -> list[Note]:

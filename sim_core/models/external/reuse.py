@@ -15,40 +15,45 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
 from quorumlab.sim_core.models.external.settings import name_of
-from quorumlab.sim_core.models.external.stored_use import codes_of, records_of, runs_of_other_files
+from quorumlab.sim_core.models.external.stored_use import (
+    codes_of,
+    has_runs_of_other_files,
+    records_of,
+)
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.use import Contents
 from quorumlab.sim_core.versions.version import Version
 
 
 def identified(
-    version: Version, libraries: dict[str, str], program: str, *, fresh: bool
+    version: Version,
+    libraries: dict[str, str],
+    program: str,
+    experiment: str | None,
+    *,
+    fresh: bool,
 ) -> Version:
     """Return a version with its libraries and its `code`, which run keys contain.
 
     The code starts as a hash of files and libraries. If a program has no runs with that code, it
-    keeps an earlier one whose runs used only what is still the same.
+    keeps an earlier one whose runs used only what is still the same. An existing `experiment`
+    keeps its own code while its files are the same, whatever others have done since.
     """
     version = Version(**version.model_dump() | {"libraries": libraries})
     code, outside = content_hash([version.meanings, libraries]), dict[str, str]()
     if Workspace(version.workspace).has_ledger:
         with opened(version.workspace) as (_, ledger):
             codes = _Codes(ledger, Contents(version), program)
+            if not fresh and experiment and (own := codes.of_experiment(experiment)):
+                return Version(**version.model_dump() | {"outside": own.outside, "code": own.code})
             code, outside = codes.trusted(code)
             if not _has_runs(ledger, code, program):
                 code, outside = codes.earlier() or (code, outside)
             if fresh:
                 code = codes.trusted(code, fresh=True)[0]
     return Version(**version.model_dump() | {"outside": outside, "code": code})
-
-
-def set_apart(ledger: Ledger, version: Version, program: str) -> Version:
-    """Return a stored version with a code under which no run has used other files."""
-    contents, code = Contents(version), version.code
-    while runs_of_other_files(ledger, contents, code, program):
-        code = content_hash([code, contents.hash])
-    return Version(**version.model_dump() | {"code": code})
 
 
 @dataclass(frozen=True)
@@ -58,6 +63,26 @@ class _Codes:
     ledger: Ledger
     contents: Contents
     program: str
+
+    def of_experiment(self, name: str) -> Version | None:
+        """Return the version with which an experiment runs the program, if today's gives the same runs."""
+        if (experiment := self.ledger.experiment(name)) is None:
+            return None
+        points = (experiment.config | point["settings"] for point in experiment.points)
+        own = {p.get("frozen") for p in points if name_of(p.get("program") or "") == self.program}
+        for frozen in sorted(filter(None, own)):
+            then = version_of(self.ledger.workspace, {"frozen": frozen})
+            if (
+                then is not None
+                and (Contents(then).hash == self.contents.hash or self._agrees(then.code))
+                and not changed_inputs(self.ledger, then.code, self.contents.version.start)
+                and all(
+                    fingerprint(absolute(file, self.contents.version.start)) == was
+                    for file, was in then.outside.items()
+                )
+            ):
+                return then
+        return None
 
     def trusted(self, code: str, *, fresh: bool = False) -> tuple[str, dict[str, str]]:
         """Return a code whose stored runs can be trusted, and the uncovered inputs that had changed.
@@ -73,7 +98,7 @@ class _Codes:
                 break
             elif changed := changed_inputs(ledger, code, self.contents.version.start):
                 code, outside = content_hash([code, changed]), outside | changed
-            elif runs_of_other_files(ledger, self.contents, code, self.program):
+            elif has_runs_of_other_files(ledger, self.contents, code, self.program):
                 code = content_hash([code, self.contents.hash])
             elif fresh:
                 code = renewed
@@ -112,19 +137,23 @@ def changed_inputs(ledger: Ledger, code: str, start: Path) -> dict[str, str]:
     return {name: today[name] for name, then in used if then != today[name]}
 
 
-def unrepeatable_horizons(version: Version) -> set[int]:
-    """Return the horizons of a version's extendable runs whose repeat gave other numbers."""
+def horizons_in_keys(version: Version, program: str) -> set[int]:
+    """Return the horizons at which a class's stored runs have their steps in their keys.
+
+    Releases before 0.4.0 kept the runs of a class that ignores its seed apart in this way.
+    """
     if not Workspace(version.workspace).has_ledger:
         return set()
-    horizons = (
-        select(SUMMARIES.c.horizon)
-        .join(RUNS, RUNS.c.id == SUMMARIES.c.run)
-        .where(RUNS.c.config["code"].as_string() == version.code)
-        .where(RUNS.c.config["steps"].as_integer().is_(None))
-        .where(SUMMARIES.c.details["reproducible"].as_boolean().is_(False))
-    )
-    with opened(version.workspace) as (_, ledger), ledger.reading() as connection:
-        return set(connection.execute(horizons).scalars())
+    with opened(version.workspace) as (_, ledger):
+        own = [each for each in ledger.experiments() if each.config.get("code") == version.code]
+    return {
+        point["simulation"]["steps"]
+        for each in own
+        for point in (each.config | stored["settings"] for stored in each.points)
+        if name_of(point["program"]) == program
+        and point.get("extendable") is False
+        and (point.get("binding") or {}).get("kind") == "steps"
+    }
 
 
 def stored_trials(version: Version, program: str) -> list[dict[str, Any]]:

@@ -25,7 +25,8 @@ from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     isolation_of,
 )
-from quorumlab.sim_core.models.external.steps import Steps, by_name, one_by_one
+from quorumlab.sim_core.models.external.steps import Steps, by_name
+from quorumlab.sim_core.models.external.usage import usage_of
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.manifest import Opened
@@ -39,10 +40,6 @@ KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
 MAX_SHOWN_PARAMETERS = 8
 """Of more parameters, an error shows only those that the user has set."""
-SPLICED = (
-    "Some runs gave other numbers when they started over, so their early steps are of another "
-    "attempt than their results."
-)
 
 
 class ExternalRun:
@@ -67,6 +64,12 @@ class ExternalRun:
         self._settings, self._replicate, self._options = settings, replicate, options
         self._binding = binding_of(settings)
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
+        self._first = self._reported = self._saved.step
+        """The first step of the next progress, and the step after the last one."""
+        if self._saved.used and not usage_of(self._host.checkout).contents.agrees_with(
+            self._saved.used
+        ):
+            self._saved, self._first = Saved(), 0  # another version has saved it, with other files
         self._step, self._results = self._saved.step, self._saved.results
         self._seed = model_seed(settings, replicate)
         self._after_step: Callable[[int], None] = lambda _: None
@@ -76,7 +79,7 @@ class ExternalRun:
         self._warnings = [*self._call.warnings, *self._binding.warnings]
         self._saves = not is_dry and self._can_save()
         self._verdict, earlier = self._saved.verdict, self._saved.first_responses
-        is_checked = earlier or (options.is_checked and replicate.state is None)
+        is_checked = earlier or (options.is_checked and not self._saved.step)
         is_checked = is_checked and settings.check_seed
         self._check = Check(settings, replicate, self._host, earlier) if is_checked else None
         self._began = time.monotonic()
@@ -90,7 +93,7 @@ class ExternalRun:
             ModelFailed: the model has failed.
         """
         del to_step
-        self._after_step, first, horizon = after_step, self._step, self._settings.simulation.steps
+        self._after_step, horizon = after_step, self._settings.simulation.steps
         tables: list[Steps] = []
         saved, done = None, Values()
         for response in self._responses:
@@ -102,9 +105,20 @@ class ExternalRun:
                 done = response if "done" in response else done
                 if "length" not in done:  # otherwise a driver has sent its steps
                     tables.append(Steps.of(response, self._step))
-            elif first < self._step and (saved := self._save(response)) and saved.step < horizon:
-                metrics = by_name(tables, first, saved.step)
-                return [Progress({}, saved.arrays(), metrics, step=saved.step)]
+            elif (
+                self._first < self._step
+                and (saved := self._save(response))
+                and saved.step < horizon
+            ):
+                progress = Progress(
+                    results={},
+                    state=saved.arrays(),
+                    metrics=by_name(tables, self._first, saved.step),
+                    step=saved.step,
+                    has_started_over=self._first < self._reported,
+                )
+                self._first = self._reported = saved.step
+                return [progress]
         self._step = horizon
         series = {
             stored_name(name): np.array(values) for name, values in done.get("series", {}).items()
@@ -119,7 +133,7 @@ class ExternalRun:
             Progress(
                 results={k: None if math.isnan(v) else v for k, v in self._results.items()},
                 state=None if saved is None else saved.arrays(),
-                metrics=by_name(tables, first, horizon) | series,
+                metrics=by_name(tables, self._first, horizon) | series,
                 cpu_seconds=done.get("cpu_seconds", 0.0),
                 ahead_seconds=ahead_seconds,
                 rss_mb=done.get("rss_mb", 0.0),
@@ -128,6 +142,7 @@ class ExternalRun:
                 large_files=collected.large_files,
                 outputs=collected.outputs,
                 step=horizon,
+                has_started_over=self._first < self._reported,
             )
         ]
 
@@ -143,7 +158,7 @@ class ExternalRun:
         return can_save and wanted is not False
 
     def _run(self) -> Generator[Values]:
-        """Yield the responses after the checkpoint. If that does not hold, simulate up to it again."""
+        """Yield the responses after the checkpoint. If that does not hold, start over."""
         saved = self._saved
         saves = self._saves and self._host.cannot_resume is None
         if saved.step and self._settings.checkpoints is not False:
@@ -160,16 +175,8 @@ class ExternalRun:
                 yield from responses
                 return
         self._folder.start_over()
-        responses = self._ask(self._request(self._isolation, saves=saves))
-        for response in one_by_one(responses) if saved.step else responses:
-            if "done" in response or response["step"] > saved.step:
-                yield response
-            elif (
-                response["step"] == saved.step > 0
-                and "metrics" in response
-                and repr(_results(response)) != repr(saved.results)
-            ):
-                self._warnings.append(SPLICED)
+        self._first = self._step = 0
+        yield from self._ask(self._request(self._isolation, saves=saves))
 
     def _save(self, response: Values) -> Saved | None:
         """Return a checkpoint with all else that the run needs later, or None if it is of no use."""

@@ -38,25 +38,16 @@ def codes_of(ledger: Ledger, contents: Contents, program: str) -> list[str]:
 
 def records_of(ledger: Ledger, code: str, program: str) -> list[Record]:
     """Return the records of a program's begun runs with a code. A run without one gives an empty one."""
-    saved = [record for _, record in _at_checkpoints(ledger, code, program)]
+    saved = list(_at_checkpoints(ledger, code, program))
     return [*map(_record, _texts(ledger, code, program)), *saved]
 
 
-def runs_of_other_files(ledger: Ledger, contents: Contents, code: str, program: str) -> set[str]:
-    """Return the keys of the runs with a code that have used what a version has differently, or may have.
+def has_runs_of_other_files(ledger: Ledger, contents: Contents, code: str, program: str) -> bool:
+    """Return whether a run with a code has used what a version has differently, or may have.
 
     Runs without a record were made with the very files from which their code was derived.
     """
-
-    def differs(record: Record) -> bool:
-        return bool(record) and not contents.agrees_with(record)
-
-    keys = {key for key, record in _at_checkpoints(ledger, code, program) if differs(record)}
-    if texts := {text for text in _texts(ledger, code, program) if differs(_record(text))}:
-        runs = select(RUNS.c.run_key, USED).select_from(RESULTS).where(_of(code, program))
-        with ledger.reading() as connection:
-            keys |= {key for key, text in connection.execute(runs) if text in texts}
-    return keys
+    return not all(map(contents.agrees_with, filter(None, records_of(ledger, code, program))))
 
 
 def _of(code: str, program: str) -> ColumnElement[bool]:
@@ -74,8 +65,8 @@ def _texts(ledger: Ledger, code: str, program: str) -> list[str | None]:
         return list(connection.execute(texts).scalars())
 
 
-def _at_checkpoints(ledger: Ledger, code: str, program: str) -> Iterator[tuple[str, Record]]:
-    """Yield key and record of the runs that have steps beyond their last result."""
+def _at_checkpoints(ledger: Ledger, code: str, program: str) -> Iterator[Record]:
+    """Yield the records of the runs that have steps beyond their last result."""
     has_result = exists().where(SUMMARIES.c.run == RUNS.c.id, SUMMARIES.c.horizon >= RUNS.c.steps)
     begun = select(RUNS.c.id, RUNS.c.run_key, RUNS.c.steps).where(RUNS.c.steps > 0, ~has_result)
     with ledger.reading() as connection:
@@ -83,7 +74,7 @@ def _at_checkpoints(ledger: Ledger, code: str, program: str) -> Iterator[tuple[s
     places = ledger.checkpoints_of([run.id for run in runs]) if runs else {}
     for run, key, steps in runs:
         place = dict(places[run]).get(steps)
-        yield key, {} if place is None else _saved_record(ledger, key, place)
+        yield {} if place is None else _saved_record(ledger, key, place)
 
 
 def _saved_record(ledger: Ledger, key: str, place: Stored) -> Record:

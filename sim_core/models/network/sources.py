@@ -32,6 +32,7 @@ class Source(NamedTuple):
 def top_sources(
     ledger: Ledger,
     run_key: str,
+    attempt: int = 1,
     *,
     first_step: int = 0,
     last_step: int | None = None,
@@ -44,7 +45,9 @@ def top_sources(
     alert, count = ENTRY_TABLES["alert"].c, func.count()
     sums = func.sum(alert.bytes_transferred), func.avg(alert.score), func.max(alert.step)
     with ledger.reading() as connection:
-        chosen = select(RUNS.c.id, RUNS.c.detail).where(RUNS.c.run_key == run_key)
+        chosen = select(RUNS.c.id, RUNS.c.detail).where(
+            RUNS.c.run_key == run_key, RUNS.c.attempt == attempt
+        )
         run = connection.execute(chosen).one_or_none()
         if run is None:
             raise UserError(f"no run {run_key[:12]} in this ledger")

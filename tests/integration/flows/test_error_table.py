@@ -78,21 +78,23 @@ ELSEWHERE = {
 def file_in_place_of_the_folder(scene: Scene) -> QuorumlabError:
     (scene.folder / "files").write_text("in the way")
     ledger, spec = scene.with_experiment(scene.ledger()), scene.fixture("make_spec")()
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     return caught(lambda: ledger.commit(claim, next(simulate(spec))))
 
 
 @causes(CheckpointMismatch)
 def newest_checkpoint_is_cut_off(scene: Scene) -> str:
     ledger, spec = scene.with_experiment(scene.ledger()), scene.fixture("make_spec")()
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     for segment in simulate(spec):
         ledger.commit(claim, segment)
-    (claim,) = ledger.claim([scene.fixture("make_spec")(simulation={"steps": 20})])
+    (claim,) = ledger.claim(
+        "experiment", [scene.fixture("make_spec")(simulation={"steps": 20})]
+    ).claims
     newest, before = (scene.folder / "files" / stored.name for stored in claim.checkpoints)
     newest.write_bytes(newest.read_bytes()[:100])
     folder = CheckpointFolder(scene.folder / "files")
-    _, content = load_checkpoint(spec.model, claim, folder, logging.getLogger("quorumlab.test"))
+    *_, content = load_checkpoint(spec.model, claim, folder, logging.getLogger("quorumlab.test"))
     assert content == before.read_bytes()
     return scene.caplog.messages[-1].partition(";")[0]
 

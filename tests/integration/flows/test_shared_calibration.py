@@ -40,25 +40,15 @@ def calibrate(name, steps, *more):
     return call("calibrate", *FIT, f"experiment.name={name}", f"simulation.steps={steps}", *more)
 
 
-def result():
-    return Path("workspace/experiments/fit/posterior.csv").read_bytes()
-
-
 def ledger_rows(name="fit"):
     with opened(Path("workspace")) as (_, ledger):
         return ledger.runs_of(name)
 
 
-def erase(rows, **columns):
-    with opened(Path("workspace")) as (_, ledger):
-        for row in rows:
-            ledger.erase(row.run_key, **columns)
-
-
 def expect_whole(before):
     now = quorumlab.load("fit")
     assert now.posterior.equals(before.posterior)
-    assert now.runs["state"].equals(before.runs["state"])
+    assert now.runs.equals(before.runs)
     assert "lacks" not in call("status", "fit").out
     assert call("reconcile").code == 0
     assert call("export", "fit", "out").code == 0
@@ -94,23 +84,6 @@ def test_kept_calibration_is_whole_and_its_runs_are_not_compared(fit):
     assert quorumlab.load(old).posterior.equals(fit.posterior)
 
 
-def test_results_that_were_erased_and_then_failed_elsewhere_are_lost(fit):
-    before = result()
-    erase([row for row in ledger_rows() if row.has_result][:150], state="failed", error="too slow")
-    advice = "fit lacks the result of 150 of its runs; to repeat them: quorumlab resume fit"
-    assert advice in quorumlab.load("fit").warnings
-    assert advice in call("status", "fit").out
-    assert call("export", "fit", "out").code == 2
-    assert call("resume", "fit").code == 0
-    assert result() == before
-    expect_whole(fit)
-
-
-def test_failed_runs_that_another_command_has_released_are_no_loss(fit):
-    erase([row for row in ledger_rows() if not row.has_result])
-    expect_whole(fit)
-
-
 def test_failed_runs_that_a_shorter_calibration_has_finished_are_no_loss(fit):
     assert calibrate("shorter", 2).code == 0
     expect_whole(fit)
@@ -119,7 +92,7 @@ def test_failed_runs_that_a_shorter_calibration_has_finished_are_no_loss(fit):
 def test_failed_runs_that_succeed_in_another_calibration_leave_the_posterior(fit, monkeypatch):
     monkeypatch.setenv("STABLE", "1")
     assert calibrate("again", 4).code == 0
-    assert all(row.has_result for row in ledger_rows() if row.replicate < 100)
+    assert all(row.has_result for row in ledger_rows("again") if row.replicate < 100)
     expect_whole(fit)
     monkeypatch.delenv("STABLE")
     assert call("archive", "fit", "fit.zip").code == 0

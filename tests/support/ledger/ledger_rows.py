@@ -28,9 +28,9 @@ def rows_of(ledger: Ledger, tables: Sequence[Table] = all_tables()) -> dict[str,
     with ledger.reading() as connection:
         return {
             table.name: connection.execute(
-                select(*(c for c in table.columns if c.name not in COSTS)).order_by(
-                    *table.primary_key
-                )
+                select(
+                    *(c for c in table.columns if c.name.removesuffix("_so_far") not in COSTS)
+                ).order_by(*table.primary_key)
             ).all()
             for table in tables
         }

@@ -8,10 +8,13 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
+from sqlalchemy import update
+
+from quorumlab.sim_core.ledger.attempts import empty_attempts
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.rows import pack_records
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, Experiment
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.network.entries import ENTRIES, KEPT, digest
 from quorumlab.sim_core.network.settings import NetworkConfig
@@ -53,17 +56,24 @@ def register(ledger: Ledger, name: str, specs: Sequence[RunSpec]) -> None:
     ledger.register(experiment, [(0, spec) for spec in specs])
 
 
-def execute(ledger: Ledger, spec: RunSpec) -> None:
-    """Simulate a registered run up to its horizon."""
-    [claim] = ledger.claim([spec])
+def execute(ledger: Ledger, spec: RunSpec, name: str | None = None) -> None:
+    """Simulate a registered run up to its horizon, by default for the latest experiment."""
+    [claim] = ledger.claim(name or ledger.experiments()[0].name, [spec]).claims
     for segment in simulate(spec):
         ledger.commit(claim, segment)
+
+
+def leave_unfinished(ledger: Ledger, run: int, state: str = "planned", error=None) -> None:
+    """Make a run look as if its commands had never got a step of it."""
+    links = update(EXPERIMENT_RUNS).where(EXPERIMENT_RUNS.c.run == run)
+    ledger.write(lambda connection: empty_attempts(connection, [run]))
+    ledger.execute(links.values(run_state=state, run_error=error, steps_done=0, ledger_head=None))
 
 
 def rechain(database: Path, run_id: str) -> None:
     """Recompute a run's hashes after its rows were changed, as an attacker could.
 
-    Updates the digests of stored kinds, all block hashes, and the run and summary heads.
+    Updates the digests of stored kinds, all block hashes, and the heads of the run, its summaries and links.
     """
     with closing(sqlite3.connect(database)) as db, db:
         run, detail = db.execute(
@@ -85,6 +95,10 @@ def rechain(database: Path, run_id: str) -> None:
             previous = following
             db.execute(
                 "UPDATE summary SET head = ? WHERE run = ? AND horizon = ?",
+                (previous.hex(), run, step + 1),
+            )
+            db.execute(
+                "UPDATE experimentrun SET ledger_head = ? WHERE run = ? AND steps_done = ?",
                 (previous.hex(), run, step + 1),
             )
         db.execute("UPDATE run SET head = ? WHERE id = ?", (previous.hex(), run))

@@ -128,7 +128,7 @@ def sqlite_full(scene: Scene) -> QuorumlabError:
     ledger = scene.ledger()
     spec = scene.fixture("make_spec")(detail="all", simulation={"flows_per_node": 200})
     scene.fixture("register")(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     with ledger.engine.connect() as connection:
         pages = connection.exec_driver_sql("PRAGMA page_count").scalar_one()
         connection.exec_driver_sql(f"PRAGMA max_page_count = {pages + 1}")
@@ -225,6 +225,6 @@ def postgres_does_not_run(scene: Scene) -> QuorumlabError:
 @causes(OwnershipLost)
 def run_claimed_by_another(scene: Scene) -> QuorumlabError:
     ledger, spec = scene.with_experiment(scene.ledger()), scene.fixture("make_spec")()
-    (claim,) = ledger.claim([spec])
-    scene.ledger().claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
+    scene.ledger().claim("experiment", [spec])
     return caught(lambda: ledger.commit(claim, next(simulate(spec))))

@@ -156,7 +156,7 @@ def test_replayed_network_is_the_recorded_one(ledger: Ledger) -> None:
     replay = replay_of(ledger, key, NAME)
     for step in (29, 4, 17):
         found = replay.after(step)
-        assert found.digests == recorded_digests(ledger, key, step)
+        assert found.digests == recorded_digests(ledger, NAME, key, step)
         assert len(found.nodes) == 12
         assert (found.nodes["behaviour"] == "lying").sum() == 1
         assert found.nodes["blocks"].sum() == found.blocked["nodes"].sum()

@@ -104,7 +104,7 @@ def test_publishing_leaves_alone_what_another_command_is_extending(tmp_path, mod
     longer = walks(tmp_path, steps=4, replicates=1)
     with open_session("walks", longer) as other:
         plan = register(other, plan_runs(longer, POINTS))
-        other.ledger.claim([run.spec for run in plan.runs])
+        other.ledger.claim(plan.name, [run.spec for run in plan.runs])
 
         outcome = report_experiment("walks", walks(tmp_path, replicates=1, tracking="mlflow_local"))
 

@@ -49,10 +49,12 @@ def open_ledger(postgres: Postgres, tmp_path: Path) -> Iterator[Callable[..., Le
         ledger.dispose()
 
 
-def test_more_runs_are_quarantined_than_a_statement_takes_values(ledger, register, make_spec):
+def test_more_runs_are_quarantined_than_a_statement_takes_values(
+    ledger, register, execute, make_spec
+):
     register(ledger, spec := make_spec())
-    keys = [*map(str, range(66_000)), spec.run_key]
-    ledger.quarantine("experiment", dict.fromkeys(keys, "broken"))
+    execute(ledger, spec)
+    ledger.quarantine("experiment", dict.fromkeys(range(66_000), "broken"))
     assert [row["state"] for row in ledger.runs_of("experiment")] == ["quarantined"]
 
 
@@ -118,7 +120,9 @@ def test_stopped_writer_loses_its_transaction(open_ledger, register, make_spec):
         tries.append(1)
         connection.execute(text("UPDATE run SET tries = tries + 1"))
         if len(tries) == 1:
-            ledger.claim([spec])  # waits until the database has ended this transaction
+            ledger.claim(
+                "experiment", [spec]
+            )  # waits until the database has ended this transaction
         connection.execute(text("UPDATE run SET steps = 0"))
 
     stopped.write(work)
@@ -140,5 +144,5 @@ def test_series_have_the_documented_rows_and_head(ledger, register, execute, mon
         documented_head(run.run_key, 130),
         documented_rows(130),
     )
-    assert ledger.row_counts([run.id]) == {run.id: 3 * 130 + 2}
+    assert ledger.row_counts({run.id: 130}) == {run.id: 3 * 130 + 2}
     assert validate_with_great_expectations(ledger, [run]).success

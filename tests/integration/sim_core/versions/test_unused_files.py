@@ -71,10 +71,11 @@ def test_resume_never_takes_a_run_that_has_read_other_files():
     write({"b.txt": "9"})
     assert results("m.py:f", "experiment.name=new", TWO) == ([1, 9], 1)
     done = call("resume", "old", TWO, columns=400)
-    assert "with other files" in done.out + done.err, done
+    assert "1 reused" in done.out, done
     assert (numbers("old"), numbers("new")) == ([1, 2], [1, 9])
     assert "2 reused" in call("resume", "old", TWO).out
-    assert results("m.py:f", TWO) == ([1, 9], 2)
+    assert results("m.py:f", "experiment.name=new", TWO) == ([1, 9], 2)
+    assert results("m.py:f", TWO)[0] == [1, 9]
 
 
 def test_resume_extends_the_stored_version_whatever_happened_to_the_files():

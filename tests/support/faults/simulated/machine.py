@@ -84,6 +84,8 @@ class Machine:
         self.now, self.shift, self.n_effects = 0.0, 0.0, 0
         self.is_fatal = bool(seed) and seed % 8 == 3
         """Whether steep runs kill their worker; otherwise they raise an error."""
+        self.has_broken_locks = bool(seed) and seed % 5 in (1, 2)
+        """Whether commands take each other for dead, so that only epochs keep them apart."""
         self.n_deaths = 0
         self.n_steps = 0
         """Steps that workers have simulated."""

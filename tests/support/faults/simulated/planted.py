@@ -33,7 +33,15 @@ from typing import Any
 import pytest
 
 from quorumlab.flows.commands import reconcile
-from quorumlab.sim_core.ledger import experiments, retention, store, writer
+from quorumlab.sim_core.ledger import (
+    checkpoint_rows,
+    choice,
+    claims,
+    links,
+    retention,
+    store,
+    writer,
+)
 from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.sim_core.runs import checkpoints
 from quorumlab.tasks import publish
@@ -42,16 +50,11 @@ from quorumlab.tasks.mlflow import runs as mlflow_runs
 from tests.support.faults.simulated.schedules import simulator
 
 TARGETS: dict[ModuleType, tuple[str, ...]] = {
-    store: (
-        "Ledger",
-        "_locked",
-        "_stored",
-        "_keep_checkpoints",
-        "delete_checkpoints",
-        "_advance",
-        "_add_rows",
-    ),
-    experiments: ("ExperimentTables.register",),
+    store: ("Ledger", "_locked", "_advance", "add_steps"),
+    claims: ("Claims", "revoke", "living_owners", "_locked_attempts", "_take_results", "_claim_of"),
+    choice: ("with_result", "to_wait_for", "to_simulate"),
+    links: ("Moves", "link_runs"),
+    checkpoint_rows: ("add_checkpoints", "delete_checkpoints"),
     checkpoints: ("CheckpointFolder",),
     retention: ("find_garbage", "remove_garbage"),
     writer: ("LedgerWriter._write", "LedgerWriter._commit", "LedgerWriter.__exit__"),
@@ -62,13 +65,15 @@ TARGETS: dict[ModuleType, tuple[str, ...]] = {
 }
 """Functions that claim, commit, resume, publish and reconcile, by the start of their names."""
 TESTS = {
-    store: (
-        "sim_core/ledger/test_ledger",
-        "tasks/execution/test_simulate_batch",
-        "sim_core/ledger/test_retention",
-        "sim_core/ledger/test_writer",
+    **dict.fromkeys(
+        (store, claims, choice, links, checkpoint_rows),
+        (
+            "sim_core/ledger/test_ledger",
+            "tasks/execution/test_simulate_batch",
+            "sim_core/ledger/test_retention",
+            "sim_core/ledger/test_writer",
+        ),
     ),
-    experiments: ("sim_core/ledger/test_ledger",),
     checkpoints: ("sim_core/runs/test_checkpoint",),
     retention: ("sim_core/ledger/test_retention",),
     writer: ("sim_core/ledger/test_writer",),

@@ -29,7 +29,7 @@ from quorumlab.flows.commands import reconcile
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.errors import OwnershipLost, QuorumlabError, RunFailed, UserError
-from quorumlab.sim_core.ledger import access, dead_claims, experiments, store, transactions, writer
+from quorumlab.sim_core.ledger import access, claims, experiments, transactions, writer
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.sim_core.metrics.meanings import RESOURCE_METRICS
@@ -71,7 +71,8 @@ PART = 100
 QUERIES = (
     "SELECT state FROM experiment WHERE name = 'walks'",
     "SELECT run_key, seed, replicate, state, steps, head, error IS NULL FROM run",
-    "SELECT run_key, point, horizon FROM experimentrun JOIN run ON id = run AND experiment = 'walks'",
+    """SELECT run_key, point, horizon, run_state, steps_done, ledger_head FROM experimentrun
+        JOIN run ON id = run AND experiment = 'walks'""",
     "SELECT run_key, horizon, summary.head, metrics FROM summary JOIN run ON id = run",
     "SELECT run_key, step, hash FROM block JOIN run ON id = run",
     "SELECT run_key, step, name, value FROM step_metric JOIN run ON id = run",
@@ -114,6 +115,7 @@ class Simulator:
             checkpoints: {"os": DiskSystem},
             simulate: {
                 "queue": self.threads,
+                "SHARED_POLL_SECONDS": 5.0,  # a suspended owner is awaited for 1,000 s
                 "time": clock,
                 "open_executor": lambda *_, **__: nullcontext(Workers(self.machine)),
             },
@@ -124,7 +126,7 @@ class Simulator:
             session: storage | {"present": locks.present},
             experiments: {"time": clock},
             access: storage | {"is_at_work": locks.is_at_work},
-            dead_claims: {"is_at_work": locks.is_at_work},
+            claims: {"is_simulating": locks.is_simulating, "time": clock},
             mlflow_runs: {
                 "mlflow_client": lambda *_: self.mlflow.client(),
                 "additions_to": lambda *_: None,
@@ -139,8 +141,7 @@ class Simulator:
                 "refuse_unregistered": lambda *_: None,
                 "_prefect_records": lambda _: None,
             },
-            register: {"time": clock, "describe_environment": dict},
-            store: {"time": clock},
+            register: {"time": clock, "TURN_POLL_SECONDS": 5.0, "describe_environment": dict},
             transactions: {"threading": self.threads, "watch_queries": lambda *_: None},
             simulate_batch: {"time": clock},
             writer: {"threading": self.threads, "time": clock, "Future": self.threads.Future},
@@ -226,8 +227,8 @@ class Simulator:
             except (QuorumlabError, KeyboardInterrupt) as error:
                 machine.expect_alive()
                 machine.story.append(f"{machine.now:.3f} {process.name} ended: {error!r:.100}")
-                is_alone = len(commands) == 1
-                if process.name == "last" or (is_alone and isinstance(error, OwnershipLost)):
+                may_lose = machine.has_broken_locks and len(commands) > 1
+                if process.name == "last" or (isinstance(error, OwnershipLost) and not may_lose):
                     raise
             process.kill()
 

@@ -51,9 +51,8 @@ class Database:
     def reset(self, machine: Machine) -> None:
         """Empty the ledger."""
         self.machine, self._writer = machine, None
-        others = (tables.CHECKPOINTS, tables.SUMMARIES, tables.EXPERIMENT_RUNS, tables.RUNS)
         with self.engine.begin() as connection:
-            for table in (*tables.row_tables(), *others, tables.EXPERIMENTS):
+            for table in reversed(tables.all_tables()):
                 connection.exec_driver_sql(f"DELETE FROM {table.name}")
 
     def _check_out(self, driver: sqlite3.Connection, entry: Any, _: object) -> None:
@@ -95,13 +94,25 @@ class Locks:
         self._machine, self._held = machine, list[tuple[Process, str]]()
 
     @contextmanager
-    def present(self, _: object, experiment: str) -> Iterator[None]:
-        lock = self._machine().current.process, experiment
-        self._held.append(lock)
+    def present(self, _: object, experiment: str) -> Iterator[Any]:
+        process = self._machine().current.process
+        own = [(process, experiment)]
+
+        def take_turn() -> bool:
+            if is_free := not self.is_simulating(None, experiment):
+                own.append((process, f"{experiment}.turn"))
+                self._held.append(own[-1])
+            return is_free
+
+        self._held += own
         try:
-            yield
+            yield SimpleNamespace(take_turn=take_turn)
         finally:
-            self._held.remove(lock)
+            for lock in own:
+                self._held.remove(lock)
+
+    def is_simulating(self, _: object, experiment: str) -> bool:
+        return self.is_at_work(None, f"{experiment}.turn") and not self._machine().has_broken_locks
 
     def is_at_work(self, _: object, experiment: str) -> bool:
         self._machine().at("lock")

@@ -1,13 +1,11 @@
 """Calibrations and draws of the built-in model."""
 
 import json
-from pathlib import Path
 
 import pandas as pd
 import pytest
 
 import quorumlab
-from quorumlab.sim_core.ledger.access import opened
 from tests.support.commands.inline import QUICK, call, run_inline
 
 SETTINGS = [f"{key}={value}" for key, value in (QUICK | {"validation.mode": "strict"}).items()]
@@ -33,9 +31,6 @@ def test_planted_share_of_malicious_nodes_is_recovered(tmp_path):
     assert json.loads((found.folder / "calibration.json").read_text())["n_runs"] == 300
     assert call("replay", found.runs["run_id"][250]).code == 0
     assert call("reconcile").code == 0
-    with opened(Path("workspace")) as (_, ledger):  # as a replay does that is then stopped
-        ledger.erase(ledger.runs_of(found.name)[250].run_key)
-    assert call("reconcile").code == 1
     assert call("resume", found.name).code == 0
     assert call("reconcile").code == 0
     assert found.posterior.equals(pd.read_csv(found.folder / "posterior.csv"))

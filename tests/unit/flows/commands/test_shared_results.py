@@ -1,19 +1,16 @@
-"""A run that is simulated again never leaves an experiment with fewer results unnoticed."""
+"""What other commands do with the runs of the built-in model never changes a finished experiment."""
 
-import json
+import sqlite3
+from contextlib import closing
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
-from mlflow import MlflowClient
 from rich.console import Console
-from sqlalchemy import delete, update
 
 import quorumlab
 from quorumlab.flows.commands import replay
-from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
-from tests.support.commands.inline import OutcomeListener, call, run_inline
+from tests.support.commands.inline import call, run_inline
 
 WORKSPACE = Path("workspace")
 
@@ -23,134 +20,102 @@ def in_a_new_folder(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def run(name, steps, *more, replicates=3):
-    """Run an experiment; return its warnings."""
-    listener = OutcomeListener()
-    size = (f"simulation={{nodes: 8, steps: {steps}}}", f"experiment.replicates={replicates}")
-    run_inline(WORKSPACE.absolute(), f"experiment.name={name}", *size, *more, listener=listener)
-    return [text for text in listener.warnings if "resume" in text]
+def run(name, steps, *more):
+    size = (f"simulation={{nodes: 8, steps: {steps}}}", "experiment.replicates=2")
+    return run_inline(WORKSPACE.absolute(), f"experiment.name={name}", *size, *more)
 
 
-def rows_of(name):
-    with opened(WORKSPACE) as (_, ledger):
-        return ledger.runs_of(name)
+def reading(name):
+    found = quorumlab.load(name)
+    return found.state, found.runs.to_csv(), found.steps.to_csv(), found.warnings
 
 
-def expect_loss_until_resumed(name, n_lost, before):
-    advice = (
-        f"{name} lacks the result of {n_lost} of its runs; to repeat them: quorumlab resume {name}"
-    )
-    assert advice in quorumlab.load(name).warnings
-    assert advice in call("status", name).out
-    refusing = ["publish", name], ["export", name, "out"], ["archive", name, "out.zip"]
-    for command in (["reconcile"], ["publish"], *refusing):
-        done = call(*command)
-        assert done.code != 0
-        assert advice in done.out + done.err
-    assert not list(Path().glob("out*"))
-    assert call("resume", name).code == 0
-    assert advice not in quorumlab.load(name).warnings
-    assert [row.summary for row in rows_of(name)] == before
+def sql(statement):
+    with closing(sqlite3.connect(WORKSPACE / "ledger.db")) as database, database:
+        return database.execute(statement).fetchall()
+
+
+def first_key():
+    return sql("SELECT run_key FROM run WHERE id = 1")[0][0]
+
+
+@pytest.mark.parametrize("steps", [3, 5, 7])
+@pytest.mark.parametrize("detail", ["decisions", "all"])
+def test_other_steps_and_more_detail(steps, detail):
+    run("first", 5, "checkpoint.every=2")
+    before = reading("first")
+    assert run("other", steps, f"ledger.detail={detail}").state == "finished"
+    assert reading("first") == before
+    assert call("clean").code == call("clean", "other", "--yes").code == 0
+    assert reading("first") == before
     assert call("reconcile").code == 0
 
 
-def stop_a_replay(name):
-    """Quarantine the first run of an experiment, and stop its replay; return its key."""
-    key = rows_of(name)[0].run_key
-    with opened(WORKSPACE) as (_, ledger):
-        ledger.quarantine(name, {key: "damaged"})
-        ledger.set_experiment(name, state="failed")
+def test_clean_removes_the_attempts_that_more_detail_has_left():
+    run("one", 4)
+    run("one", 4, "ledger.detail=all")
+    before = reading("one")
+    assert "attempts that no experiment uses" in call("clean").out
+    assert sql("SELECT count(*) FROM block") == [(2 * 4,)]
+    assert reading("one") == before
+
+
+@pytest.mark.parametrize(
+    "damage",
+    [
+        "UPDATE metrics SET tn = tn + 1 WHERE run = 1 AND step = 2",
+        "DELETE FROM block WHERE run = 1 AND step = 5",
+        "UPDATE summary SET head = 'other' WHERE run = 1",
+        "UPDATE experimentrun SET ledger_head = 'other' WHERE run = 1",
+    ],
+)
+def test_damage_shows_everywhere_and_replay_restores_every_horizon_with_its_times(damage):
+    run("short", 4)
+    run("long", 7, "validation.mode=strict")
+    before = reading("short"), reading("long")
+    sql(damage)
+    assert call("resume", "long").code == 1
+    assert list(quorumlab.load("short").runs["state"]) == ["quarantined", "finished"]
+    assert run("new", 7, "validation.mode=strict").counts["reused"] == 1
+    done = call("replay", first_key())
+    assert done.code == 0
+    assert "quorumlab resume long" in done.out
+    assert call("resume", "long").code == 0
+    assert (reading("short"), reading("long")) == before
+
+
+def test_deleted_result_is_reported_and_restored():
+    recall = run("one", 4).findings.runs["recall"]
+    sql("DELETE FROM summary WHERE run = 1")
+    assert "its result is missing" in call("verify", first_key()).out
+    assert call("replay", first_key()).code == 0
+    assert quorumlab.load("one").runs["recall"].equals(recall)
+
+
+def test_stopped_replay_changes_nothing():
+    run("one", 4)
+    sql("DELETE FROM block WHERE run = 1 AND step = 1")
+    before = reading("one")
     with (
         patch.object(replay, "simulate", side_effect=KeyboardInterrupt),
         pytest.raises(KeyboardInterrupt),
     ):
-        replay.replay_run(WORKSPACE, key, Console(quiet=True))
-    return key
+        replay.replay_run(WORKSPACE, first_key(), Console(quiet=True))
+    assert reading("one") == before
 
 
-@pytest.mark.parametrize(("steps", "other_steps"), [(4, 7), (7, 4)])
-def test_more_detail_with_other_steps(steps, other_steps):
-    run("first", steps)
-    before = [row.summary for row in rows_of("first")]
-    (warning,) = run("detailed", other_steps, "ledger.detail=all", replicates=2)
-    assert "lacks the result of 2. To restore it: quorumlab resume first" in warning
-    assert [row.state for row in rows_of("first")] == ["planned", "planned", "finished"]
-    expect_loss_until_resumed("first", 2, before)
+def test_damaged_run_without_a_result_is_simulated_anew():
+    heads = run("one", 4).findings.runs["ledger_head"]
+    sql("DELETE FROM summary WHERE run = 1")
+    sql("UPDATE experimentrun SET run_state = 'running' WHERE run = 1")
+    sql("UPDATE run SET state = 'running', head = 'other' WHERE id = 1")
+    assert "To simulate it anew: quorumlab resume one" in call("replay", first_key()).out
+    assert call("resume", "one").code == call("reconcile").code == 0
+    assert quorumlab.load("one").runs["ledger_head"].equals(heads)
 
 
-def test_more_detail_with_the_same_steps_loses_nothing():
-    run("first", 4)
-    before = [row.summary for row in rows_of("first")]
-    assert run("detailed", 4, "ledger.detail=all") == []
-    assert [row.summary for row in rows_of("first")] == before
-    assert call("reconcile").code == 0
-
-
-def test_run_that_was_erased_and_then_failed_in_a_longer_experiment():
-    run("short", 4)
-    before = [row.summary for row in rows_of("short")]
-    with opened(WORKSPACE) as (_, ledger):
-        ledger.erase(rows_of("short")[0].run_key, state="failed", error="too slow")
-    expect_loss_until_resumed("short", 1, before)
-
-
-def test_replay_names_every_experiment_of_the_run():
-    run("short", 4)
-    run("long", 7)
-    before, key = [row.summary for row in rows_of("short")], rows_of("short")[0].run_key
-    with opened(WORKSPACE) as (_, ledger):
-        ledger.quarantine("long", {key: "damaged"})
-    done = call("replay", key)
-    assert done.code == 0
-    assert "quorumlab resume short" in done.out
-    assert "quorumlab resume long" in done.out
-    expect_loss_until_resumed("short", 1, before)
-
-
-def test_replay_of_a_sound_run_erases_nothing():
-    run("long", 7)
-    run("short", 4, "ledger.detail=all")
-    before = rows_of("short")
-    assert call("replay", before[0].run_key).code == 0
-    assert rows_of("short") == before
-
-
-def test_replay_agrees_with_a_result_whose_run_another_experiment_has_begun_to_extend():
-    run("short", 4)
-    run("long", 7)
-    with opened(WORKSPACE) as (_, ledger):  # as if `long` had been stopped before its last step
-        ledger.execute(delete(SUMMARIES).where(SUMMARIES.c.horizon == 7))
-        ledger.execute(update(RUNS).values(state="planned"))
-    assert call("replay", rows_of("short")[0].run_key).code == 0
-
-
-@pytest.mark.parametrize(
-    "design",
-    [
-        ["design=one_at_a_time", "design.factors={adversary.share: {low: 0, high: 0.5}}"],
-        ["uncertainty.factors={adversary.share: {low: 0, high: 0.5}}"],
-    ],
-)
-def test_sensitivity_names_the_loss(design):
-    run("first", 7, "adversary=flipper", *design)
-    assert "lacks" not in call("sensitivity", "first").out
-    run("detailed", 4, "adversary=flipper", *design, "ledger.detail=all", replicates=1)
-    assert "quorumlab resume first" in call("sensitivity", "first", columns=200).out
-    warnings = json.loads(call("sensitivity", "first", "--json").out)["warnings"]
-    assert any("quorumlab resume first" in text for text in warnings)
-
-
-def test_replay_after_a_stopped_one_says_how_to_get_the_result():
+def test_released_columns_need_no_table_name_in_a_join():
     run("one", 4)
-    before = [row.summary for row in rows_of("one")]
-    assert "to store it: quorumlab resume one" in call("replay", stop_a_replay("one")).out
-    assert call("resume", "one").code == 0
-    assert [row.summary for row in rows_of("one")] == before
-
-
-def test_point_without_all_its_runs_is_not_finished_in_mlflow():
-    run("one", 4)
-    stop_a_replay("one")
-    assert call("publish", "one").code == 0
-    client = MlflowClient(f"sqlite:///{WORKSPACE.absolute()}/mlflow.db")
-    assert client.get_run(rows_of("one")[1].mlflow_run_id).info.status == "FAILED"
+    joined = "run JOIN experimentrun AS e ON id = e.run JOIN summary AS s ON id = s.run"
+    found = sql(f"SELECT DISTINCT state, steps, error, wall_seconds > 0 FROM {joined}")
+    assert found == [("finished", 4, None, 1)]

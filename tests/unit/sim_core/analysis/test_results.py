@@ -52,7 +52,7 @@ def test_records_have_the_state_and_results_of_each_run(
         last = list(simulate(spec))[-1]
         assert one.ledger_head == last.head.hex()
         assert one.metrics.items() >= last.metrics.items()
-        assert one.ledger_rows == ledger.row_counts([one.number])[one.number]
+        assert one.ledger_rows == ledger.row_counts({one.number: 12})[one.number]
         assert one.metrics["steps_per_minute"] == pytest.approx(720 / one.wall_seconds)
     assert (found[2].metrics, found[2].ledger_head, found[2].ledger_rows) == ({}, None, 0)
 
@@ -64,7 +64,7 @@ def test_longer_run_has_the_results_of_the_horizon_asked_for(
     register(ledger, long)
     execute(ledger, long)
     register(ledger, short, name="short")
-    execute(ledger, short)
+    execute(ledger, short, "short")
     (one,) = run_records(ledger, "short", ["a"], [{}])
     assert (one.steps, one.horizon, one.state) == (5, 5, "finished")
     assert one.ledger_head == list(simulate(short))[-1].head.hex()
@@ -75,8 +75,8 @@ def test_longer_run_has_the_results_of_the_horizon_asked_for(
 def test_records_of_quarantined_and_failed_runs_have_the_reason(
     ledger: Ledger, specs: list[RunSpec]
 ):
-    ledger.quarantine("experiment", {specs[0].run_key: "broken"})
-    (claim,) = ledger.claim([specs[2]])
+    ledger.quarantine("experiment", {ledger.runs_of("experiment")[0].id: "broken"})
+    (claim,) = ledger.claim("experiment", [specs[2]]).claims
     ledger.fail(claim, "out of memory")
     assert [(r.state, r.error) for r in run_records(ledger, "experiment", LABELS, VALUES)] == [
         ("quarantined", "broken"),

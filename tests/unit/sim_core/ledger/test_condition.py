@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from sqlalchemy import text
 
+from quorumlab.sim_core.ledger.deletion import delete_experiment
 from quorumlab.sim_core.ledger.retention import compact, damage, shorten_log, size_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import missing_parts
@@ -58,8 +59,8 @@ def test_damaged_file_is_found(finished: tuple[Ledger, RunSpec], tmp_path: Path)
 
 
 def test_space_of_erased_rows_is_given_back(finished: tuple[Ledger, RunSpec], tmp_path: Path):
-    ledger, spec = finished
-    ledger.erase(spec.run_key)
+    ledger, _ = finished
+    delete_experiment(ledger, "experiment")
     before = size_of(ledger.engine)
     assert min(before.log, before.free) > 0
     compact(ledger.engine)

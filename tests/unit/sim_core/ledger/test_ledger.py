@@ -13,6 +13,8 @@ import pytest
 
 from quorumlab.sim_core.errors import FileWriteError, LedgerFailed, OwnershipLost
 from quorumlab.sim_core.ledger import store
+from quorumlab.sim_core.ledger.claims import Standing
+from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
@@ -77,17 +79,18 @@ def test_finished_experiment_is_not_marked_as_interrupted(ledger, register, make
     assert ledger.experiment("experiment").state == "finished"
 
 
-def test_run_stays_published_until_its_horizon_changes(ledger, register, make_spec):
+def test_run_stays_published_until_its_horizon_changes(ledger, register, execute, make_spec):
     spec, longer = make_spec(), make_spec(simulation={"steps": 20})
     assert longer.run_key == spec.run_key
     register(ledger, spec)
+    execute(ledger, spec)
     ledger.set_published("experiment", {run_of(ledger, spec)["id"]: "mlflow-1"})
     for registered, is_published in ((spec, True), (longer, False)):
         register(ledger, registered)
         row = run_of(ledger, spec)
         assert (row["published"], row["mlflow_run_id"]) == (is_published, "mlflow-1")
     ledger.set_published("experiment", {row["id"]: "mlflow-2"})
-    ledger.claim([longer])
+    ledger.claim("experiment", [longer])
     assert not run_of(ledger, spec)["published"], "its state changes"
 
 
@@ -113,14 +116,17 @@ def test_ledger_keeps_the_entries_that_the_detail_asks_for(
     assert (row["state"], row["steps"], row["detail"]) == ("finished", 12, detail)
     assert row["head"] == row["summary_head"] == everything[-1].head.hex()
     assert row["summary"] == everything[-1].metrics
-    assert ledger.row_counts([row["id"], 99]) == {row["id"]: sum(n_rows.values()) + 12, 99: 0}
+    assert ledger.row_counts({row["id"]: 12, 99: 12}) == {
+        row["id"]: sum(n_rows.values()) + 12,
+        99: 0,
+    }
     assert verify_run(ledger, row) is None
 
 
 def test_segments_that_are_committed_again_add_nothing(ledger, register, make_spec):
     spec = make_spec(detail="all")
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     segments = list(simulate(spec))
     for segment in segments:
         ledger.commit(claim, segment)
@@ -128,12 +134,17 @@ def test_segments_that_are_committed_again_add_nothing(ledger, register, make_sp
         before = rows_of(ledger), ledger._checkpoints.names()
         ledger.commit(claim, segment)
         assert (rows_of(ledger), ledger._checkpoints.names()) == before
-    before = rows_of(ledger, CONTENT)
-    (claim,) = ledger.claim([make_spec(detail="all", simulation={"steps": 20})])
-    for segment in segments:  # by a new owner who found no checkpoint
-        ledger.commit(claim, segment)
-    assert rows_of(ledger, CONTENT) == before
-    assert (run_of(ledger, spec)["steps"], run_of(ledger, spec)["state"]) == (12, "finished")
+    assert run_of(ledger, spec).wall_seconds == sum(s.resources.wall_seconds for s in segments)
+
+
+def test_new_owner_cannot_write_stored_steps_again(ledger, register, execute, make_spec):
+    longer = make_spec(simulation={"steps": 20})
+    register(ledger, make_spec())
+    execute(ledger, make_spec())
+    register(ledger, longer)
+    (claim,) = ledger.claim("experiment", [longer]).claims
+    with pytest.raises(LedgerFailed, match="do not follow its 12 stored steps"):
+        ledger.commit(claim, next(simulate(longer)))
 
 
 @pytest.mark.parametrize(("place", "function"), [(store, "_advance"), (CheckpointFolder, "write")])
@@ -142,7 +153,7 @@ def test_segment_is_written_completely_or_not_at_all(
 ):
     spec = make_spec(detail="all")
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     first, second, _ = simulate(spec)
     ledger.commit(claim, first)
     before = rows_of(ledger)
@@ -163,7 +174,7 @@ def test_segment_is_refused_if_the_one_before_it_is_missing(ledger, register, ma
     """A disk that is full for a moment must not leave a gap in the chain."""
     spec = make_spec()
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     first, second, third = simulate(spec)
     with pytest.raises(LedgerFailed, match="steps 4 to 7"):
         ledger.commit(claim, second)
@@ -177,11 +188,11 @@ def test_segment_is_refused_if_the_one_before_it_is_missing(ledger, register, ma
 def test_only_the_last_checkpoints_are_kept(
     ledger, register, execute, make_spec, keep: int, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("quorumlab.sim_core.ledger.store.KEPT_CHECKPOINTS", keep)
+    monkeypatch.setattr("quorumlab.sim_core.ledger.checkpoint_rows.KEPT_CHECKPOINTS", keep)
     spec = make_spec(checkpoint_every=3)
     register(ledger, spec)
     execute(ledger, spec)
-    (claim,) = ledger.claim([make_spec(simulation={"steps": 20})])
+    (claim,) = ledger.claim("experiment", [make_spec(simulation={"steps": 20})]).claims
     newest_first = [stored.name for stored in claim.checkpoints]
     assert [int(name.split("-")[1]) for name in newest_first] == [12, 9, 6, 3][:keep]
     assert newest_first[::-1] == ledger._checkpoints.names()
@@ -194,10 +205,10 @@ def test_previous_owner_of_a_run_can_write_nothing(open_ledger, register, make_s
     first, second = open_ledger(), open_ledger()
     spec = make_spec(detail="all")
     register(first, spec)
-    (old,) = first.claim([spec])
+    (old,) = first.claim("experiment", [spec]).claims
     segments = list(simulate(spec))
     first.commit(old, segments[0])
-    (new,) = second.claim([spec])
+    (new,) = second.claim("experiment", [spec]).claims
     before = rows_of(second)
     for segment in segments:
         with pytest.raises(OwnershipLost, match=rf"{spec.run_key[:12]}\b"):
@@ -208,8 +219,10 @@ def test_previous_owner_of_a_run_can_write_nothing(open_ledger, register, make_s
     for segment in segments[1:]:
         second.commit(new, segment)
     assert verify_run(second, run_of(second, spec)) is None
-    assert second.claim([spec]) == [], "it has its result"
-    (claim,) = second.claim([make_spec(detail="all", simulation={"steps": 20})])
+    assert second.claim("experiment", [spec]).claims == [], "it has its result"
+    (claim,) = second.claim(
+        "experiment", [make_spec(detail="all", simulation={"steps": 20})]
+    ).claims
     stored = {checkpoint.name for checkpoint in claim.checkpoints}
     assert stored <= set(second._checkpoints.names()), "each row has its file"
 
@@ -219,7 +232,7 @@ def test_failed_run_keeps_the_reason_until_it_is_claimed_again(
 ):
     spec = make_spec()
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     ledger.commit(claim, next(simulate(spec)))
     for _ in range(2):  # as after a lost answer of the database
         ledger.fail(claim, "worker died 3 times")
@@ -238,7 +251,10 @@ def test_failed_run_keeps_the_reason_until_it_is_claimed_again(
 def test_previous_owner_learns_why_its_checkpoint_cannot_be_written(ledger, register, make_spec):
     spec = make_spec()
     register(ledger, spec)
-    (old,), (new,) = ledger.claim([spec]), ledger.claim([spec])
+    (old,), (new,) = (
+        ledger.claim("experiment", [spec]).claims,
+        ledger.claim("experiment", [spec]).claims,
+    )
     ledger._checkpoints.folder.touch()
     with pytest.raises(OwnershipLost, match=rf"{spec.run_key[:12]}\b"):
         ledger.commit(old, next(simulate(spec)))
@@ -249,30 +265,58 @@ def test_previous_owner_learns_why_its_checkpoint_cannot_be_written(ledger, regi
 def test_finished_run_cannot_be_released(ledger, register, make_spec):
     spec = make_spec()
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     ledger.commit_all([(claim, segment) for segment in simulate(spec)])
     with pytest.raises(OwnershipLost):
         ledger.release_claim(claim)
     assert run_of(ledger, spec)["state"] == "finished"
-    (again,) = ledger.claim([make_spec(detail="all")])
+    (again,) = ledger.claim("experiment", [make_spec(detail="all")]).claims
     assert (again.steps, again.checkpoints) == (0, ())
 
 
-def test_damaged_last_checkpoint_is_replaced(ledger, register, make_spec):
+@pytest.mark.parametrize("end", ["finishes", "fails", "dies"])
+def test_run_is_awaited_while_its_owner_lives(ledger, register, make_spec, end):
     spec = make_spec()
     register(ledger, spec)
-    for _ in range(2):
-        ledger.commit(ledger.claim([spec])[0], next(simulate(spec)))
-        (path,) = ledger._checkpoints.folder.iterdir()
-        assert path.read_bytes()
-        path.write_bytes(b"")
+    register(ledger, spec, name="other")
+    first, *others = simulate(spec)
+    with present(ledger.engine, "experiment") as owner:
+        assert owner.take_turn()
+        (claim,) = ledger.claim("experiment", [spec]).claims
+        ledger.commit(claim, first)
+        assert ledger.claim("other", [spec]) == Standing(awaited=[(spec, "experiment")])
+        if end == "finishes":
+            ledger.commit_all([(claim, segment) for segment in others])
+        elif end == "fails":
+            ledger.fail(claim, "too slow")
+        assert run_of(ledger, spec, "other").state == "planned"
+    standing = ledger.claim("other", [spec])
+    assert [each.steps for each in standing.claims] == ([] if end == "finishes" else [4])
+    for taken in standing.claims:
+        ledger.commit_all([(taken, segment) for segment in others])
+    assert run_of(ledger, spec, "other").summary == others[-1].metrics
+    own = {"finishes": ("finished", 12), "fails": ("failed", 4), "dies": ("planned", 4)}[end]
+    assert (run_of(ledger, spec).state, run_of(ledger, spec).steps_done) == own
+
+
+def test_branch_whose_answer_was_lost_is_made_once(ledger, register, make_spec, monkeypatch):
+    register(ledger, spec := make_spec())
+    (claim,) = ledger.claim("experiment", [spec]).claims
+    first, *others = simulate(spec)
+    for segment in first, others[0]:
+        ledger.commit(claim, segment)
+    with monkeypatch.context() as patch:
+        patch.setattr(ledger, "write", lambda work, write=ledger.write: write(work) and write(work))
+        branch = ledger.branch(claim, spec, 4, first.head.hex())
+    assert ledger.commit_all([(branch, segment) for segment in others]) == [None, None]
+    assert (run_of(ledger, spec).attempt, verify_run(ledger, run_of(ledger, spec))) == (2, None)
 
 
 def test_text_that_looks_like_sql_is_kept_as_text(ledger, register, make_spec):
     text = "x'; DROP TABLE run; --"
     spec = make_spec()
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     ledger.fail(claim, text)
     assert run_of(ledger, spec)["error"] == text
     assert ledger.experiment(text) is None
@@ -286,9 +330,10 @@ def test_quarantine_ends_when_the_experiment_of_the_run_passes_validation(
     register(ledger, *specs)
     for spec in specs[:2]:
         execute(ledger, spec)
-    register(ledger, make_spec(replicate=9), name="other")
-    reasons = {specs[0].run_key: "broken chain", specs[1].run_key: "missing vote"}
-    ledger.quarantine("experiment", reasons)
+    register(ledger, specs[0], name="other")
+    one, two = (run_of(ledger, spec).id for spec in specs[:2])
+    ledger.quarantine("experiment", {one: "broken chain", two: "missing vote"})
+    assert run_of(ledger, specs[0], "other").state == "finished"
 
     def states() -> list[tuple[str, str | None]]:
         return [(row["state"], row["error"]) for row in ledger.runs_of("experiment")]
@@ -296,24 +341,8 @@ def test_quarantine_ends_when_the_experiment_of_the_run_passes_validation(
     broken = [("quarantined", "broken chain"), ("quarantined", "missing vote")]
     ledger.quarantine("other", {})
     assert states() == [*broken, ("planned", None)]
-    ledger.quarantine("experiment", {specs[1].run_key: "missing vote"})
+    ledger.quarantine("experiment", {two: "missing vote"})
     assert states() == [("finished", None), broken[1], ("planned", None)]
-
-
-def test_erased_run_starts_again_and_other_runs_stay(ledger, register, execute, make_spec):
-    specs = [make_spec(replicate=number, detail="votes") for number in range(2)]
-    register(ledger, *specs)
-    for spec in specs:
-        execute(ledger, spec)
-    before, head = rows_of(ledger, CONTENT), run_of(ledger, specs[1])["head"]
-    ledger.erase(specs[1].run_key)
-    assert {name[:24] for name in ledger._checkpoints.names()} == {specs[0].run_key[:24]}
-    assert {row.run for rows in rows_of(ledger, CONTENT).values() for row in rows} == {1}
-    row = run_of(ledger, specs[1])
-    assert (row["steps"], row["head"], row["summary"], row["detail"]) == (0, None, None, "votes")
-    assert execute(ledger, specs[1])[0].first_step == 0
-    assert rows_of(ledger, CONTENT) == before
-    assert run_of(ledger, specs[1])["head"] == head
 
 
 # --- other horizons and details -----------------------------------------------------------
@@ -342,11 +371,12 @@ def test_shorter_horizon_gets_its_own_summary_and_the_longer_run_stays(
     """The two checkpoints are those of steps 8 and 12."""
     short, long = make_spec(simulation={"steps": steps}), make_spec(detail="all")
     register(ledger, long, name="long")
-    execute(ledger, long)
-    before = rows_of(ledger, CONTENT), ledger._checkpoints.names()
+    execute(ledger, long, "long")
+    before = run_of(ledger, long, "long")
     register(ledger, short, name="short")
-    assert execute(ledger, short)[0].first_step == first_step
-    assert (rows_of(ledger, CONTENT), ledger._checkpoints.names()) == before
+    assert execute(ledger, short, "short")[0].first_step == first_step
+    assert replace(run_of(ledger, long, "long"), epoch=before.epoch) == before
+    assert verify_run(ledger, before) is verify_run(ledger, run_of(ledger, short, "short")) is None
     alone, whole = last_segment(short), last_segment(long)
     row = run_of(ledger, short, "short")
     assert (row["summary"], row["summary_head"]) == (alone.metrics, alone.head.hex())
@@ -359,7 +389,7 @@ def test_shorter_horizon_that_ends_with_a_segment_has_its_results_already(
 ):
     short = make_spec(simulation={"steps": 8})
     register(ledger, make_spec(), name="long")
-    execute(ledger, make_spec())
+    execute(ledger, make_spec(), "long")
     register(ledger, short, name="short")
     row, alone = run_of(ledger, short, "short"), last_segment(short)
     assert (row["summary"], row["summary_head"]) == (alone.metrics, alone.head.hex())
@@ -380,14 +410,14 @@ def test_run_starts_again_only_if_it_keeps_less_than_wanted(
     register(ledger, make_spec(detail=present))
     head = execute(ledger, make_spec(detail=present))[-1].head
     if kept == present:
-        assert ledger.claim([make_spec(detail=wanted)]) == []
+        assert ledger.claim("experiment", [make_spec(detail=wanted)]).claims == []
     else:
         assert execute(ledger, make_spec(detail=wanted))[0].first_step == 0
     row = run_of(ledger, make_spec())
     assert (row["detail"], row["head"]) == (kept, head.hex())
     kinds = {kind for kind, table in ENTRY_TABLES.items() if rows_of(ledger, [table])[table.name]}
     assert kinds == KEPT[kept]
-    assert len(ledger._checkpoints.names()) == 2
+    assert row.attempt == (1 if kept == present else 2)
     assert verify_run(ledger, row) is None
 
 
@@ -434,7 +464,10 @@ def test_run_that_two_drivers_execute_at_once_is_finished_by_one(
 def test_reader_sees_one_state_while_others_write(open_ledger, register, make_spec):
     writer, reader = open_ledger(), open_ledger()
     register(writer, make_spec())
-    query, change = "SELECT state FROM run", "UPDATE run SET state = 'changed'"
+    query, change = (
+        "SELECT run_state FROM experimentrun",
+        "UPDATE experimentrun SET run_state = 'changed'",
+    )
     with reader.reading() as connection:
         assert connection.exec_driver_sql(query).scalar_one() == "planned"
         with writer.engine.begin() as writing:

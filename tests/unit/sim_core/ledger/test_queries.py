@@ -40,7 +40,7 @@ def test_stream_includes_rows_that_are_committed_meanwhile(
     monkeypatch.setattr("quorumlab.sim_core.ledger.rows.ROWS_AT_ONCE", 2)
     spec = make_spec()
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     first, *rest = simulate(spec)
     ledger.commit(claim, first)
     stream = stream_entries(ledger, claim.run, "metrics")

@@ -11,19 +11,24 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.errors import OwnershipLost
-from quorumlab.sim_core.ledger.retention import (
+from quorumlab.sim_core.ledger.deletion import (
     delete_experiment,
+    delete_unused,
+    footprint,
+    revoke_claims,
+    unused_attempts,
+)
+from quorumlab.sim_core.ledger.retention import (
     drop_checkpoints,
     find_garbage,
-    footprint,
     prunable_checkpoints,
     remove_garbage,
-    revoke_claims,
 )
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.ledger.ledger_rows import CONTENT, rows_of, run_of
+from tests.support.ledger.ledger_tools import leave_unfinished
 
 
 def clean(ledger: Ledger) -> list[int]:
@@ -56,13 +61,13 @@ def test_checkpoint_stays_that_a_shorter_horizon_starts_from(ledger, register, e
     assert [spare.step for spare in prunable_checkpoints(ledger)] == [8]
     register(ledger, short, name="short")
     assert clean(ledger) == []
-    assert execute(ledger, short)[0].first_step == 8
+    assert execute(ledger, short, "short")[0].first_step == 8
 
 
 def test_run_that_is_not_finished_keeps_all_checkpoints(ledger, register, execute, make_spec):
     spec, longer = make_spec(), make_spec(simulation={"steps": 20})
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     for segment in list(simulate(spec))[:2]:
         ledger.commit(claim, segment)
     assert clean(ledger) == []
@@ -71,7 +76,7 @@ def test_run_that_is_not_finished_keeps_all_checkpoints(ledger, register, execut
     execute(ledger, spec)
     spares = prunable_checkpoints(ledger)
     assert len(spares) == 1
-    ledger.claim([longer])  # between the look and the removal
+    ledger.claim("experiment", [longer])  # between the look and the removal
     assert drop_checkpoints(ledger, spares) == []
 
 
@@ -81,8 +86,8 @@ def test_files_without_a_row_are_garbage_unless_the_owner_may_still_enter_them(
     finished, running = make_spec(), make_spec(replicate=1)
     register(ledger, finished, name="one")
     register(ledger, running, name="two")
-    execute(ledger, finished)
-    (claim,) = ledger.claim([running])
+    execute(ledger, finished, "one")
+    (claim,) = ledger.claim("two", [running]).claims
     folder = ledger._checkpoints
 
     def write(run_key: str, epoch: int) -> str:
@@ -108,8 +113,8 @@ def test_file_that_another_experiment_needs_is_no_garbage(ledger, register, make
     register(ledger, *specs)
     register(ledger, specs[0], name="other")
     firsts = [next(simulate(spec)) for spec in specs]
-    ledger.commit_all(list(zip(ledger.claim(specs), firsts, strict=True)))
-    ledger.erase(specs[0].run_key)  # the file is named after this run
+    ledger.commit_all(list(zip(ledger.claim("experiment", specs).claims, firsts, strict=True)))
+    leave_unfinished(ledger, run_of(ledger, specs[0]).id)  # the file is named after this run
     remove_garbage(ledger, ledger._checkpoints, "other")
     assert_rows_have_files(ledger)
 
@@ -120,12 +125,12 @@ def test_claim_during_a_commit_leaves_no_row_without_its_file(
 ):
     specs = [make_spec(replicate=number) for number in range(2)]
     register(ledger, *specs)
-    claims, write, other = ledger.claim(specs), ledger.write, open_ledger()
+    claims, write, other = ledger.claim("experiment", specs).claims, ledger.write, open_ledger()
 
     def overtaken(transaction):
         if is_repeated:  # it was committed, and the answer was lost
             write(transaction)
-        other.claim(specs if is_repeated else specs[:1])
+        other.claim("experiment", specs if is_repeated else specs[:1])
         remove_garbage(other, other._checkpoints, "experiment")
         return write(transaction)
 
@@ -164,19 +169,37 @@ def test_driver_of_a_deleted_experiment_can_write_nothing(
 ):
     spec = make_spec()
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     first, second, _ = simulate(spec)
     ledger.commit(claim, first)
     end(ledger, "experiment")
     if is_run_again:
         register(ledger, spec)
-        ledger.claim([spec])
+        ledger.claim("experiment", [spec])
     before = rows_of(ledger)
     with pytest.raises(OwnershipLost):
         ledger.commit(claim, second)
     with pytest.raises(OwnershipLost):
         ledger.fail(claim, "too late")
     assert rows_of(ledger) == before
+
+
+def test_attempt_is_deleted_only_while_no_experiment_points_to_it(
+    ledger, register, execute, make_spec
+):
+    for detail in "decisions", "all":
+        register(ledger, make_spec(detail=detail))
+        execute(ledger, make_spec(detail=detail))
+    found, removed = unused_attempts(ledger), []
+    assert [each.attempt for each in found] == [1]
+    register(ledger, make_spec(), name="late")  # between the look and the removal
+    assert delete_unused(ledger, found, removed.extend) == removed == []
+    assert run_of(ledger, make_spec(), "late").is_finished
+    register(ledger, make_spec(detail="all"), name="late")
+    assert len(delete_unused(ledger, found, removed.extend)) == 2
+    assert removed == found
+    kept = run_of(ledger, make_spec()).id
+    assert {row.run for rows in rows_of(ledger, CONTENT).values() for row in rows} == {kept}
 
 
 def test_runs_of_a_deleted_experiment_cannot_be_claimed(ledger, register, make_spec):
@@ -186,6 +209,6 @@ def test_runs_of_a_deleted_experiment_cannot_be_claimed(ledger, register, make_s
     delete_experiment(ledger, "experiment")
     before = rows_of(ledger)
     with pytest.raises(OwnershipLost, match="deleted"):
-        ledger.claim([used, spec])
+        ledger.claim("experiment", [used, spec])
     assert rows_of(ledger) == before
-    assert len(ledger.claim([used])) == 1
+    assert len(ledger.claim("other", [used]).claims) == 1

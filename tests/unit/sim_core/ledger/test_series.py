@@ -14,7 +14,6 @@ from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.runs.series import count_values, decode_values, encode_values
-from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.ledger.series_cases import counting, documented_head, documented_rows, view_rows
 
 STEPS = 250
@@ -48,23 +47,26 @@ def test_head_and_rows_do_not_depend_on_checkpoints(ledger, register, execute, m
     exported = [row[1:] for rows in stream_entries(ledger, run.id, "step_metric") for row in rows]
     assert exported == documented_rows(130)
     assert [row[1] for row in next(stream_entries(ledger, run.id, "block"))] == [0, 100]
-    assert ledger.row_counts([run.id]) == {run.id: 3 * 130 + 2}
+    assert ledger.row_counts({run.id: 130}) == {run.id: 3 * 130 + 2}
     assert validate_runs(ledger, [run]).success
 
 
-def test_steps_that_are_simulated_again_are_stored_once(stored, register, monkeypatch):
-    longer = counting(monkeypatch, 300, every=70)
-    register(stored, longer, name="longer")
-    (claim,) = stored.claim([longer])
-    for segment in simulate(longer):
-        stored.commit(claim, segment)
-    (run,) = stored.runs_of("longer")
-    assert (run.head, view_rows(stored)) == (
-        documented_head(run.run_key, 300),
-        documented_rows(300),
-    )
-    assert verify_runs(stored, [run]) == {}
-    assert list(dict(read_series(stored, {run.id: 5}))[run.id]["count"]) == [0, 1, 2, 3, 4]
+@pytest.mark.parametrize(("steps", "first_step"), [(300, 250), (245, 240), (100, 0)])
+def test_other_horizon_has_the_documented_head_and_the_first_stays(
+    stored, register, execute, monkeypatch, steps, first_step
+):
+    other = counting(monkeypatch, steps, every=70)
+    register(stored, other, name="other")
+    assert execute(stored, other, "other")[0].first_step == first_step
+    for name, n_steps in ("experiment", STEPS), ("other", steps):
+        (run,) = stored.runs_of(name)
+        assert run.ledger_head == documented_head(run.run_key, n_steps)
+        assert verify_runs(stored, [run]) == {}
+        counts = dict(read_series(stored, {run.id: n_steps}))[run.id]["count"]
+        assert list(counts) == list(range(n_steps))
+        assert stored.row_counts({run.id: n_steps})[run.id] == 3 * n_steps + math.ceil(
+            n_steps / 100
+        )
 
 
 def changed(name, step, old, new):

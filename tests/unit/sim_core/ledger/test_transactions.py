@@ -48,7 +48,7 @@ def test_transaction_is_repeated_until_the_database_is_free(
 def test_run_goes_on_after_the_disk_was_full(ledger, register, make_spec, execute):
     spec = make_spec(detail="all", simulation={"flows_per_node": 200})
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     first, second, *_ = simulate(spec)
     ledger.commit(claim, first)
     with ledger.engine.connect() as connection:

@@ -22,7 +22,7 @@ def orders(ledger, register, make_spec) -> list[tuple[Claim, Segment]]:
     """Return the segments of three runs, three of each, in the order in which they come."""
     specs = [make_spec(replicate=number) for number in range(3)]
     register(ledger, *specs)
-    claims = ledger.claim(specs)
+    claims = ledger.claim("experiment", specs).claims
     return [
         (claim, segment)
         for segments in zip(*(simulate(spec) for spec in specs), strict=True)
@@ -127,7 +127,7 @@ def test_joined_segments_of_a_run_give_the_same_rows_and_one_checkpoint(
 ):
     spec = make_spec()
     register(ledger, spec)
-    (claim,) = ledger.claim([spec])
+    (claim,) = ledger.claim("experiment", [spec]).claims
     with LedgerWriter(ledger, flush_seconds=60) as writer:
         first, *rest = simulate(spec)
         assert writer.submit(claim, first).result(30) is None
@@ -143,7 +143,10 @@ def test_joined_segments_of_a_run_give_the_same_rows_and_one_checkpoint(
 def test_late_segment_of_a_previous_owner_is_refused_alone(ledger, register, make_spec):
     spec = make_spec()
     register(ledger, spec)
-    (old,), (new,) = ledger.claim([spec]), ledger.claim([spec])
+    (old,), (new,) = (
+        ledger.claim("experiment", [spec]).claims,
+        ledger.claim("experiment", [spec]).claims,
+    )
     first, second, _ = simulate(spec)
     with LedgerWriter(ledger, flush_seconds=60) as writer:
         assert writer.submit(new, first).result(30) is None

@@ -128,12 +128,16 @@ def test_run_falls_back_to_the_checkpoint_before_a_damaged_one(
         folder.write([content], run_key=spec.run_key, step=step, epoch=1)[0]
         for step, content in zip((4, 8), contents, strict=True)
     )
-    both = Claim(1, spec.run_key, 1, 8, "decisions", (newer, older))
+    both = Claim(1, spec.run_key, 1, 8, "decisions", (newer, older), "experiment", 12)
     log = logging.getLogger("quorumlab.test")
-    assert load_checkpoint(NETWORK, both, folder, log) == (8, contents[1])
+    assert load_checkpoint(NETWORK, both, folder, log)[::2] == (8, contents[1])
     (tmp_path / newer.name).write_bytes(contents[1][:-1])
-    assert load_checkpoint(NETWORK, both, folder, log) == (4, contents[0])
-    assert load_checkpoint(NETWORK, replace(both, checkpoints=(newer,)), folder, log) == (0, None)
+    assert load_checkpoint(NETWORK, both, folder, log)[::2] == (4, contents[0])
+    assert load_checkpoint(NETWORK, replace(both, checkpoints=(newer,)), folder, log) == (
+        0,
+        None,
+        None,
+    )
 
 
 @pytest.mark.parametrize("name", ["../outside", "/etc/passwd", "", ".", "a\0b", "x" * 5_000])

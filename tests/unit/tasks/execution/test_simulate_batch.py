@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock, call
@@ -59,7 +60,7 @@ class Driver(Executor):
         with LedgerWriter(self.run.ledger, segments=segments, flush_seconds=3_600) as writer:
             self.context = simulate.BatchContext(self.run, writer, self, Occupancy())
             done = simulate.simulate_batch(Batch(0, self.specs), self.context, logging.getLogger())
-        return [done[key] for key in self.keys]
+        return [done.get(key) for key in self.keys]
 
     def rows(self, *columns: str) -> list[tuple[Any, ...]]:
         rows = self.run.ledger.runs_of(self.run.name)
@@ -98,10 +99,10 @@ def test_progress_is_reported_while_the_worker_runs(driver: Driver) -> None:
 
 
 def test_run_that_another_command_has_finished_is_skipped(driver: Driver, execute) -> None:
-    execute(driver.run.ledger, driver.specs[0])
-    assert driver.simulate()[0] == Execution(6, is_over=True)
+    execute(driver.run.ledger, driver.specs[0], driver.run.name)
+    assert driver.simulate()[0] is None
     assert driver.attempts == [[1]]
-    assert driver.listener.ended.mock_calls == [call(key, None) for key in driver.keys]
+    driver.listener.reused.assert_called_once_with(driver.keys[0])
 
 
 def test_run_that_kills_its_worker_fails_alone(driver: Driver) -> None:
@@ -128,10 +129,21 @@ def test_run_fails_after_too_many_deaths_of_its_driver(
     driver.dies_with_driver = is_inline
     for spec, n_deaths in zip(driver.specs, (limit, limit - 1), strict=True):
         for _ in range(n_deaths):
-            driver.run.ledger.claim([spec])
+            driver.run.ledger.claim(driver.run.name, [spec])
     driver.simulate()
     assert driver.attempts == [[1]]
     assert driver.rows("state") == [("failed",), ("finished",)]
+
+
+def test_run_without_checkpoints_that_always_kills_its_worker_fails(driver: Driver) -> None:
+    def worker(jobs: Sequence[Job]) -> Iterator[Item]:
+        yield replace(next(simulate_jobs(jobs)), checkpoint=None)
+        raise WorkerDied("segfault")
+
+    driver.worker, driver.specs = worker, driver.specs[:1]
+    driver.simulate()
+    assert driver.attempts == [[0]] * (ATTEMPTS + 1)
+    assert driver.rows("state")[0] == ("failed",)
 
 
 def test_failed_run_keeps_the_steps_before_its_error(driver: Driver) -> None:
@@ -162,7 +174,7 @@ def test_stopped_batch_commits_what_it_has_and_releases_its_runs(driver: Driver)
 def test_run_resumes_from_its_newest_whole_checkpoint(
     driver: Driver, n_damaged: int, start: int
 ) -> None:
-    (claim,) = driver.run.ledger.claim(driver.specs[:1])
+    (claim,) = driver.run.ledger.claim(driver.run.name, driver.specs[:1]).claims
     *segments, last = simulate_jobs([(driver.specs[0], None)])
     for segment in segments:
         driver.run.ledger.commit(claim, segment)

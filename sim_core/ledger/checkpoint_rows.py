@@ -1,0 +1,60 @@
+"""The rows that say where checkpoints are. A file exists for as long as a row names it."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+
+from sqlalchemy import Connection, delete, select, tuple_
+
+from quorumlab.sim_core.ledger.experiments import among, in_parts
+from quorumlab.sim_core.ledger.tables import CHECKPOINTS
+from quorumlab.sim_core.runs.checkpoints import Stored
+
+KEPT_CHECKPOINTS = 2
+"""Checkpoints kept per attempt. If the last one is damaged, the run resumes from the one before."""
+
+
+def stored_checkpoints(
+    connection: Connection, runs: Sequence[int]
+) -> dict[int, list[tuple[int, Stored]]]:
+    """Return step and place of the checkpoints of attempts, newest first."""
+    table, found = CHECKPOINTS.c, defaultdict[int, list[tuple[int, Stored]]](list)
+    columns = (table.run, table.step, table.name, table.first_byte, table.n_bytes, table.sha256)
+    for part in in_parts(runs):
+        rows = select(*columns).where(among(table.run, part)).order_by(table.step.desc())
+        for run, step, *place in connection.execute(rows):
+            found[run].append((step, Stored(*place)))
+    return found
+
+
+def add_checkpoints(connection: Connection, new: Mapping[int, tuple[int, Stored]]) -> list[str]:
+    """Enter the checkpoints of one file, and drop older ones; return the files that become unused."""
+    known = stored_checkpoints(connection, list(new))
+    dropped, entered = [], []
+    for run, (now, place) in new.items():
+        steps = [step for step, _ in known[run]]
+        kept = [step for step in steps if step < now][: KEPT_CHECKPOINTS - 1]
+        dropped += [(run, step) for step in steps if step not in kept]
+        entered.append({"run": run, "step": now, **asdict(place)})
+    files = delete_checkpoints(connection, dropped)
+    connection.execute(CHECKPOINTS.insert(), entered)
+    return [name for name in files if name != entered[0]["name"]]
+
+
+def delete_checkpoints(connection: Connection, places: Sequence[tuple[int, int]]) -> list[str]:
+    """Delete the rows of checkpoints, given by run and step; return the files that no row names any more."""
+    names: set[str] = set()
+    for part in in_parts(places):
+        rows = delete(CHECKPOINTS).where(tuple_(CHECKPOINTS.c.run, CHECKPOINTS.c.step).in_(part))
+        names |= set(connection.execute(rows.returning(CHECKPOINTS.c.name)).scalars())
+    return without_rows(connection, names)
+
+
+def without_rows(connection: Connection, names: set[str]) -> list[str]:
+    """Return the checkpoint files among these that no row refers to."""
+    for part in in_parts(sorted(names)):
+        used = select(CHECKPOINTS.c.name).where(CHECKPOINTS.c.name.in_(part))
+        names -= set(connection.execute(used).scalars())
+    return sorted(names)

@@ -1,0 +1,147 @@
+"""Delete experiments, and the attempts that no experiment points to."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple
+
+from sqlalchemy import ColumnElement, Connection, delete, exists, func, select, union
+
+from quorumlab.sim_core.ledger.attempts import empty_attempts, lock_pointers
+from quorumlab.sim_core.ledger.checkpoint_rows import stored_checkpoints
+from quorumlab.sim_core.ledger.claims import revoke
+from quorumlab.sim_core.ledger.experiments import LINKS, among, in_parts
+from quorumlab.sim_core.ledger.extensions import EARLIER, PRESENT, delete_rows
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import (
+    EARLIER_EXPERIMENT_RUNS,
+    EXPERIMENT_RUNS,
+    LINK_TABLES,
+    RUNS,
+)
+from quorumlab.sim_core.runs.run_row import State
+
+
+class Unused(NamedTuple):
+    """An attempt that can be deleted."""
+
+    id: int
+    run_key: str
+    attempt: int
+    steps: int
+
+
+RemoveFiles = Callable[[Sequence[Unused]], None]
+"""Removes the files of attempts. It is called while no experiment can come to point to them."""
+
+
+@dataclass(frozen=True)
+class ExperimentFootprint:
+    """Size of one experiment in the ledger; `shared` runs, which others use too, do not count."""
+
+    runs: int
+    shared: int
+    rows: int
+    checkpoints: int
+    checkpoint_bytes: int
+    mlflow_runs: int
+
+
+def footprint(ledger: Ledger, name: str) -> ExperimentFootprint:
+    """Return what the ledger has for an experiment."""
+    is_own = LINKS.experiment == name
+    with ledger.reading() as connection:
+        own = {each.id: each.steps for each in _own_attempts(connection, name)}
+        linked = set(connection.scalars(select(LINKS.run).where(is_own)))
+        published = select(func.count(LINKS.mlflow_run_id.distinct())).where(is_own)
+        n_published = connection.execute(published).scalar_one()
+        stored = stored_checkpoints(connection, list(own)).values()
+    sizes = [place.n_bytes for places in stored for _, place in places]
+    n_rows, n_shared = sum(ledger.row_counts(own).values()), len(linked - own.keys())
+    return ExperimentFootprint(
+        len(linked) - n_shared, n_shared, n_rows, len(sizes), sum(sizes), n_published
+    )
+
+
+def revoke_claims(ledger: Ledger, name: str) -> None:
+    """Refuse all further writes to the runs that an experiment is simulating."""
+    ledger.write(lambda connection: _revoke_claims(connection, name))
+
+
+def delete_experiment(
+    ledger: Ledger, name: str, remove_files: RemoveFiles = lambda _: None
+) -> list[str]:
+    """Delete an experiment, and the attempts at its runs that no other one points to.
+
+    Return the files of their checkpoints, which are the caller's to remove.
+    """
+
+    def write(connection: Connection) -> list[str]:
+        _revoke_claims(connection, name)
+        own = _own_attempts(connection, name)
+        for tables in PRESENT, EARLIER:
+            delete_rows(connection, tables, name)
+        return _delete(connection, own, remove_files)
+
+    return ledger.write(write)
+
+
+def release_runs(ledger: Ledger, name: str, runs: Sequence[int]) -> None:
+    """Take runs out of an experiment. Their attempts stay until `clean`."""
+
+    def write(connection: Connection) -> None:
+        links = delete(EXPERIMENT_RUNS).where(LINKS.experiment == name)
+        for part in in_parts(runs):
+            connection.execute(links.where(among(LINKS.run, part)))
+
+    if runs:
+        ledger.write(write)
+
+
+def unused_attempts(ledger: Ledger) -> list[Unused]:
+    """Return the attempts with steps that no experiment points to."""
+    with ledger.reading() as connection:
+        return _unused(connection, RUNS.c.steps > 0)
+
+
+def delete_unused(ledger: Ledger, found: Sequence[Unused], remove_files: RemoveFiles) -> list[str]:
+    """Delete those of `unused_attempts` that are still unused; return their checkpoints' files."""
+
+    def write(connection: Connection) -> list[str]:
+        lock_pointers(connection)
+        still_unused = {*found} & {*_unused(connection, RUNS.c.steps > 0)}
+        return _delete(connection, sorted(still_unused), remove_files)
+
+    return ledger.write(write)
+
+
+def _delete(connection: Connection, unused: Sequence[Unused], remove: RemoveFiles) -> list[str]:
+    checkpoints = empty_attempts(connection, [each.id for each in unused])
+    remove(unused)
+    return checkpoints
+
+
+def _revoke_claims(connection: Connection, name: str) -> None:
+    lock_pointers(connection)
+    running = select(LINKS.run).where(LINKS.experiment == name, LINKS.run_state == State.RUNNING)
+    revoke(connection, connection.scalars(running).all())
+
+
+def _own_attempts(connection: Connection, name: str) -> list[Unused]:
+    linked = union(*(select(t.c.run).where(t.c.experiment == name) for t in LINK_TABLES))
+    own = RUNS.alias().c
+    keys = select(own.run_key).where(own.id.in_(linked))
+    return _unused(connection, RUNS.c.run_key.in_(keys), apart_from=name)
+
+
+def _unused(
+    connection: Connection, condition: ColumnElement[bool], apart_from: str = ""
+) -> list[Unused]:
+    earlier = EARLIER_EXPERIMENT_RUNS.c
+    attempts = select(RUNS.c.id, RUNS.c.run_key, RUNS.c.attempt, RUNS.c.steps).where(
+        condition,
+        ~exists().where(LINKS.run == RUNS.c.id, LINKS.experiment != apart_from),
+        RUNS.c.id.not_in(select(earlier.run).where(earlier.experiment != apart_from)),
+    )
+    return [Unused(*row) for row in connection.execute(attempts.order_by(RUNS.c.id))]

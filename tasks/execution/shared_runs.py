@@ -1,0 +1,44 @@
+"""Wait for the runs that another command is simulating, once all others are handed out."""
+
+from __future__ import annotations
+
+from collections import deque
+
+from quorumlab.sim_core.ledger.claims import Standing
+from quorumlab.sim_core.ledger.experiments import KEYS_AT_ONCE
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.session import Session
+
+
+class SharedRuns:
+    """The runs that this command has left to others. Batches may add to them from their threads."""
+
+    def __init__(self, session: Session) -> None:
+        self._session = session
+        self._awaited: deque[RunSpec] = deque()
+        self._announced: set[str] = set()
+        self.finished: list[RunSpec] = []
+        """Those whose results have come."""
+
+    def __bool__(self) -> bool:
+        return bool(self._awaited)
+
+    def add(self, standing: Standing) -> None:
+        """Note what other commands have finished, and what they are busy with."""
+        self._awaited.extend(spec for spec, _ in standing.awaited)
+        self.finished += standing.finished
+        for spec in standing.finished:
+            self._session.listener.reused(spec.run_key)
+
+    def look(self) -> list[RunSpec]:
+        """Take the results that have come. Return the runs that their command has left without one."""
+        specs = [self._awaited.popleft() for _ in range(min(len(self._awaited), KEYS_AT_ONCE))]
+        standing = self._session.ledger.take_results(self._session.name, specs)
+        self.add(standing)
+        if names := {name for _, name in standing.awaited} - self._announced:
+            self._announced |= names
+            self._session.note(
+                f"waiting for runs that are being simulated for {listed(sorted(names))}"
+            )
+        return standing.free
