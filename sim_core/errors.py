@@ -143,7 +143,7 @@ class LedgerUnreachable(ServiceUnavailable):
 
 
 class OwnershipLost(Interrupted):
-    """Another process has claimed the run."""
+    """The experiment was deleted, or this command lost its lock and another one took a run."""
 
     message = (
         "run {run} is now owned by another process; this one stops. Run the same command again to "

@@ -12,7 +12,7 @@ from typing import Any
 import psutil
 
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.ledger.tables import BLOCKS, SUMMARIES
+from quorumlab.sim_core.ledger.tables import BLOCKS
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.simulate import simulate
@@ -32,7 +32,10 @@ OVERRIDES = (
     "checkpoint.every=10",
     "ledger.segments_at_once=1",  # one transaction per segment
 )
-TABLES = [table.name for table in (*ENTRY_TABLES.values(), BLOCKS, SUMMARIES)]
+TABLES = [table.name for table in (*ENTRY_TABLES.values(), BLOCKS)]
+COLUMNS = dict.fromkeys(TABLES, "*") | {
+    "summary": "run, horizon, head, metrics, validated, details"
+}
 CLOCK_AND_RESOURCES = ("wall_seconds", "cpu_seconds", "peak_rss_mb", "steps_per_minute", "system/")
 
 
@@ -75,7 +78,7 @@ def expected_heads(*overrides: str) -> dict[str, str]:
 
 def heads(program: Program) -> dict[str, str]:
     """Return the ledger head of each run in the ledger."""
-    return dict(program.query("SELECT run_key, head FROM run"))
+    return dict(program.query("SELECT run_key, head FROM run JOIN experimentrun ON id = run"))
 
 
 def end_of(program: Program, mlflow: Path | None = None) -> dict[str, Any]:
@@ -87,8 +90,10 @@ def end_of(program: Program, mlflow: Path | None = None) -> dict[str, Any]:
     """
     keys = dict(program.query("SELECT id, run_key FROM run"))
     rows = {
-        table: sorted((keys[run], *row) for run, *row in program.query(f"SELECT * FROM {table}"))
-        for table in TABLES
+        table: sorted(
+            (keys[run], *row) for run, *row in program.query(f"SELECT {columns} FROM {table}")
+        )
+        for table, columns in COLUMNS.items()
     }
     return {
         "heads": heads(program),

@@ -54,8 +54,7 @@ def test_two_commands_at_once_deliver_once(tmp_path):
         rivals = [program.start(*RUN) for _ in range(2)]
         for rival in rivals:
             rival.communicate()
-        if all(rival.returncode for rival in rivals):
-            program.run("resume", "e")
+        assert [rival.returncode for rival in rivals] == [0, 0]
         expect_delivered_once(program.folder)
 
 

@@ -123,9 +123,10 @@ def test_damaged_checkpoint_is_refused_and_the_one_before_used(program: Program)
 def test_stopped_driver_that_wakes_up_changes_nothing(
     program: Program, undisturbed: dict[str, Any]
 ) -> None:
-    """Another command has finished the experiment in the meantime."""
+    """Its lock is lost, so another command has finished the experiment in the meantime."""
     first = start_with(program, "checkpoint.write:3:stop")
     program.wait_for(first, lambda: is_stopped(first))
+    (program.workspace / "drivers/matrix.turn").unlink()
     second = program.run(*command(program))
     assert second.returncode == 0, second.stderr
     first.send_signal(signal.SIGCONT)
@@ -140,5 +141,5 @@ def test_same_experiment_twice_at_once_has_one_owner_per_run(
     both = [program.start(*command(program)) for _ in range(2)]
     for process in both:
         _, errors = process.communicate(timeout=1_000)
-        assert process.returncode in (0, 130), errors
-    resume(program, undisturbed)
+        assert process.returncode == 0, errors
+    assert_undisturbed(program, undisturbed)
