@@ -9,11 +9,12 @@ SCHEDULES ?= 10000
 SEED      ?= 1
 FAULTS    ?= 100
 MODELS    ?= 2000
+SEQUENCES ?= 2000
 PYTEST    := $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 # Integration tests wait for servers a third of their time, so they get one more worker.
 WORKERS   ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
 
-.PHONY: help setup setup-dev run test test-all test-nightly soak faults planted-faults oracle check docs audit format lock clean-venv
+.PHONY: help setup setup-dev run test test-all test-nightly soak faults planted-faults oracle sequences check docs audit format lock clean-venv
 
 help:  ## show this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | awk -F'\t' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -53,6 +54,9 @@ planted-faults: setup-dev  ## plant FAULTS (100) faults in the code, one at a ti
 
 oracle: setup-dev  ## run MODELS (2000) generated models by hand and through quorumlab, starting at SEED (1): same numbers, no file harmed
 	@$(BIN)/python -m tests.support.model_oracle $(MODELS) $(SEED)
+
+sequences: setup-dev  ## run SEQUENCES (2000) random sequences of commands, starting at SEED (1): finished results never change
+	@$(BIN)/python -m tests.support.command_oracle $(SEQUENCES) $(SEED) --processes $(WORKERS)
 
 check: setup-dev  ## format, lint, types, layers, security, documentation
 	@$(BIN)/ruff format --check .

@@ -1,0 +1,14 @@
+"""Random sequences of commands in one workspace, after each of which two invariants must hold.
+
+    make sequences SEQUENCES=2000 SEED=1
+
+1. What a finished experiment says changes only through a command that names it.
+2. In a used workspace, a command is refused or answers as it would in an empty one.
+
+A seed gives a sequence (`machine`) of `rules`. They edit a project (`projects`), and type the commands
+of `studies` into a `terminal`. The `judge` compares `readings` of each experiment with earlier ones,
+and with the right `answers`. It knows only what a user can see.
+
+To add a command, write a function in `rules`. Another kind of experiment, such as a search, also needs
+its command line in `studies` and its expected runs in `answers`.
+"""
