@@ -10,12 +10,18 @@ from quorumlab.sim_core.text.messages import without_logins
 
 SECRET_NAME = re.compile(
     r"(.*[._-])?(secrets?|credentials?|passwords?|tokens?|api[_-]?keys?)(\.(?!py$|r$)\w+)?"
-    r"|.*\.(pem|key|p12|pfx|env)|id_(rsa|dsa|ecdsa|ed25519)",
+    r"|.*\.(pem|key|p8|p12|pfx|ppk|jks|keystore|keytab|kdbx|ovpn|env|tfvars|tfstate)"
+    r"|id_(rsa|dsa|ecdsa|ed25519)(_\w+)?|\.env\..*|(client_secret|service[_-]?account).*\.json"
+    r"|[._]?(netrc|pgpass(\.conf)?|pg_service\.conf|my\.cnf|htpasswd|npmrc|pypirc|envrc|renviron)"
+    r"|\.?(s3cfg|boto|cdsapirc|databrickscfg|dockercfg|httr-oauth|kubeconfig(\.ya?ml)?)"
+    r"|(kaggle|auth)\.json|rclone\.conf|cookies\.txt|.*_accesskeys\.csv",
     re.IGNORECASE,
 )
 SECRET_TEXT = re.compile(
     rb"PRIVATE KEY-----|://[^/\s:@]{1,200}:[^/\s@{$*]{1,200}@"
     rb"|\b(gh[pousr]_|github_pat_|glpat-|xox[abp]-|sk-|hf_)(?=[\w-]{0,200}\d)[\w-]{20}|\bAKIA[0-9A-Z]{16}\b"
+    rb"|\b(?-i:AIza)[\w-]{35}\b|\bmachine\s+\S{1,200}\s+login\s+\S{1,200}\s+password\s"
+    rb"|\btoken[\"']?( *[:=] *[\"']|: )(?=[\w-]{0,200}\d)[\w-]{20,200}([\"']|\r?$)"
     rb"|--(passw(or)?d|secret|api-?key|token)[ =](?![{$-])[\w+/-]{6}"
     rb"|(passw(or)?d|secret|(api|access|secret|private)[_-]?key|(access|auth|api|hub|lab|bot)_?token)[\"']? *"
     rb"([:=] *[\"'][^\"'\s{$]{6,200}[\"']"

@@ -14,6 +14,9 @@ from quorumlab.flows.archive.privacy import is_secret
         ("t = 'ghp_" + "x1" * 18 + "'", True),
         ("program: bash m.sh --api-key madeUp12345", True),
         ("program: bash m.sh --api-key $KEY", False),
+        ("token: madeup00madeup00madeup", True),
+        ("machine example.org login a password b", True),
+        ("token = next_token_of_the_ring_2", False),
         ("password = read_password", False),
         ("end_token = 'endoftext'", False),
         ("risk-adjusted-return-on-capital-2020", False),
@@ -21,3 +24,9 @@ from quorumlab.flows.archive.privacy import is_secret
 )
 def test_secret_is_told_from_ordinary_text(text, expected):
     assert is_secret("file.txt", text.encode()) == expected
+
+
+def test_secret_is_told_by_its_usual_name():
+    secrets = ["kaggle.json", "pgpass.conf", "_netrc", ".env.local", "a/service-account-1.json"]
+    others = ["auth.py", "service.yaml", "keys.csv", "environment.yml"]
+    assert [name for name in secrets + others if is_secret(name, b"")] == secrets
