@@ -42,7 +42,7 @@ class Manifest(BaseModel, frozen=True):
     python: str | None = Field(None, pattern=r"^\d\.\d{1,2}$")
     """The version that a user's model ran in."""
     left_out: dict[str, str] = {}
-    """Files, each with the reason."""
+    """What runs need and the archive lacks, with the reason. Earlier releases named other files too."""
 
 
 def is_allowed(name: str) -> bool:

@@ -2,138 +2,203 @@
 
 from __future__ import annotations
 
-import json
 import os
-from collections.abc import Collection, Iterable, Mapping, Sequence
+import shlex
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from pathspec import GitIgnoreSpec
+
+from quorumlab.flows.archive.choices import Choices
 from quorumlab.flows.archive.container import PROJECT, WORKSPACE, is_allowed
+from quorumlab.flows.archive.needs import UNUSED, Needs
 from quorumlab.flows.archive.privacy import LocalPaths, is_secret
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import write_whole
-from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
 from quorumlab.sim_core.versions.git import ignored_among
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.store import VersionStore
-from quorumlab.sim_core.versions.version import Entry, Kind, Version
+from quorumlab.sim_core.versions.version import File, Version
 
 MAX_FILE_MEGABYTES = 200
 BESIDE_THE_MODEL = (
     *("conf/**/*.yaml", "prefect.yaml", "requirements*.txt", "environment.y*ml", "pyproject.toml"),
-    *("README*", "LICEN[SC]E*", "CITATION*"),
+    *("README*", "LICEN[SC]E*", "COPYING*", "CITATION*"),
 )
-"""Files that describe a study. No version covers most of them, so they are taken as they are today."""
+"""Files that describe a study. Unless runs used them, they are taken as they are today."""
 PRIVATE = "it is hidden, or git ignores it"
+IGNORED = "the setting ignore names it"
 CONFIDENTIAL = "it seems to hold a key or a password"
 LARGE = f"it is larger than {MAX_FILE_MEGABYTES} MB"
-MAY_BE_INCLUDED = (PRIVATE, CONFIDENTIAL, LARGE)
+EXCLUDED = "--exclude names it"
 OUTSIDE = "it is outside the project"
+CHANGED = "it has changed or is gone since the runs"
 
 
 @dataclass
 class ProjectFiles:
-    """The folder `project` of an archive that is being made."""
+    """The folder `project` of an archive that is being made. Names start at that folder."""
 
     source: Path
     """The folder that the experiments were started in."""
     target: Path
     store: VersionStore
-    included: Collection[Path] = ()
-    """Files and folders that the user wants in it, whatever they hold."""
-    left_out: dict[str, str] = field(default_factory=dict)
+    choices: Choices
     roots: dict[Path, str] = field(default_factory=dict)
     """The place in the project of each folder with a model."""
+    packed: set[str] = field(default_factory=set)
+    left_out: dict[str, str] = field(default_factory=dict)
+    """With the reasons. Only the author may see this."""
+    needed: set[str] = field(default_factory=set)
+    """The files that runs are known to need, packed or not."""
+    outdated: set[str] = field(default_factory=set)
+    """The packed files that the project no longer has in that form."""
+    contents: set[tuple[str, str]] = field(default_factory=set)
+    """Name and SHA-256 of each packed file of a version."""
 
     @property
     def paths(self) -> LocalPaths:
         """The folders whose names must not get into the archive."""
         return LocalPaths({**self.roots, self.source: ".", self.store.workspace: WORKSPACE})
 
-    def add_version(self, version: Version) -> Version:
-        """Add a version's files, unless a later version has those names. Return it with relative paths.
+    @property
+    def missing(self) -> dict[str, str]:
+        """The files that are left out although runs need them."""
+        return {name: why for name, why in sorted(self.left_out.items()) if name in self.needed}
+
+    def name_of(self, version: Version, name: str) -> str:
+        """Return the name in the archive of a version's file."""
+        return os.path.normpath(f"{self.roots[version.root]}/{name}")
+
+    def name_of_input(self, name: str) -> str | None:
+        """Return the name in the archive of a path from the working folder; None if it is outside."""
+        path = absolute(name, self.source)
+        for root, place in {self.source: ".", **self.roots}.items():
+            if path.is_relative_to(root):
+                return os.path.normpath(place / path.relative_to(root))
+        return None
+
+    def add_table(self, name: str, version: Version | None) -> None:
+        """Add a table of the study as a version has it, since the file may have been edited."""
+        file = version.files.get(name) if version and self.roots[version.root] == "." else None
+        if file is not None and file.is_copied:
+            self._add_stored(self.source / name, name, file)
+
+    def add_versions(self, every: Sequence[Needs]) -> None:
+        """Add what runs need. Where versions differ, the folder shows the first one's file.
 
         Raises:
-            UserError: the model cannot do without a file that seems to hold a secret.
+            UserError: a file of the model itself is excluded, or seems to hold a secret.
         """
-        root, start = self.store.root_of(version), self.store.start_of(version)
-        place = "." if root == start else f"models/{root.name}"
-        self.roots |= {root: place, version.root: place}
-        files, stored = dict(version.files), self.target / WORKSPACE / "versions"
-        for name, file in version.files.items():
-            shown = os.path.normpath(f"{place}/{name}")
-            if not file.is_copied:
-                self.add_file(root / name, shown, file.meaning)
-            elif self._add(root / name, shown, content := self.store.content(file.sha256)):
-                write_whole(stored / "files" / file.sha256, content)
-                (self.target / shown).chmod(0o755 if file.is_executable else 0o644)
-            elif name in version.required and self.left_out[shown] == CONFIDENTIAL:
-                raise UserError(
-                    f"{shown}: {CONFIDENTIAL}, and the model needs it. Read secrets from the environment and "
-                    f"run the experiment again. If it is none, pass --include {shown}"
-                )
-            else:  # runs see it only if the reviewer has one
-                del files[name]
-        withheld = version.files.keys() - files.keys()
-        layout = [
-            Entry(entry.name, Kind.IGNORED) if entry.name in withheld else entry
-            for entry in self._layout(version, root, place)
-        ]
-        changes = {
-            "root": Path(place),
-            "start": Path(),
-            "workspace": Path(WORKSPACE),
-            "files": files,
-            "others": tuple(sorted({*version.others, *withheld})),
-            "named": tuple(name for name in version.named if not os.path.isabs(name)),  # noqa: PTH117
-            "outside": {},
-            "layout": tuple(sorted(layout)),
+        for version in (needs.version for needs in every):
+            root = self.store.root_of(version)
+            place = "." if root == self.store.start_of(version) else f"models/{root.name}"
+            self.roots |= {root: place, version.root: place}
+        # Versions that share runs must still agree in the archive.
+        wanted = {
+            (name, needs.version.meanings.get(name))
+            for needs in every
+            for name in self._wanted(needs)
         }
-        moved = Version(**version.model_dump() | changes)
-        write_whole(
-            stored / f"{moved.id}.json", json.dumps(moved.model_dump(mode="json"), indent=1)
-        )
-        return moved
+        for needs in every:
+            version = needs.version
+            self.needed |= {self.name_of(version, name) for name in needs.certain}
+            self._add_inputs(needs)
+            shared = {
+                name for name, file in version.files.items() if (name, file.meaning) in wanted
+            }
+            for name in sorted(shared | self._wanted(needs)):
+                self._add_of_version(version, name)
+        for needs in every:
+            for name, why in needs.unneeded.items():
+                if (shown := self.name_of(needs.version, name)) not in self.packed:
+                    is_excluded = self.choices.excludes(self.store.root_of(needs.version) / name)
+                    self.left_out.setdefault(shown, EXCLUDED if is_excluded else why)
 
-    def _layout(self, version: Version, root: Path, place: str) -> Iterable[Entry]:
-        """Yield the entries within a version's folder. A link that leads out becomes what it led to."""
-        for entry in version.entries(root):
-            path = absolute(entry.name, root)
-            if not path.is_relative_to(root) or os.path.isabs(entry.name):  # noqa: PTH117
+    def _wanted(self, needs: Needs) -> set[str]:
+        """Return the files to take as runs had them. An unused one is included as it is today."""
+        root = self.store.root_of(needs.version)
+        included = {
+            name
+            for name, why in needs.unneeded.items()
+            if self.choices.includes(path := root / name)
+            and (why != UNUSED or (path in self.choices.included and not path.exists()))
+        }
+        return needs.certain | needs.likely | included
+
+    def _add_of_version(self, version: Version, name: str) -> None:
+        path, shown = self.store.root_of(version) / name, self.name_of(version, name)
+        if (file := version.files.get(name)) is not None:
+            if self._add_stored(path, shown, file):
+                self.contents.add((shown, file.sha256))
+        elif GitIgnoreSpec.from_lines(version.ignore).match_file(
+            name
+        ) and not self.choices.includes(path):
+            self.left_out[shown] = IGNORED
+        elif shown not in self.left_out:
+            self._add_file(path, shown)
+        why = self.left_out.get(shown) if name in version.required else None
+        if why == EXCLUDED:
+            raise UserError(
+                f"--exclude leaves out {shown}, but every run needs it: it is the model's code, its "
+                "parameter file or template, or one of its inputs=[...]. Do not exclude it, or run "
+                "the experiment again without it"
+            )
+        if why == CONFIDENTIAL:
+            raise UserError(
+                f"{shown}: {CONFIDENTIAL}, and the model needs it. Read secrets from the environment and "
+                f"run the experiment again. If it is none, pass --include {shlex.quote(shown)}"
+            )
+
+    def _add_stored(self, path: Path, name: str, file: File) -> bool:
+        if not file.is_copied:
+            return self._add_file(path, name, file.meaning)
+        if not self._add(
+            path, name, self.store.content(file.sha256), is_executable=file.is_executable
+        ):
+            return False
+        if not path.is_file() or sha256_of_file(path) != file.sha256:
+            self.outdated.add(name)
+        return True
+
+    def _add_inputs(self, needs: Needs) -> None:
+        """Add the single files beyond their version that runs have read."""
+        for name, then in needs.inputs.items():
+            path, shown = absolute(name, self.source), self.name_of_input(name)
+            if then == MISSING or (shown is None and path.is_relative_to("/usr")):  # the system's
                 continue
-            target = absolute(entry.target, path.parent)
-            if entry.kind != Kind.LINK:
-                yield entry
-            elif target.is_relative_to(root):
-                yield entry._replace(target=os.path.relpath(target, path.parent))
-            elif (self.target / place / entry.name).exists():
-                yield Entry(entry.name, Kind.LARGE)
-            else:
-                self.left_out.setdefault(os.path.normpath(f"{place}/{entry.name}"), OUTSIDE)
+            if shown is None:
+                shown = path.name if Path(name).is_absolute() else name
+                self.needed.add(shown)
+                self.left_out[shown] = OUTSIDE
+            elif not ("*" in name or path.is_dir() or name in needs.version.folders):
+                self.needed.add(shown)
+                self._add_file(path, shown, then)
 
-    def add_read_files(self, hashes: Mapping[str, str]) -> None:
-        """Add files beyond their version that runs have read, given by name with their hashes."""
-        for name, then in hashes.items():
-            if (path := absolute(name, self.source)).is_relative_to(self.source):
-                self.add_file(path, str(path.relative_to(self.source)), then)
-            elif path.is_file() and not path.is_relative_to("/usr"):  # else the system has it
-                self.left_out[path.name if os.path.isabs(name) else name] = OUTSIDE  # noqa: PTH117
+    def name_of_setting(self, given: str) -> str:
+        """Return the name in the archive of a path in a setting."""
+        path = absolute(Path(given).expanduser(), self.source)
+        return self.name_of_input(str(path)) or f"data/{path.name}"
 
-    def add_named(self, name: str) -> str:
+    def add_named(self, given: str) -> str:
         """Add the file or folder that a setting names, and return its name in the archive."""
-        path = absolute(Path(name).expanduser(), self.source)
-        if not path.is_relative_to(self.source):
-            self.left_out[f"data/{path.name}"] = f"{OUTSIDE}. If runs need it, put it there"
-            return f"data/{path.name}"
-        self.add_all([path])
-        return str(path.relative_to(self.source))
+        path, name = absolute(Path(given).expanduser(), self.source), self.name_of_setting(given)
+        if self.name_of_input(str(path)) is None:
+            self.left_out[name] = f"{OUTSIDE}. If runs need it, put it there"
+        else:
+            self.add_all([path])
+        return name
 
-    def add_all(self, paths: Sequence[Path]) -> None:
+    def add_all(self, paths: Iterable[Path]) -> None:
         """Add files and folders of the project as they are today."""
         for path in paths:
             for file in filter(Path.is_file, [path, *sorted(path.rglob("*"))]):
-                if not file.is_relative_to(self.store.workspace):
-                    self.add_file(file, str(file.relative_to(self.source)))
+                name = self.name_of_input(str(file))
+                if name and not file.is_relative_to(self.store.workspace):
+                    self._add_file(file, name)
 
     def add_descriptions(self) -> None:
         """Add study files and the like, without the paths of this machine."""
@@ -144,40 +209,44 @@ class ProjectFiles:
                 if copy.is_file() and self.paths.are_in(content := copy.read_bytes()):
                     copy.write_text(self.paths.removed(content.decode(errors="replace")), "utf-8")
 
-    def add_file(self, path: Path, name: str, then: str | None = None) -> None:
-        """Add a file as it is today. `then` is the hash that it must still have."""
-        if (self.target / name).exists():
-            return
-        is_wanted = self._is_wanted(path)
-        is_hidden = "/." in f"/{name}"
-        if then is not None and fingerprint(path) != then:
-            self.left_out[name] = "it has changed or is gone since the runs"
-        elif not path.is_file():
-            return
-        elif not is_wanted and not path.resolve().is_relative_to(self._around(path)):
-            self.left_out[name] = OUTSIDE
-        elif not is_wanted and (is_hidden or ignored_among(self.source, [name])):
-            self.left_out[name] = PRIVATE
-        elif not is_wanted and path.stat().st_size > MAX_FILE_MEGABYTES * 1e6:
-            self.left_out[name] = LARGE
-        elif self._add(path, name, path.read_bytes()):
-            (self.target / name).chmod(0o755 if os.access(path, os.X_OK) else 0o644)
+    def _add_file(self, path: Path, name: str, then: str | None = None) -> bool:
+        """Add a file as it is today, and return whether it is in. `then` is the hash that it must have."""
+        if then is None and name in self.packed:
+            return True
+        is_wanted = self.choices.includes(path)
+        if self.choices.excludes(path):
+            self.left_out[name] = EXCLUDED
+        elif not path.is_file() or (then is not None and fingerprint(path) != then):
+            self.left_out[name] = CHANGED
+        elif not is_wanted and (why := self._why_private(path)):
+            self.left_out[name] = why
+        else:
+            return self._add(path, name, path.read_bytes(), is_executable=os.access(path, os.X_OK))
+        return False
 
-    def _around(self, path: Path) -> Path:
-        return next(
-            (root for root in self.roots if path.is_relative_to(root)), self.source
-        ).resolve()
+    def _why_private(self, path: Path) -> str | None:
+        around = next((root for root in self.roots if path.is_relative_to(root)), self.source)
+        if not path.resolve().is_relative_to(around.resolve()):
+            return OUTSIDE
+        names = {str(path.relative_to(around)), str(path.resolve().relative_to(around.resolve()))}
+        if any("/." in f"/{name}" for name in names) or ignored_among(around, names):
+            return PRIVATE
+        return LARGE if path.stat().st_size > MAX_FILE_MEGABYTES * 1e6 else None
 
-    def _is_wanted(self, path: Path) -> bool:
-        return any(path.is_relative_to(wanted) for wanted in self.included)
-
-    def _add(self, path: Path, name: str, content: bytes) -> bool:
-        if not is_allowed(f"{PROJECT}/{name}") or Path(name).parts[0] == WORKSPACE:
+    def _add(self, path: Path, name: str, content: bytes, *, is_executable: bool) -> bool:
+        has_secret = is_secret(name, content) or is_secret(os.path.realpath(path), b"")
+        if self.choices.excludes(path):
+            self.left_out[name] = EXCLUDED
+        elif not is_allowed(f"{PROJECT}/{name}") or Path(name).parts[0] == WORKSPACE:
             self.left_out[name] = "an archive cannot have a file of this name"
-        elif is_secret(name, content) and not self._is_wanted(path):
+        elif has_secret and not self.choices.includes(path):
             self.left_out[name] = CONFIDENTIAL
         else:
-            if not (self.target / name).exists():
+            if name not in self.packed:
                 write_whole(self.target / name, content)
+                (self.target / name).chmod(0o755 if is_executable else 0o644)
+                self.packed.add(name)
+            if name not in self.needed:  # or one of the experiments lacks its form of the file
+                self.left_out.pop(name, None)
             return True
         return False

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import json
 import os
+import re
+import shlex
+from collections.abc import Iterator
 from typing import Any
 
 from quorumlab.flows.archive.container import WORKSPACE
 from quorumlab.flows.archive.project import ProjectFiles
+from quorumlab.flows.archive.records import Records
 from quorumlab.sim_core.config import ExperimentConfig, SqliteLedger
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.store import version_of
 
 OF_THE_MACHINE = ("tracking", "executor", "monitoring", "retention", "logging", "profiling")
 """Sections that get their defaults. A reviewer must not publish to the author's server."""
@@ -24,15 +30,42 @@ FILES = {
 }
 """The keys that name files, by section."""
 FOR_READERS = ("binding", "output", "inputs", "requirements")
+IN_THE_LEDGER = ("calibrate", "design", "uncertainty")
+"""The sections whose tables are stored with the experiment."""
+IGNORE = re.compile(r""" ('\+*ignore=(?:'"'"'|[^'])*'?|\+*ignore=\S*)""")
+"""That setting in a recorded command."""
 
 
-def portable(experiment: Experiment, project: ProjectFiles) -> Experiment:
-    """Add the files of an experiment to a project, and return it with settings that refer to these.
+def named_files(experiment: Experiment) -> list[tuple[str, str, str]]:
+    """Return section, key and value of an experiment's settings that name files."""
+    every = (experiment.config, *(point["settings"] for point in experiment.points))
+    return list(dict.fromkeys(found for own in every for found in _files(own)))
+
+
+def add_named_files(experiment: Experiment, project: ProjectFiles) -> Iterator[str]:
+    """Add the files that an experiment's settings name. Yield warnings about those left out.
 
     Raises:
-        UserError: its model's files were not stored.
+        UserError: a table is excluded whose values are part of the experiment.
     """
-    versions: dict[str, str] = {}
+    version = version_of(project.store.workspace, experiment.config)
+    for section, key, given in named_files(experiment):
+        project.add_table(project.name_of_setting(given), version)
+        name = project.add_named(given)
+        if section not in IN_THE_LEDGER:
+            project.needed |= {n for n in project.left_out if f"{n}/".startswith(f"{name}/")}
+        elif project.choices.excludes(project.source / name):
+            raise UserError(
+                f"--exclude leaves out {name}, but {experiment.name} needs it as {section}.{key}, and "
+                "its values are in the ledger and the report. Do not exclude it, or do not archive "
+                "that experiment"
+            )
+        elif name in project.left_out:
+            yield f"{name} is left out, but its name and values are in the archive, as {section}.{key} of {experiment.name}"
+
+
+def portable(experiment: Experiment, project: ProjectFiles, records: Records) -> Experiment:
+    """Return an experiment with settings that refer to the files of an archive."""
     defaults = {key: ExperimentConfig.model_fields[key].default for key in OF_THE_MACHINE}
     defaults["ledger"] = SqliteLedger(detail=experiment.config["ledger"]["detail"])
 
@@ -41,8 +74,14 @@ def portable(experiment: Experiment, project: ProjectFiles) -> Experiment:
         changes = {k: v.model_dump(mode="json") for k, v in defaults.items()}
         changes |= {"workspace": WORKSPACE, **_with_files(own, project)}
         if "program" in values:
-            changes |= _of_program(experiment.name, values, project, versions)
+            changes |= _of_program(values, project, records)
         changes |= {key: project.paths.removed(own[key]) for key in FOR_READERS if key in own}
+        if "command" in changes.get("output", ()) and changes.get("ignore") != values.get("ignore"):
+            rules = f"ignore={json.dumps(changes['ignore'])}"
+            word = f" {shlex.quote(rules)}" if changes["ignore"] else ""
+            changes["output"]["command"] = IGNORE.sub(lambda _: word, changes["output"]["command"])
+        if trial := (changes.get("binding") or {}).get("trial"):
+            trial["failure"] = records.cleaned(trial.get("failure"))
         return own | {key: value for key, value in changes.items() if key in own}
 
     points = [point | {"settings": moved(point["settings"])} for point in experiment.points]
@@ -54,34 +93,32 @@ def portable(experiment: Experiment, project: ProjectFiles) -> Experiment:
     return Experiment(**experiment.model_dump() | changed)
 
 
+def _files(settings: dict[str, Any]) -> Iterator[tuple[str, str, str]]:
+    """Yield section, key and value of each setting that names a file."""
+    for section, keys in FILES.items():
+        if isinstance(values := settings.get(section), dict):
+            yield from ((section, k, values[k]) for k in keys if isinstance(values.get(k), str))
+
+
 def _with_files(settings: dict[str, Any], project: ProjectFiles) -> dict[str, Any]:
     """Return the sections that name files, with the names that these have in the archive."""
-    return {
-        section: settings[section]
-        | {
-            key: project.add_named(name)
-            for key in keys
-            if isinstance(name := settings[section].get(key), str)
-        }
-        for section, keys in FILES.items()
-        if isinstance(settings.get(section), dict)
-    }
+    sections: dict[str, Any] = {}
+    for section, key, name in _files(settings):
+        sections.setdefault(section, dict(settings[section]))[key] = project.name_of_setting(name)
+    return sections
 
 
-def _of_program(
-    name: str, values: dict[str, Any], project: ProjectFiles, versions: dict[str, str]
-) -> dict[str, Any]:
-    if not values.get("frozen") or not values.get("binding"):
-        raise UserError(
-            f"{name} was run by an earlier release, which did not store all that an archive needs. "
-            "Run its command again first"
-        )
+def _of_program(values: dict[str, Any], project: ProjectFiles, records: Records) -> dict[str, Any]:
     version, program = project.store.version(values["frozen"]), values["program"]
-    if version.id not in versions:
-        versions[version.id] = project.add_version(version).id
     if (parts := parts_of(program)) and parts[0].endswith(".py"):
         file = absolute(parts[0], version.start)
         file = file if file.is_relative_to(version.root) else file.parent.resolve() / file.name
         inside = os.path.join(project.roots[version.root], os.path.relpath(file, version.root))  # noqa: PTH118
         program = f"{os.path.normpath(inside)}:{parts[1]}"
-    return {"frozen": versions[version.id], "program": program, "python": None}
+    reduced = records.versions[version.id]
+    return {
+        "frozen": reduced.id,
+        "ignore": list(reduced.ignore),
+        "program": program,
+        "python": None,
+    }

@@ -221,12 +221,18 @@ def archive(
         list[Path] | None,
         Option(metavar="PATH", help="Also pack this file or folder of the project. Repeatable."),
     ] = None,
+    exclude: Annotated[
+        list[Path] | None,
+        Option(metavar="PATH", help="Leave out this file or folder of the project. Repeatable."),
+    ] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
 ) -> None:
     """Pack experiments with their model and data, so that anyone can repeat them."""
     from quorumlab.flows.commands.archive import archive_experiments
 
-    archive_experiments(workspace, experiments, file, Console(highlight=False), include or ())
+    archive_experiments(
+        workspace, experiments, file, Console(highlight=False), include or (), exclude or ()
+    )
 
 
 @app.command(rich_help_panel=PANEL)

@@ -12,51 +12,52 @@ from pathlib import Path
 from rich.console import Console
 
 from quorumlab.flows.archive import container
+from quorumlab.flows.archive.choices import Choices
 from quorumlab.flows.archive.container import PROJECT, WORKSPACE, Manifest
 from quorumlab.flows.archive.description import describe
 from quorumlab.flows.archive.environment import conflicts_among, requirements_of
 from quorumlab.flows.archive.privacy import LocalPaths, is_secret
-from quorumlab.flows.archive.project import CONFIDENTIAL, MAY_BE_INCLUDED, ProjectFiles
-from quorumlab.flows.archive.settings import portable
+from quorumlab.flows.archive.staging import stage
 from quorumlab.flows.commands.run import stored_config
 from quorumlab.flows.experiment import report_experiment
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace, write_whole
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
-from quorumlab.sim_core.ledger.copying import copy_experiments
-from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.model_registry import MODELS
-from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.mentions import absolute
-from quorumlab.sim_core.versions.store import VersionStore, version_of
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.origin import Origin, origin_of
 from quorumlab.tasks.write_results import POSTERIOR, RECORD
 
-MAX_NAMED = 20
-
 
 def archive_experiments(
-    folder: Path, names: Sequence[str], target: Path, console: Console, include: Sequence[Path] = ()
+    folder: Path,
+    names: Sequence[str],
+    target: Path,
+    console: Console,
+    include: Sequence[Path] = (),
+    exclude: Sequence[Path] = (),
 ) -> None:
     """Write experiments, and the calibrations that they draw from, into a new ZIP file.
 
     Raises:
-        UserError: an experiment is missing or has not ended, or the file exists.
+        UserError: an experiment is missing or has not ended, the file exists, or a path cannot be
+            included or excluded.
     """
     if target.suffix != ".zip" or not names:
         raise UserError("name the experiments, then the file: quorumlab archive NAME... FILE.zip")
     if target.exists():
         raise UserError(f"{target} exists. Choose another name, or remove it")
+    here = project_folder().resolve()
+    choices = Choices(*([absolute(path, here) for path in paths] for paths in (include, exclude)))
     with (
         tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary,
         console.status("") as status,
@@ -65,9 +66,8 @@ def archive_experiments(
         staged = top / PROJECT / WORKSPACE
         with opened(folder) as (place, ledger):
             experiments = _chosen(ledger, names)
-            project = _project(place, experiments[0], top / PROJECT, include)
             status.update("copying the project and the ledger")
-            _copy(ledger, experiments, project)
+            project = stage(ledger, experiments, top / PROJECT, choices)
         text, python = requirements_of(experiments, place.folder)
         write_whole(top / container.REQUIREMENTS, text)
         study = []
@@ -80,16 +80,15 @@ def archive_experiments(
             created=f"{datetime.now(UTC):%Y-%m-%d}",
             experiments=[origin.experiment for origin, _ in study],
             python=python,
-            left_out=dict(sorted(project.left_out.items())),
+            left_out=project.lacking,
         )
         status.update("packing")
         describe(top, target.name, manifest, study)
         warnings = [*_other_posteriors(experiments, study), *_private_content(top, project.paths)]
         warnings += conflicts_among(experiments, place.folder)
         container.pack(top, target)
-        names = _project_files(top / PROJECT)
     note_own_files(place.folder, [target.absolute()])
-    _say(manifest, names, warnings, target, console)
+    _say(manifest, project.listing, [*project.warnings, *warnings], target, console)
 
 
 def _calibration_of(experiment: Experiment) -> str | None:
@@ -113,49 +112,6 @@ def _chosen(ledger: Ledger, names: Sequence[str]) -> list[Experiment]:
     return sorted(found.values(), key=lambda experiment: -experiment.created_at)
 
 
-def _project(
-    place: Workspace, latest: Experiment, target: Path, include: Sequence[Path]
-) -> ProjectFiles:
-    store, frozen = VersionStore(place.folder), version_of(place.folder, latest.first_point)
-    source = store.start_of(frozen) if frozen else project_folder().resolve()
-    included = [absolute(path, project_folder().resolve()) for path in include]
-    for path in included:
-        if not path.exists() or not path.is_relative_to(source):
-            raise UserError(f"--include {path}: there is no such file in the project {source}")
-    return ProjectFiles(source, target, store, included)
-
-
-def _copy(ledger: Ledger, experiments: Sequence[Experiment], project: ProjectFiles) -> None:
-    """Fill the project of an archive, and its workspace."""
-    moved = [portable(experiment, project) for experiment in experiments]
-    staged = Workspace(project.target / WORKSPACE)
-    files, copies = RunFiles(ledger.workspace), RunFiles(staged.folder)
-    for experiment in experiments:
-        if (model := experiment.config["model"]) not in MODELS:
-            project.left_out[f"the model {model}"] = "it is a plug-in. Install its package"
-        rows = ledger.runs_of(experiment.name)
-        project.add_read_files(
-            {k: v for row in rows for k, v in row.details.get("inputs", {}).items()}
-        )
-        for row in (each for each in rows if each.has_result):
-            for name, path in files.paths(row.run_key, row.horizon, row.attempt).items():
-                content = path.read_bytes()
-                if is_secret(name, content):
-                    project.left_out[f"{name} of some runs"] = f"{CONFIDENTIAL}, and is an output"
-                    continue
-                if b"\0" not in content and project.paths.are_in(content):
-                    content = project.paths.removed(content.decode(errors="replace")).encode()
-                write_whole(copies.of(row.run_key, row.horizon, row.attempt) / name, content)
-    project.add_all(list(project.included))
-    project.add_descriptions()
-    staged.folder.mkdir(parents=True, exist_ok=True)
-    target = Ledger(open_engine(staged.database), CheckpointFolder(staged.checkpoints))
-    try:
-        copy_experiments(ledger, target, moved, project.paths.removed)
-    finally:
-        target.dispose()
-
-
 def _reported(workspace: Path, name: str) -> tuple[Origin, Outcome]:
     """Write the files of an experiment from the archive's own ledger, so that they agree with it."""
     config, folder = stored_config(workspace, name), Workspace(workspace).experiment(name)
@@ -167,7 +123,8 @@ def _reported(workspace: Path, name: str) -> tuple[Origin, Outcome]:
     outcome = report_experiment(name, config.model_copy(update=changes))
     (folder / RECORD).unlink(missing_ok=True)
     settings = folder / "config.yaml"
-    settings.write_text(settings.read_text("utf-8").replace(str(workspace), WORKSPACE), "utf-8")
+    with ResultFolder(folder).recording():
+        write_whole(settings, settings.read_text("utf-8").replace(str(workspace), WORKSPACE))
     with opened(workspace) as (_, ledger):
         counts = outcome.counts["finished"], outcome.counts["planned"]
         return origin_of(find_experiment(ledger, name), config, workspace, counts), outcome
@@ -208,30 +165,16 @@ def _private_content(top: Path, paths: LocalPaths) -> Iterator[str]:
         )
 
 
-def _project_files(project: Path) -> list[str]:
-    """Return the user's own files in an archive. A folder stands for what is in it."""
-    entries = sorted(path for path in project.iterdir() if path.name != WORKSPACE)
-    return [path.name + "/" * path.is_dir() for path in entries]
-
-
 def _say(
     manifest: Manifest,
-    names: Sequence[str],
+    listing: Sequence[str],
     warnings: Sequence[str],
     target: Path,
     console: Console,
 ) -> None:
     size = target.stat().st_size / 1e6
     lines = [f"{target}: {listed(manifest.experiments)}; {size:,.1f} MB"]
-    lines += [f"from your project: {', '.join(names)}"] if names else []
-    left_out = list(manifest.left_out.items())
-    lines += [f"left out {name}: {why}" for name, why in left_out[:MAX_NAMED]]
-    if left_out[MAX_NAMED:]:
-        lines.append(f"and {len(left_out) - MAX_NAMED:,} more; see its {container.README}")
-    if name := next((name for name, why in left_out if why in MAY_BE_INCLUDED), None):
-        lines.append(
-            f"If the runs need such a file, and anyone may see it: --include {shlex.quote(name)}"
-        )
+    lines += listing
     lines += [f"warning: {text}" for text in warnings]
     lines.append(f"next: quorumlab reproduce {shlex.quote(str(target))} NEW_FOLDER")
     for line in lines:

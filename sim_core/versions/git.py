@@ -22,6 +22,17 @@ def commit_of(folder: Path, needed: Collection[str] = ()) -> tuple[str | None, b
     return commit.strip(), not set(needed) <= set(tracked)
 
 
+def tracked_in(folder: Path, commit: str | None) -> set[str] | None:
+    """Return the files that git tracks, and those of a commit that are gone. None without git."""
+    if not folder.is_dir() or not _is_in_repository(folder):
+        return None
+    if (today := _git(folder, "ls-files", "-z", "--recurse-submodules")) is None:
+        return None
+    then = commit and _git(folder, "ls-tree", "-rz", "--name-only", "--end-of-options", commit)
+    gone = (name for name in (then or "").split("\0") if not (folder / name).exists())
+    return {*today.split("\0"), *gone} - {""}
+
+
 def ignored_among(folder: Path, names: Collection[str]) -> set[str]:
     """Return the files that git ignores, or would ignore if the folder were a repository."""
     if _is_in_repository(folder):

@@ -55,8 +55,12 @@ def study(tmp_path_factory):
         ran("-m", *SHOP, "parameters.staff=1,2", "uncertainty.table=fit", name="staff")
         done = call("archive", "staff", str(archive))
         assert done.code == 0, done.err
-        assert "from your project: base.txt, conf/, seen.csv, shop.py" in done.out
+        assert "from your project: base.txt, conf/study/a.yaml, seen.csv, shop.py" in done.out
         assert "exists" in call("archive", "staff", str(archive)).err
+        assert (
+            "as calibrate.data"
+            in call("archive", "staff", "a.zip", "--exclude=seen.csv", columns=400).err
+        )
         runs = quorumlab.load("staff").runs
     shutil.rmtree(folder)
     return archive, runs, folder
@@ -162,10 +166,15 @@ def test_cut_off_archive_and_used_folder_are_refused(study):
 
 def test_archive_has_no_secret_and_no_path_of_this_machine(study):
     entries = entries_of(study[0])
-    for text in ("hunter2", str(study[2].parent), str(Path(quorumlab.__file__).parents[3])):
+    for text in (
+        "hunter2",
+        "aws.cfg",
+        "private.csv",
+        str(study[2].parent),
+        str(Path(quorumlab.__file__).parents[3]),
+    ):
         assert [name for name, content in entries.items() if text.encode() in content] == []
-    left_out = json.loads(entries["archive.json"])["left_out"]
-    assert left_out.keys() == {"aws.cfg", "private.csv", "secrets.yaml", "settings.ini"}
+    assert json.loads(entries["archive.json"])["left_out"] == {}
 
 
 def test_public_library_reads_the_metadata(study):

@@ -1,0 +1,47 @@
+"""Tell the author what an archive holds of the project, and what it leaves out."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+
+from quorumlab.flows.archive.names import Names
+from quorumlab.flows.archive.needs import UNTRACKED, UNUSED, Needs
+from quorumlab.flows.archive.project import EXCLUDED, ProjectFiles
+from quorumlab.sim_core.text.messages import listed
+
+
+def contents_in_words(project: ProjectFiles, outputs: Collection[str]) -> Iterator[str]:
+    """Yield lines that name every packed file of the project, and the others by their reason."""
+    if project.packed:
+        yield f"from your project: {', '.join(sorted(project.packed))}"
+    if outputs:
+        yield f"from the runs: {listed(sorted(outputs))}"
+    reasons = defaultdict(list)
+    for name, why in sorted(project.left_out.items()):
+        if name not in outputs or why not in (UNUSED, UNTRACKED):
+            reasons[why].append(name)
+    for why, names in reasons.items():
+        yield f"left out ({why}): {listed(names)}"
+    if reasons.keys() - {EXCLUDED}:
+        yield "To add a file that anyone may see: --include PATH"
+
+
+def doubts_in_words(project: ProjectFiles, every: Sequence[Needs], names: Names) -> Iterator[str]:
+    """Yield warnings about files that may be missing, or may not belong into the archive."""
+    yield from dict.fromkeys(text for needs in every for text in needs.warnings)
+    guesses = {project.name_of(needs.version, name) for needs in every for name in needs.guesses}
+    if found := sorted(guesses & project.packed - project.needed):
+        yield (
+            f"packed because runs listed their folder, though none was seen to open them: {listed(found)}. "
+            "To leave one out: --exclude PATH"
+        )
+    if project.outdated:
+        yield f"packed as the runs had them, though edited or deleted since: {listed(sorted(project.outdated))}"
+    if mentions := [f"{name} in {file}" for name, file in names.mentions().items()]:
+        yield f"packed files name files that are left out: {listed(mentions)}"
+    if missing := list(project.missing):
+        yield (
+            f"runs need {listed(missing)}, which the archive leaves out. Its results can be read and "
+            "verified, but those runs cannot be repeated from the archive alone"
+        )

@@ -1,0 +1,294 @@
+"""Decide which files of a version its stored runs need."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from fnmatch import fnmatchcase
+from functools import cached_property, reduce
+from operator import or_
+from pathlib import PurePath
+from typing import Any
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.versions.fingerprints import MISSING, code_cells, files_at
+from quorumlab.sim_core.versions.git import tracked_in
+from quorumlab.sim_core.versions.mentions import QUOTED, SCRIPTS, SETTINGS, absolute, words_in
+from quorumlab.sim_core.versions.store import VersionStore
+from quorumlab.sim_core.versions.use import MAX_PATHS, Contents, Use
+from quorumlab.sim_core.versions.version import Kind, Version
+from quorumlab.sim_core.versions.written import History, WrittenFiles
+
+ENDING = re.compile(r"\.\w+")
+UNUSED, UNTRACKED = "no run used it", "git does not track it"
+UNOPENED = "no run opened it, though runs may have listed its folder"
+UNNAMED = "it does not look like an input, and the model does not name it"
+UNOBSERVED = "quorumlab cannot see which files `{}` opens"
+
+
+@dataclass
+class Needs:
+    """What the runs of a version need of it. Names start at the version's root."""
+
+    version: Version
+    use: Use
+    """That of all runs which were observed."""
+    inputs: dict[str, str]
+    """Hashes of what runs read or named beyond the version, from their working folder."""
+    certain: set[str]
+    likely: set[str] = field(default_factory=set)
+    unneeded: dict[str, str] = field(default_factory=dict)
+    """The other files, each with the reason."""
+    warnings: list[str] = field(default_factory=list)
+    guesses: set[str] = field(default_factory=set)
+    """The likely files that are only in a folder which runs listed."""
+
+
+def needs_of(
+    store: VersionStore, study: Iterable[tuple[Experiment, Sequence[RunRow]]]
+) -> list[Needs]:
+    """Return the needs of each version that some experiments ran, in their order.
+
+    Raises:
+        UserError: a model's files were not stored.
+    """
+    runs: dict[str, list[RunRow]] = defaultdict(list)
+    for experiment, rows in study:
+        points = [experiment.config | point["settings"] for point in experiment.points]
+        if "program" not in experiment.config:
+            continue
+        for values in (*points, experiment.config):
+            if not values.get("frozen") or not values.get("binding"):
+                raise UserError(
+                    f"{experiment.name} was run by an earlier release, which did not store all that an "
+                    "archive needs. Run its command again first"
+                )
+            runs.setdefault(values["frozen"], [])
+        for row in rows:
+            runs[points[row.point]["frozen"]].append(row)
+    return [_Evidence(store, store.version(frozen), rows).needs() for frozen, rows in runs.items()]
+
+
+def texts_in(value: Any) -> Iterator[str]:
+    """Yield the texts among nested values.
+
+    >>> list(texts_in({"a": [1, "b.csv"]}))
+    ['b.csv']
+    """
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, Mapping | list):
+        for part in value.values() if isinstance(value, Mapping) else value:
+            yield from texts_in(part)
+
+
+class _Evidence:
+    """All that tells which files some runs of a version have used."""
+
+    def __init__(self, store: VersionStore, version: Version, rows: Sequence[RunRow]) -> None:
+        self._store, self._version, self._rows = store, version, rows
+        self._root, self._start = store.root_of(version), store.start_of(version)
+        self._results = [row for row in rows if row.has_result]
+        records = {json.dumps(row.details.get("used", {})) for row in self._results}
+        self._uses = {Use.of(json.loads(record)) for record in records}
+        self._inputs = {k: v for row in rows for k, v in row.details.get("inputs", {}).items()}
+
+    def needs(self) -> Needs:
+        uses = list(filter(None, self._uses))
+        needs = Needs(
+            self._version, reduce(or_, uses, Use()), self._inputs, {*self._version.required}
+        )
+        found = (name for name, then in self._inputs.items() if then != MISSING)
+        needs.certain |= self._named(found)
+        self._add_observed(needs)
+        if None in self._uses:
+            self._add_unobserved(needs)
+        self._add_failed(needs)
+        for names in (needs.certain, needs.likely):
+            names.update(self._names & set(map(self._real, names)))
+        others = sorted(self._names - needs.certain - needs.likely)
+        needs.unneeded = {name: needs.unneeded.get(name, UNUSED) for name in others}
+        return needs
+
+    def _add_observed(self, needs: Needs) -> None:
+        use = needs.use
+        paths = (use.paths | use.trees) - self._only_looked_at(use)
+        needs.certain |= Contents(self._version).files_of(
+            replace(use, paths=paths, trees=frozenset())
+        )
+        needs.certain &= self._names
+        needs.likely |= (paths & self._names) - self._outputs
+        for tree in {tree for each in filter(None, self._uses) for tree in _shortened(each)}:
+            below = _below(tree, self._names)
+            needs.certain |= below & self._read
+            if not self._read and len(below) > MAX_PATHS // 2:  # they ran on another machine
+                needs.guesses |= below
+        words = self._words_of_code(needs.certain) | _words_of(self._rows)
+        in_lists = {name for tree in use.trees for name in self._by_folder.get(tree, ())}
+        named = {part for word in words for part in word.split("/")}
+        for tree in use.trees:
+            is_on_the_way = _folder(tree) in use.trees and PurePath(tree).name not in named
+            if tree == "." or not is_on_the_way:
+                below = _below(tree, in_lists)
+                needs.guesses |= _sought(tree, below, words) or self._whole(tree, below)
+        needs.guesses -= needs.certain
+        needs.likely |= needs.guesses
+        needs.unneeded |= dict.fromkeys(in_lists, UNOPENED)
+
+    def _whole(self, folder: str, names: set[str]) -> set[str]:
+        """Return the files that count in a folder which runs listed without a known pattern."""
+        if folder == ".":  # anything may lie there
+            return set()
+        tracked = names & (self._tracked or set())
+        return tracked if tracked & self._read else names
+
+    def _only_looked_at(self, use: Use) -> set[str]:
+        """Return the unread files of folders whose every entry was asked about, as by `is_file`."""
+        folders = (self._by_folder.get(tree, set()) for tree in use.trees if self._read)
+        swept = (names for names in folders if names & self._version.files.keys() <= use.paths)
+        return {name for names in swept for name in names - self._read}
+
+    def _add_unobserved(self, needs: Needs) -> None:
+        version, model = self._version, UNOBSERVED.format(listed(self._programs))
+        in_code = self._named(self._words_of_code(needs.certain))
+        needs.likely |= self._named(_words_of(self._results)) | (in_code & self._read)
+        if (tracked := self._tracked) is None:
+            needs.likely |= version.files.keys() | self._in_inputs
+            needs.unneeded |= dict.fromkeys(self._names, UNNAMED)
+            needs.warnings.append(
+                f"{model}, and the project is not in git. The archive has its whole stored version, "
+                "and may hold unrelated files. Check the list, and leave them out with --exclude PATH"
+            )
+            return
+        if not any("used" in row.details for row in self._results):  # that release noted no imports
+            needs.likely |= {name for name in version.files if _suffix(name) in SCRIPTS}
+        needs.likely |= {name for name in self._names if self._real(name) in tracked}
+        needs.unneeded |= dict.fromkeys(self._names, UNTRACKED)
+        needs.warnings.append(f"{model}, so the archive has those that git tracks")
+
+    def _add_failed(self, needs: Needs) -> None:
+        """Add the files that failed runs were given. Such runs leave no record of their use."""
+        if failed := [row for row in self._rows if not row.has_result]:
+            needs.likely |= self._named(_words_of(failed))
+            if not self._results:
+                needs.likely |= self._named(self._words_of_code(needs.certain))
+            needs.warnings.append(
+                "failed runs leave no record of the files that they read, so a file that only they "
+                "need may be left out"
+            )
+
+    @cached_property
+    def _names(self) -> set[str]:
+        """The files that runs could have found in the project."""
+        version = self._version
+        asked = {name for use in filter(None, self._uses) for name in use.paths}
+        linked = {*version.names_of(Kind.LARGE), *version.names_of(Kind.IGNORED)}
+        behind = {name for name in asked if linked & set(map(str, PurePath(name).parents))}
+        today = {name for name in linked | behind if (self._root / name).is_file()}
+        names = {*version.files, *version.names_of(Kind.FILE), *today, *self._in_inputs}
+        return {name for name in names if not name.startswith("../")}
+
+    @cached_property
+    def _in_inputs(self) -> set[str]:
+        paths = (
+            absolute(name, self._start) for name, was in self._inputs.items() if was != MISSING
+        )
+        inside = (path for path in paths if path.is_relative_to(self._root))
+        return {os.path.relpath(file, self._root) for path in inside for file in files_at(path)}
+
+    @cached_property
+    def _by_folder(self) -> dict[str, set[str]]:
+        found = defaultdict(set)
+        for name in self._names:
+            found[_folder(name)].add(name)
+        return dict(found)
+
+    @cached_property
+    def _tracked(self) -> set[str] | None:
+        return tracked_in(self._root, self._version.commit)
+
+    @cached_property
+    def _programs(self) -> list[str]:
+        return sorted({row.config["program"] for row in self._rows})
+
+    @cached_property
+    def _histories(self) -> list[tuple[str, History]]:
+        records = (WrittenFiles(self._store.workspace, program) for program in self._programs)
+        return [pair for record in records for pair in record.histories().items()]
+
+    @cached_property
+    def _read(self) -> set[str]:
+        """The files that Python has opened in any run of these programs in the workspace."""
+        return {name for name, history in self._histories if history.is_read}
+
+    @cached_property
+    def _outputs(self) -> set[str]:
+        return {name for name, _ in self._histories} - self._read
+
+    def _real(self, name: str) -> str:
+        return os.path.relpath(os.path.realpath(self._root / name), self._root)
+
+    def _named(self, words: Iterable[str]) -> set[str]:
+        return self._names & {
+            os.path.relpath(absolute(word, self._start), self._root) for word in words
+        }
+
+    def _words_of_code(self, names: Iterable[str]) -> set[str]:
+        words = set()
+        for name in names:
+            file, is_notebook = self._version.files.get(name), name.endswith(".ipynb")
+            if file and file.is_copied and (is_notebook or _suffix(name) in SCRIPTS | SETTINGS):
+                content = self._store.content(file.sha256)
+                cells = code_cells(content) if is_notebook else [content.decode(errors="replace")]
+                text = "\n".join(cells)
+                # An ending counts only as a text of its own, as in `endswith(".csv")`.
+                words |= {word for word in words_in(text) if not ENDING.fullmatch(word)}
+                words |= {*QUOTED.findall(text)}
+        return set(filter(str.isprintable, words))
+
+
+def _words_of(rows: Iterable[RunRow]) -> set[str]:
+    """Return what could be a path in the command and the settings of runs."""
+    texts = {text for row in rows for text in texts_in(row.config)}
+    words = (word for text in texts for word in (text, *text.split(), *words_in(text)))
+    return set(filter(str.isprintable, words))
+
+
+def _shortened(use: Use) -> Collection[str]:
+    """Return the folders of a record that may stand for many single files, see `Use.shortened`."""
+    if any("/" in name for name in use.paths | use.trees):
+        return ()
+    return use.trees - {"."} if use.paths else use.trees
+
+
+def _sought(folder: str, names: set[str], words: Collection[str]) -> set[str]:
+    """Return the files that a model's patterns match in a folder which it listed."""
+    patterns = {PurePath(word).name for word in words if "*" in word and _may_lead_to(word, folder)}
+    if folder != ".":
+        patterns |= {f"*{word}" for word in words if ENDING.fullmatch(word)}
+    narrow = [pattern for pattern in patterns if re.search(r"\w", pattern)]
+    return {name for name in names if any(fnmatchcase(PurePath(name).name, p) for p in narrow)}
+
+
+def _may_lead_to(pattern: str, folder: str) -> bool:
+    fixed = [part for part in PurePath(pattern).parts[:-1] if re.fullmatch(r"[\w .-]+", part)]
+    return not fixed or PurePath(folder).name in fixed
+
+
+def _below(folder: str, names: Iterable[str]) -> set[str]:
+    return {name for name in names if folder == "." or name.startswith(f"{folder}/")}
+
+
+def _folder(name: str) -> str:
+    return name.rpartition("/")[0] or "."
+
+
+def _suffix(name: str) -> str:
+    return PurePath(name).suffix.lower()

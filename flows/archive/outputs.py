@@ -1,0 +1,77 @@
+"""Pack what runs have printed and written, without what the archive leaves out of the project."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from quorumlab.flows.archive.container import WORKSPACE
+from quorumlab.flows.archive.names import Names
+from quorumlab.flows.archive.needs import UNUSED, Needs
+from quorumlab.flows.archive.privacy import is_secret
+from quorumlab.flows.archive.project import CONFIDENTIAL, EXCLUDED, ProjectFiles
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.model_interface.outputs import WRITTEN
+from quorumlab.sim_core.runs.run_files import PRINTED, RunFiles
+from quorumlab.sim_core.runs.run_row import RunRow
+
+COPIED = "runs made it from a file that is left out"
+
+
+class RunFile(NamedTuple):
+    """A file of a run in the workspace."""
+
+    name: str
+    """For an output, its path from the run's working folder."""
+    path: Path
+
+
+def files_of_runs(workspace: Path, rows: Iterable[RunRow]) -> list[RunFile]:
+    """Return the stored files of runs."""
+    files = RunFiles(workspace)
+    return [
+        RunFile(name.removeprefix(f"{WRITTEN}/"), path)
+        for row in rows
+        if row.has_result
+        for name, path in files.paths(row.run_key, row.horizon, row.attempt).items()
+    ]
+
+
+def publishable(
+    files: Iterable[RunFile], project: ProjectFiles, every: Sequence[Needs]
+) -> Iterator[RunFile]:
+    """Yield the files that may be packed, and note the others as left out."""
+    files, missing = list(files), project.missing
+    written = {file.name for file in files}  # the project may have the same from a run by hand
+    withheld = {
+        file.sha256
+        for needs in every
+        for name, file in needs.version.files.items()
+        if (shown := project.name_of(needs.version, name)) in missing
+        or (shown not in written and project.left_out.get(shown, UNUSED) != UNUSED)
+    } - {sha256 for _, sha256 in project.contents}
+    for file in files:
+        place, content = project.source / file.name, file.path.read_bytes()
+        if project.choices.excludes(place):
+            project.left_out[file.name] = EXCLUDED
+        elif project.choices.includes(place):
+            yield file
+        elif is_secret(file.name, content):
+            project.left_out[file.name] = CONFIDENTIAL
+        elif file.name in missing or (content and sha256_of_file(file.path) in withheld):
+            project.left_out.setdefault(file.name, COPIED)
+        else:
+            yield file
+
+
+def copy_run_files(files: Iterable[RunFile], project: ProjectFiles, names: Names) -> None:
+    """Write files into the archive's workspace. Texts lose local paths and hidden names."""
+    paths = project.paths
+    for name, path in files:
+        if b"\0" not in (content := path.read_bytes()):
+            text = content.decode(errors="surrogateescape")
+            text = paths.removed(text) if paths.are_in(content) else text
+            content = names.removed(text, is_data=name != PRINTED).encode(errors="surrogateescape")
+        write_whole(project.target / WORKSPACE / path.relative_to(project.store.workspace), content)

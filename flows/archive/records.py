@@ -1,0 +1,171 @@
+"""Rewrite versions, and what runs noted of them, as if the project had only the archive's files."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from pathspec import GitIgnoreSpec
+
+from quorumlab.flows.archive.container import WORKSPACE
+from quorumlab.flows.archive.names import Names
+from quorumlab.flows.archive.needs import Needs
+from quorumlab.flows.archive.privacy import is_secret
+from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.use import Contents, Record, Use
+from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
+
+
+class Records:
+    """The versions of an archive. They keep their codes, so runs keep their keys."""
+
+    def __init__(self, project: ProjectFiles, every: Sequence[Needs], names: Names) -> None:
+        self._project, self._names, self._paths = project, names, project.paths
+        self._inputs = dict(pair for needs in every for pair in self._kept_inputs(needs))
+        self.versions = {needs.version.id: self._reduced(needs) for needs in every}
+        """By the id of the original."""
+        self._contents = [
+            (Contents(n.version), Contents(self.versions[n.version.id])) for n in every
+        ]
+        self._records: dict[str, Record] = {}
+
+    def save(self) -> None:
+        """Write the versions and their files into the archive's workspace."""
+        folder, store = self._project.target / WORKSPACE / "versions", self._project.store
+        for version in self.versions.values():
+            for sha256 in {file.sha256 for file in version.files.values() if file.is_copied}:
+                write_whole(folder / "files" / sha256, store.content(sha256))
+            write_whole(
+                folder / f"{version.id}.json", json.dumps(version.model_dump(mode="json"), indent=1)
+            )
+
+    def cleaned(self, value: Any) -> Any:
+        """Return a run's error or details without local paths and the names of left-out files."""
+        if isinstance(value, str):
+            return self._names.removed(self._paths.removed(value))
+        if not isinstance(value, dict):
+            return value
+        details = dict(value)
+        if "used" in details:
+            if (key := json.dumps(details["used"])) not in self._records:
+                self._records[key] = self._record(details["used"])
+            details["used"] = self._records[key]
+        if "inputs" in details:
+            inputs = details["inputs"].items()
+            details["inputs"] = {
+                n: self._inputs[n] or was for n, was in inputs if n in self._inputs
+            }
+        if "appended" in details:
+            details["appended"] = [n for n in details["appended"] if not self._names.is_hidden(n)]
+        if "warnings" in details:
+            details["warnings"] = list(map(self.cleaned, details["warnings"]))
+        return self._paths.removed(details)
+
+    def _record(self, record: Record) -> Record:
+        agreeing = [pair for pair in self._contents if pair[0].agrees_with(record)]
+        if not agreeing:  # the run's later steps, in an experiment that is not packed
+            return {key: record[key] for key in record.keys() & {"all"}}
+        # Models of one project have the same files, but differ in those that every run uses.
+        old, new = max(agreeing, key=lambda pair: pair[0].agrees_with({**record, "all": None}))
+        if (use := Use.of(record)) is None:
+            return new.record(None)
+
+        def kept(names: Iterable[str]) -> frozenset[str]:
+            return frozenset(
+                n for n in names if not self._names.is_hidden(self._project.name_of(old.version, n))
+            )
+
+        modules = frozenset(n for n in use.modules if self._names.removed(f"{n}.py") == f"{n}.py")
+        return new.record(Use(kept(use.paths), kept(use.trees), modules, kept(use.import_folders)))
+
+    def _kept_inputs(self, needs: Needs) -> Iterator[tuple[str, str | None]]:
+        """Yield the inputs to check before runs are repeated. A folder or pattern gets a new hash."""
+        project, names = self._project, self._names
+        for name, then in needs.inputs.items():
+            shown = project.name_of_input(name)
+            if shown is None:
+                if names.is_spelt_out(Path(name).name) and not is_secret(name, b""):
+                    yield name, None
+            elif then == MISSING:
+                if not names.is_hidden(shown):
+                    yield name, None
+            elif shown in project.packed or self._must_be_the_same(shown):
+                yield name, None
+            elif (now := fingerprint(project.target / shown)) != MISSING:
+                yield name, now
+
+    def _must_be_the_same(self, name: str) -> bool:
+        """Return whether a missing file keeps its hash. A password could be guessed from that."""
+        why = self._names.missing.get(name)
+        return why not in (None, CONFIDENTIAL) and not is_secret(name, b"")
+
+    def _reduced(self, needs: Needs) -> Version:
+        version, project = needs.version, self._project
+        files = dict(self._files(needs))
+        layout = sorted(self._layout(version, files))
+        present = {entry.name for entry in layout}
+        folders = present & {*version.folders}
+        in_use = [
+            name + end
+            for name in present | {*needs.use.paths}
+            for end in ("", "/")
+            if not self._names.is_hidden(project.name_of(version, name))
+        ]
+        changes = {
+            "root": Path(project.roots[version.root]),
+            "start": Path(),
+            "workspace": Path(WORKSPACE),
+            "files": files,
+            "folders": sorted(folders),
+            "others": sorted(present & {*version.others, *version.files} - files.keys()),
+            "outputs": {},
+            "named": [n for n in version.named if n in self._inputs and not Path(n).is_absolute()],
+            "ignore": [rule for rule in version.ignore if self._is_of_use(rule, in_use)],
+            "required": [name for name in version.required if name in files],
+            "outside": {},
+            "layout": layout,
+        }
+        return Version(**version.model_dump() | changes)
+
+    def _is_of_use(self, rule: str, names: Sequence[str]) -> bool:
+        """Return whether a rule of `ignore` concerns the archive's model."""
+        matches = GitIgnoreSpec.from_lines([rule.removeprefix("!")]).match_file
+        is_public = self._names.is_spelt_out(rule) and self.cleaned(rule) == rule
+        return is_public or any(map(matches, names))
+
+    def _files(self, needs: Needs) -> Iterator[tuple[str, File]]:
+        project = self._project
+        for name, file in needs.version.files.items():
+            shown = project.name_of(needs.version, name)
+            if (shown, file.sha256) in project.contents or (
+                shown in project.packed and sha256_of_file(project.target / shown) == file.sha256
+            ):
+                yield name, file
+            elif self._must_be_the_same(shown) and name in needs.certain:
+                yield name, file.model_copy(update={"is_copied": False})
+
+    def _layout(self, version: Version, files: Mapping[str, File]) -> Iterator[Entry]:
+        """Yield the entries that remain. A link that leads out of them becomes what it led to."""
+        project, root = self._project, self._project.store.root_of(version)
+        for entry in version.entries(root):
+            path, name = absolute(entry.name, root), project.name_of(version, entry.name)
+            if not path.is_relative_to(root) or not self._names.is_shown(name):
+                continue
+            target = absolute(entry.target, path.parent)
+            if entry.kind == Kind.LINK:
+                inside = project.name_of(version, os.path.relpath(target, root))
+                if target.is_relative_to(root) and self._names.is_shown(inside):
+                    yield entry._replace(target=os.path.relpath(target, path.parent))
+                else:
+                    yield Entry(entry.name, Kind.LARGE)
+            elif name in self._names.missing and entry.name not in files:
+                yield Entry(entry.name, Kind.IGNORED)  # runs see it if the reviewer has one
+            else:
+                yield entry

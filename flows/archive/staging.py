@@ -1,0 +1,94 @@
+"""Fill the project of an archive, and its workspace."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import NamedTuple
+
+from quorumlab.flows.archive.choices import Choices
+from quorumlab.flows.archive.container import WORKSPACE
+from quorumlab.flows.archive.listing import contents_in_words, doubts_in_words
+from quorumlab.flows.archive.names import Names
+from quorumlab.flows.archive.needs import needs_of, texts_in
+from quorumlab.flows.archive.outputs import copy_run_files, files_of_runs, publishable
+from quorumlab.flows.archive.privacy import LocalPaths
+from quorumlab.flows.archive.project import ProjectFiles
+from quorumlab.flows.archive.records import Records
+from quorumlab.flows.archive.settings import add_named_files, named_files, portable
+from quorumlab.sim_core.folders.project import project_folder
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.copying import copy_experiments
+from quorumlab.sim_core.ledger.engine import open_engine
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.model_registry import MODELS
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.versions.store import VersionStore
+
+
+class Staged(NamedTuple):
+    """What there is to say about the project of an archive."""
+
+    paths: LocalPaths
+    lacking: dict[str, str]
+    """What a reviewer needs besides it, with the reasons."""
+    listing: list[str]
+    """Like the warnings, it names private files, and is for the author alone."""
+    warnings: list[str]
+
+
+def stage(
+    ledger: Ledger, experiments: Sequence[Experiment], target: Path, choices: Choices
+) -> Staged:
+    """Write what experiments need into a new folder. The latest experiment comes first.
+
+    Raises:
+        UserError: a choice names no file, or the study cannot do without a file that must stay out.
+    """
+    store = VersionStore(ledger.workspace)
+    study = [(each, ledger.runs_of(each.name)) for each in experiments]
+    every, rows = needs_of(store, study), [row for _, own in study for row in own]
+    source = store.start_of(every[0].version) if every else project_folder().resolve()
+    files = files_of_runs(store.workspace, rows)
+    roots = [store.root_of(needs.version) for needs in every]
+    stored = {root / name for root, n in zip(roots, every, strict=True) for name in n.version.files}
+    choices.check([source, *roots], store.workspace, stored | {source / f.name for f in files})
+
+    project = ProjectFiles(source, target, store, choices)
+    project.add_versions(every)
+    warnings = [text for each in experiments for text in add_named_files(each, project)]
+    project.add_all(choices.included)
+    project.add_descriptions()
+    folders = {str(Path(file.name).parent) for file in files}  # runs expect to find them
+    files = list(publishable(files, project, every))
+    outputs = {file.name for file in files}
+
+    settings = {text for row in rows for text in texts_in(row.config)}
+    settings |= {project.name_of_setting(n) for each in experiments for *_, n in named_files(each)}
+    names = Names(project, every, settings, outputs | folders)
+    copy_run_files(files, project, names)
+    _copy_records(ledger, experiments, project, Records(project, every, names))
+
+    models = sorted({each.config["model"] for each in experiments} - {*MODELS})
+    plugins = {f"the model {model}": "it is a plug-in. Install its package" for model in models}
+    listing = [
+        *contents_in_words(project, outputs),
+        *(f"left out {n}: {why}" for n, why in plugins.items()),
+    ]
+    warnings += doubts_in_words(project, every, names)
+    return Staged(project.paths, names.for_reviewers() | plugins, listing, warnings)
+
+
+def _copy_records(
+    ledger: Ledger, experiments: Sequence[Experiment], project: ProjectFiles, records: Records
+) -> None:
+    staged = Workspace(project.target / WORKSPACE)
+    staged.folder.mkdir(parents=True, exist_ok=True)
+    records.save()
+    moved = [portable(experiment, project, records) for experiment in experiments]
+    target = Ledger(open_engine(staged.database), CheckpointFolder(staged.checkpoints))
+    try:
+        copy_experiments(ledger, target, moved, records.cleaned)
+    finally:
+        target.dispose()
