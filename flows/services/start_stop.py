@@ -182,7 +182,7 @@ def _programs(folder: Path, addresses: Mapping[str, str], password: str) -> dict
         "PREFECT_WORKER_WEBSERVER_PORT": port[WORKER],
         "QUORUMLAB_WORKSPACE": str(folder),
     }
-    start = ["prefect", "server", "start", "--host"]
+    start = ["quorumlab.flows.services.server_process", "--host"]
     pool = f"prefect worker start --pool {POOL} --type process --with-healthcheck".split()
     mlflow = [
         *("mlflow", "server", "--host", HOST, "--port", port[MLFLOW], "--workers", "1"),

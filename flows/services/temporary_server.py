@@ -1,4 +1,4 @@
-"""The process of a temporary Prefect server. Commands wait for it, so it imports nothing of ours.
+"""The process of a temporary Prefect server. Commands wait for it, so it imports little of ours.
 
 python -m quorumlab.flows.services.temporary_server HOST PORT
 """
@@ -20,12 +20,10 @@ def _serve(host: str, port: str) -> None:
         os.kill(os.getpid(), signal.SIGTERM)
 
     gc.set_threshold(100_000, 20, 20)  # importing the server takes a second less
-    from prefect.cli import app
+    from quorumlab.flows.services.server_process import serve
 
     threading.Thread(target=watch, daemon=True).start()
-    place = ("--host", host, "--port", port)
-    sys.argv = ["prefect", "server", "start", *place, "--no-ui", "--no-scheduler", "--no-late-runs"]
-    app()
+    serve("--host", host, "--port", port, "--no-ui", "--no-scheduler", "--no-late-runs")
 
 
 if __name__ == "__main__":

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import os
 import signal
+import sqlite3
 import subprocess
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import closing
 
 import httpx
 import psutil
@@ -12,7 +15,8 @@ import pytest
 
 from quorumlab.dashboard.components import links
 from quorumlab.flows.services import processes
-from tests.support.services.workspace_services import Services
+from tests.support.commands.program import PATIENCE_SECONDS, call_prefect
+from tests.support.services.workspace_services import LATER, Services
 
 NAMES = {"Prefect", "MLflow", "worker", "dashboard"}
 
@@ -39,6 +43,26 @@ def test_prefect_refuses_foreign_pages(services: Services) -> None:
     foreign = {"Origin": "http://evil.example", "Access-Control-Request-Method": "POST"}
     answer = httpx.options(url, headers=foreign, auth=services.password)
     assert "http://evil.example" not in answer.headers.get("Access-Control-Allow-Origin", "")
+
+
+def test_form_waits_for_another_writer(services: Services) -> None:
+    number = services.ask("GET", "deployments/name/sweep/sweep").json()["id"]
+    url = f"{services.entries['Prefect']['address']}/deployments/{number}/create_flow_run"
+    request = {"auth": services.password, "headers": services.token(), "json": {"state": LATER}}
+    writer = sqlite3.connect(services.program.workspace / "prefect.db", timeout=PATIENCE_SECONDS)
+    call_prefect(url, **request).raise_for_status()  # the first one is slow to reach the database
+    with ThreadPoolExecutor() as pool, closing(writer):
+        writer.execute("BEGIN IMMEDIATE")
+        answer = pool.submit(call_prefect, url, **request)
+        wait([answer], timeout=1)
+    assert answer.result().status_code == httpx.codes.CREATED
+
+
+def test_request_that_opens_two_sessions_does_not_wait_for_itself(services: Services) -> None:
+    queues = "work_pools/quorumlab/queues"
+    services.ask("POST", queues, {"name": "paused"}).raise_for_status()
+    answer = services.ask("PATCH", f"{queues}/paused", {"is_paused": True})
+    assert answer.status_code == httpx.codes.NO_CONTENT
 
 
 def test_dashboard_listens_on_the_loopback_and_lets_no_foreign_page_in(services: Services) -> None:

@@ -69,12 +69,9 @@ class Form:
         self._page.get_by_role("button", name="Submit").click()
 
     def start(self) -> str:
-        """Submit, and return the flow run's id. Prefect answers 503 while its SQLite file is busy."""
-        for _ in range(5):
-            with self._page.expect_response("**/create_flow_run") as answer:
-                self.submit()
-            if answer.value.status != 503:
-                break
+        """Submit, and return the flow run's id."""
+        with self._page.expect_response("**/create_flow_run") as answer:
+            self.submit()
         assert answer.value.ok, answer.value.text()
         return answer.value.json()["id"]
 

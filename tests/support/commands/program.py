@@ -29,16 +29,8 @@ PATIENCE_SECONDS = 180.0
 
 
 def call_prefect(url: str, method: str = "POST", **more: Any) -> httpx.Response:
-    """Send a request, retrying like Prefect's client while the server's SQLite is busy.
-
-    A conflict between two of its writers can stop the server for 60 s, until one gives up.
-    """
-    end = time.monotonic() + PATIENCE_SECONDS
-    while True:
-        answer = httpx.request(method, url, timeout=PATIENCE_SECONDS, **more)
-        if answer.status_code != httpx.codes.SERVICE_UNAVAILABLE or time.monotonic() > end:
-            return answer
-        time.sleep(POLL_SECONDS)
+    """Send a request once, with time for a busy machine to answer."""
+    return httpx.request(method, url, timeout=PATIENCE_SECONDS, **more)
 
 
 class PrefectServer:
@@ -55,7 +47,8 @@ class PrefectServer:
         """Start or restart the server and wait until it responds."""
         # As `up` does: migrating takes as long as the rest.
         provide_database(self.folder / "prefect.db")
-        argv = ["server", "start", "--host", "127.0.0.1", "--port", str(self.port), "--no-ui"]
+        module = "quorumlab.flows.services.server_process"
+        argv = ["-P", "-m", module, "--host", "127.0.0.1", "--port", str(self.port), "--no-ui"]
         environment = {
             "PREFECT_HOME": str(self.folder),
             "PREFECT_SERVER_ANALYTICS_ENABLED": "false",
@@ -64,7 +57,7 @@ class PrefectServer:
             ),
         }
         self.process = start_service(
-            "prefect", argv, self.folder / "server.log", environment, f"{self.url}/health"
+            "python", argv, self.folder / "server.log", environment, f"{self.url}/health"
         )
 
     def kill(self) -> None:

@@ -14,6 +14,8 @@ import psutil
 from tests.support.commands.program import PATIENCE_SECONDS, Program, call_prefect
 
 ENDS = {"COMPLETED", "FAILED", "CRASHED", "CANCELLED"}
+LATER = {"type": "SCHEDULED", "state_details": {"scheduled_time": "2100-01-01T00:00:00Z"}}
+"""The state of a flow run that the worker does not start."""
 BETWEEN_LOOKS_SECONDS = 0.5
 """Each request takes processor time from the flow that it waits for."""
 
@@ -49,13 +51,14 @@ class Services:
 
     def ask(self, method: str, path: str, content: Any = None) -> httpx.Response:
         """Send a request to Prefect's server, as one of its own pages does."""
-        api = self.entries["Prefect"]["address"]
-        headers = {}
-        if method != "GET":  # the server stores each token, so polling would lock its database
-            given = call_prefect(f"{api}/csrf-token?client=test", "GET", auth=self.password)
-            headers = {"Prefect-Csrf-Token": given.json()["token"], "Prefect-Csrf-Client": "test"}
-        url = f"{api}/{path}"
+        url = f"{self.entries['Prefect']['address']}/{path}"
+        headers = {} if method == "GET" else self.token()
         return call_prefect(url, method, auth=self.password, headers=headers, json=content)
+
+    def token(self) -> dict[str, str]:
+        """Return headers with a new CSRF token, which the server writes to its database."""
+        token = self.ask("GET", "csrf-token?client=test").json()["token"]
+        return {"Prefect-Csrf-Token": token, "Prefect-Csrf-Client": "test"}
 
     def trigger(self, deployment: str, parameters: Any, **more: Any) -> httpx.Response:
         """Request a flow run of a deployment, given as FLOW/NAME."""

@@ -1,0 +1,51 @@
+"""`prefect server start`, with transactions that wait while its SQLite file is busy.
+
+python -m quorumlab.flows.services.server_process [OPTIONS]
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import AsyncGenerator
+from contextlib import asynccontextmanager
+
+from prefect.cli import app
+from prefect.server.database.configurations import AioSqliteConfiguration
+from prefect.server.database.dependencies import set_database_config
+from prefect.settings import PREFECT_API_DATABASE_CONNECTION_URL
+from sqlalchemy import make_url, text
+from sqlalchemy.ext.asyncio import AsyncSession, AsyncSessionTransaction
+
+
+class WaitingSqlite(AioSqliteConfiguration):
+    """Transactions that take the write lock before they read.
+
+    SQLite does not let a transaction wait for that lock once it has read, and Prefect answers 503.
+    """
+
+    @asynccontextmanager
+    async def begin_transaction(
+        self,
+        session: AsyncSession,
+        with_for_update: bool = False,  # noqa: FBT001 - Prefect's signature
+    ) -> AsyncGenerator[AsyncSessionTransaction, None]:
+        """Begin a transaction, and wait until its session has the lock."""
+        # Prefect would apply this to every session that is opened within the block as well. Pausing
+        # a work queue opens one to read, which would wait for the lock of its own request.
+        del with_for_update
+        async with session.begin() as transaction:
+            await session.execute(text("BEGIN IMMEDIATE"))
+            yield transaction
+
+
+def serve(*options: str) -> None:
+    """Run Prefect's server with the options of `prefect server start`."""
+    url = PREFECT_API_DATABASE_CONNECTION_URL.value()
+    if make_url(url).get_backend_name() == "sqlite":
+        set_database_config(WaitingSqlite(connection_url=url))
+    sys.argv = ["prefect", "server", "start", *options]
+    app()
+
+
+if __name__ == "__main__":
+    serve(*sys.argv[1:])
