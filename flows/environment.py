@@ -44,8 +44,6 @@ SETTINGS = {
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
     "RAY_DEDUP_LOGS": "1",
 }
-DATABASE = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
-SQLITE = "sqlite+aiosqlite:///"
 TABLES_FOLDER = "QUORUMLAB_TABLES"
 """Where the processes of the built-in model share parsed data. Its settings are slow to import."""
 LOOPBACK = ("127.0.0.1", "localhost", "::1")
@@ -135,13 +133,12 @@ def api_url(address: str) -> str:
 
 
 def prepare_environment(workspace: Path) -> None:
-    """Configure the libraries. Without a server, Prefect keeps its records in the workspace."""
+    """Configure the libraries."""
     correct_inherited_settings()
-    database = workspace.expanduser().absolute() / "prefect.db"
-    for name, value in (SETTINGS | {DATABASE: f"{SQLITE}{database}"}).items():
+    for name, value in SETTINGS.items():
         os.environ.setdefault(name, value)
     if not is_writable(sys.prefix):  # by default, Prefect builds its UI inside the installation
-        pages = database.with_name("prefect-ui")
+        pages = workspace.expanduser().absolute() / "prefect-ui"
         os.environ.setdefault("PREFECT_SERVER_UI_STATIC_DIRECTORY", str(pages))
 
 
@@ -159,12 +156,6 @@ def is_in_flow() -> bool:
     """Return whether a Prefect flow is running this code. Prefect is not imported for that."""
     context = sys.modules.get("prefect.context")
     return context is not None and context.FlowRunContext.get() is not None
-
-
-def prefect_database() -> Path | None:
-    """Return the file of Prefect's records; None if they are kept elsewhere."""
-    url = os.environ.get(DATABASE, "")
-    return Path(url.removeprefix(SQLITE)) if url.startswith(f"{SQLITE}/") else None
 
 
 def quiet_prefect_console() -> None:

@@ -21,7 +21,7 @@ from prefect.utilities.annotations import opaque
 from quorumlab.flows.environment import UNDELIVERABLE, prepare_environment
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.services.heartbeats import heartbeats
-from quorumlab.flows.services.prefect_server import expect_server, is_temporary
+from quorumlab.flows.services.prefect_server import expect_server, is_temporary, logged_in
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import (
     PrefectLost,
@@ -140,6 +140,7 @@ def run_in_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: b
     LISTENER.get().stage("waiting for Prefect's server, two minutes at most")
 
 
+@logged_in()
 def run_as_flow(config: ExperimentConfig, points: Sequence[Point], *, execute: bool = True) -> None:
     """Run the flow in this process. The work continues if Prefect's server stops.
 

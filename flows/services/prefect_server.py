@@ -1,7 +1,7 @@
 """The Prefect server for a command: the one from `quorumlab up`, or a temporary one.
 
-Prefect would start a temporary server itself, but only when the flow begins. Starting it earlier
-overlaps its start-up with imports and data loading.
+Prefect would start a temporary server itself, but without a password, and only when the flow begins.
+Starting it earlier overlaps its start-up with imports and data loading.
 """
 
 from __future__ import annotations
@@ -15,16 +15,18 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import IO
 
-from quorumlab.flows.environment import DATABASE, SETTINGS, SQLITE, api_url, prefect_database
-from quorumlab.flows.services.processes import HOST, POLL_SECONDS, use_services
+from quorumlab.flows.environment import SETTINGS, api_url, is_in_flow
+from quorumlab.flows.services.processes import HOST, POLL_SECONDS, random_password, use_services
 from quorumlab.sim_core.errors import PrefectUnreachable
 from quorumlab.sim_core.text.messages import shortened, without_logins
 
+DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
+SQLITE = "sqlite+aiosqlite:///"
 TEMPLATE = Path(sys.prefix) / "prefect.db"
 """Empty database that `make` lets Prefect create, since a hundred migrations take 12 s."""
 START_SECONDS = 180.0
@@ -48,15 +50,45 @@ WITHOUT_UPKEEP = {
 """These services poll for workers and deployed runs. Prefect's own temporary server omits them too."""
 
 
+def access_settings(port: int, password: str) -> dict[str, str]:
+    """Return the settings that keep other users and other websites out of a server.
+
+    Every user of a machine can connect to localhost, and a worker runs what Prefect's database names.
+    """
+    return {
+        "PREFECT_SERVER_API_AUTH_STRING": password,
+        "PREFECT_SERVER_CSRF_PROTECTION_ENABLED": "true",
+        "PREFECT_SERVER_CORS_ALLOWED_ORIGINS": f"http://{HOST}:{port},http://localhost:{port}",
+    }
+
+
+def prepare_database(workspace: Path) -> str:
+    """Provide the database of a workspace's server, or the one that the user names; return its URL.
+
+    Give it to the server alone. From the environment, a server that Prefect starts for a user's own
+    flow would inherit it, and serve the workspace's deployments without a password.
+    """
+    url = (
+        os.environ.get(DATABASE_URL)
+        or f"{SQLITE}{workspace.expanduser().absolute() / 'prefect.db'}"
+    )
+    if url.startswith(f"{SQLITE}/"):
+        provide_database(Path(url.removeprefix(SQLITE)))
+    return url
+
+
 class TemporaryServer:
     """A Prefect server that ends with this process, however that ends."""
 
-    def __init__(self, database: Path | None = None) -> None:
-        """Start it, by default on the database that the environment names."""
-        chosen = {} if database is None else {DATABASE: f"{SQLITE}{database}"}
+    def __init__(self, database: Path | str) -> None:
+        """Start it with a new password, on a SQLite file or on the database at a URL."""
         with socket.create_server((HOST, 0)) as free:
             port = free.getsockname()[1]
         self.url = f"http://{HOST}:{port}/api"
+        self.password = random_password()
+        self.is_used = False
+        chosen = access_settings(port, self.password)
+        chosen[DATABASE_URL] = f"{SQLITE}{database}" if isinstance(database, Path) else database
         self._output: IO[bytes] = tempfile.TemporaryFile()  # noqa: SIM115 - lives as long as it
         self._process = subprocess.Popen(  # noqa: S603 - our own program
             [
@@ -114,38 +146,58 @@ def begin_server(workspace: Path) -> None:
 
     Call it before Prefect is imported: that takes as long as the start of the server.
     """
+    if _own:
+        return
     use_services(workspace)
     if not os.environ.get("PREFECT_API_URL"):
-        provide_database(prefect_database())
-        _own.append(TemporaryServer())
+        _own.append(TemporaryServer(prepare_database(workspace)))
 
 
 def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
-    """Point Prefect at the server from `begin_server`, or at the profile's server if it answers."""
+    """Settle on the server from `begin_server`, or on the profile's server if it answers."""
     from prefect.context import refresh_global_settings_context
     from prefect.settings import get_current_settings
 
     refresh_global_settings_context()  # Prefect may have been imported before
-    if not _own or os.environ.get("PREFECT_API_URL"):
-        return
     profile = get_current_settings().api.url  # `prefect server start` leaves one behind
-    reason = _client_failure(api_url(profile)) if profile else None
-    if profile and reason is None:
+    if not is_temporary() or not profile:
+        return
+    if reason := _client_failure(api_url(profile)):
+        warn(
+            f"the server of your Prefect profile, {without_logins(profile)}, does not answer: "
+            f"{shortened(reason, 200)}. Using a temporary one"
+        )
+        return
+    if not _own[0].is_used:  # otherwise Prefect's thread for events is connected to it
         _own.pop().stop()
-        os.environ["PREFECT_API_URL"] = api_url(profile)
-    else:
-        if profile and reason:
-            warn(
-                f"the server of your Prefect profile, {without_logins(profile)}, does not answer: "
-                f"{shortened(reason, 200)}. Using a temporary one"
-            )
-        os.environ["PREFECT_API_URL"] = _own[0].url
+    os.environ["PREFECT_API_URL"] = api_url(profile)
     refresh_global_settings_context()
+
+
+@contextmanager
+def logged_in() -> Iterator[None]:
+    """Give Prefect the address and password of the temporary server, if any, while the block lasts.
+
+    They stay out of the environment, which models and Ray inherit, and which a notebook keeps.
+    """
+    from prefect.context import _temporary_global_settings_context, get_settings_context
+    from prefect.settings import temporary_settings
+
+    if not is_temporary() or is_in_flow():  # a subflow stays on the server of its flow
+        yield
+        return
+    server = _own[0]
+    server.is_used = True
+    with (
+        temporary_settings({"api.url": server.url, "api.auth_string": server.password}),
+        _temporary_global_settings_context(get_settings_context()),  # for other threads that log
+    ):
+        yield
 
 
 def is_temporary() -> bool:
     """Return whether the server ends with this process."""
-    return bool(_own)
+    return bool(_own) and not os.environ.get("PREFECT_API_URL")
 
 
 def is_starting() -> bool:
@@ -162,7 +214,7 @@ def expect_server() -> None:
     from prefect.settings import get_current_settings
 
     url = get_current_settings().api.url
-    if not url:  # Prefect starts one
+    if not url:  # a user's flow, for which Prefect has started one
         return
     own = next((server for server in _own if server.url == url), None)
     if reason := own.wait() if own else _client_failure(url):
@@ -200,9 +252,9 @@ def _failure(url: str) -> str | None:
     return None if answer.is_success else f"status {answer.status_code}"
 
 
-def provide_database(database: Path | None) -> None:
+def provide_database(database: Path) -> None:
     """Copy Prefect's empty database to a new workspace. Without a copy, Prefect creates its own."""
-    if database is None or database.exists() or not TEMPLATE.exists():
+    if database.exists() or not TEMPLATE.exists():
         return
     with (
         suppress(OSError),  # another command was faster

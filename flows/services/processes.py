@@ -137,12 +137,14 @@ def password_of(folder: Path) -> str | None:
         ) from error
 
 
-def new_password(folder: Path) -> str:
-    """Create a password in a file that only its owner can read.
+def random_password() -> str:
+    """Return a new NAME:PASSWORD for a Prefect server."""
+    return f"quorumlab:{secrets.token_urlsafe(24)}"
 
-    Every user of this machine can connect to localhost, and Prefect runs code on request.
-    """
-    text = f"quorumlab:{secrets.token_urlsafe(24)}"
+
+def new_password(folder: Path) -> str:
+    """Create a password in a file that only its owner can read."""
+    text = random_password()
     descriptor = os.open(folder / LOGIN_FILE, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600)
     with os.fdopen(descriptor, "w") as file:
         file.write(text + "\n")

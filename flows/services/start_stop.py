@@ -18,8 +18,8 @@ from typing import NamedTuple
 import psutil
 from rich.console import Console
 
-from quorumlab.flows.environment import prefect_database, prepare_environment
-from quorumlab.flows.services.prefect_server import provide_database
+from quorumlab.flows.environment import prepare_environment
+from quorumlab.flows.services.prefect_server import DATABASE_URL, access_settings, prepare_database
 from quorumlab.flows.services.processes import (
     CLIENT,
     DASHBOARD,
@@ -99,13 +99,12 @@ def _start_all(
     """Start the missing services and wait until all respond."""
     folder = workspace.folder
     password = password_of(folder) or new_password(folder)
-    provide_database(prefect_database())
     addresses: dict[str, str] = {}
     for name, first in ports.items():
         taken = {int(address.rpartition(":")[2]) for address in addresses.values()}
         new = f"http://{HOST}:{free_port(first, taken)}"
         addresses[name] = running[name].address.removesuffix("/api") if name in running else new
-    programs = _programs(folder, addresses, password)
+    programs = _programs(folder, addresses, password, prepare_database(folder))
 
     def start(name: str) -> None:
         if name not in running:
@@ -161,15 +160,16 @@ class Program(NamedTuple):
     health: str
 
 
-def _programs(folder: Path, addresses: Mapping[str, str], password: str) -> dict[str, Program]:
+def _programs(
+    folder: Path, addresses: Mapping[str, str], password: str, database: str
+) -> dict[str, Program]:
     """Return the program of each service, for its address."""
     port = {name: address.rpartition(":")[2] for name, address in addresses.items()}
     pages = addresses[PREFECT]
     server = {
         "PREFECT_UI_API_URL": f"{pages}/api",
-        "PREFECT_SERVER_API_AUTH_STRING": password,
-        "PREFECT_SERVER_CSRF_PROTECTION_ENABLED": "true",
-        "PREFECT_SERVER_CORS_ALLOWED_ORIGINS": f"{pages},http://localhost:{port[PREFECT]}",
+        **access_settings(int(port[PREFECT]), password),
+        DATABASE_URL: database,
         # Concurrency slots that flows hold survive a restart of the server.
         "PREFECT_SERVER_CONCURRENCY_LEASE_STORAGE": (
             "prefect.server.concurrency.lease_storage.filesystem"

@@ -31,7 +31,10 @@ PRIVATE_USE = {
     "mlflow": "the paths in its tables, its view tags, links and error texts in tasks/mlflow",
     "numba": "`numba.np.arraymath`, which workers load without SciPy; the state of its generators in the worker",
     "optuna": "the generation of a trial in sim_core/analysis/optimisation/sampler.py",
-    "prefect": "its command line, model of a deployment, `AioSqliteConfiguration` and `set_database_config` in flows/services",
+    "prefect": (
+        "its command line, its model of a deployment, `AioSqliteConfiguration`, `set_database_config` "
+        "and `_temporary_global_settings_context` in flows/services"
+    ),
     "ray": "back-pressure, preloading and `start_ray_process` in tasks/execution",
 }
 """Before you raise the upper bound of one of these, run `make test-all` with the new version."""
