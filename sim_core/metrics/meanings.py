@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
-from functools import cached_property
+from functools import cache, cached_property
 from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
@@ -176,7 +176,12 @@ def from_json(stored: Mapping[str, Any]) -> dict[str, Metric]:
     >>> from_json({"wait": {"better": "lower"}}) == {"wait": Metric(Direction.LOWER)}
     True
     """
-    return TypeAdapter(dict[str, Metric]).validate_python(stored)
+    return _descriptions().validate_python(stored)
+
+
+@cache
+def _descriptions() -> TypeAdapter[dict[str, Metric]]:
+    return TypeAdapter(dict[str, Metric])
 
 
 def directed(metrics: Iterable[str]) -> dict[str, Direction | None]:

@@ -119,10 +119,8 @@ class Judge:
 
 
 def _may_be_refused(request, known):
-    if known is None:
+    if known is None or request.arguments[0] == "resume":
         return False
-    if request.arguments[0] == "resume":  # a model that ignores its seed cannot get more steps
-        return bool(known.study.project.noisy_sizes) and request.study.steps > known.study.steps
     return request.is_fresh or request.study != known.study
 
 

@@ -62,22 +62,8 @@ def _rows(frame):
 
 
 def changes(before, after):
-    """Yield what has changed in an experiment that has ended.
-
-    If it lacks results, it must keep those that it has, its failures and its files.
-    """
-    if before.is_whole:
-        yield from differences(vars(before), vars(after))
-        return
-    yield from differences(before.state, after.state, "state")
-    yield from differences(before.folder, after.folder, "folder")
-    for key, run in before.runs.items():
-        now = after.runs.get(key, {})
-        if run["state"] in WITH_RESULT:
-            yield from differences(run, now, f"runs {key}")
-        elif run["state"] == "failed":
-            for column in ("state", "error"):
-                yield from differences(run[column], now.get(column), f"runs {key} {column}")
+    """Yield what has changed in an experiment that has ended, also if some of its runs have failed."""
+    yield from differences(vars(before), vars(after))
 
 
 def differences(right, found, place=""):

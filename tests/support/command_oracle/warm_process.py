@@ -10,7 +10,6 @@ import importlib.metadata
 import sys
 from functools import cache
 
-import pydantic
 import typer
 import yaml
 from hydra.core.override_parser.overrides_parser import OverridesParser
@@ -41,7 +40,6 @@ def warm_up():
             expect_code(user.terminal.call(study.command()), 0)
     for function in (importlib.metadata.entry_points, importlib.metadata.version):
         _replace_in_quorumlab(function, cache(function))
-    _replace_in_quorumlab(pydantic.TypeAdapter, cache(pydantic.TypeAdapter))
     gc.collect()
     freeze()
 
