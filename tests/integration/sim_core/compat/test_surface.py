@@ -17,6 +17,7 @@ RELEASES = {
 }
 REQUIRED = {
     "design.factors=null": "design.factors={simulation: {nodes: [10, 20]}}",
+    'design.path="???"': "design.path=points.csv",
     "program=null": "program='echo {seed}'",
 }
 """Values for keys that have no default."""
@@ -99,7 +100,9 @@ def test_studies_and_profiles_stay(release):
 
 
 @each_release
-def test_every_key_of_every_choice_is_accepted(release):
+def test_every_key_of_every_choice_is_accepted(release, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "points.csv").write_text("simulation.nodes\n10\n20\n")
     keys = RELEASES[release]["overrides"]
     groups = {}
     for choice in keys:

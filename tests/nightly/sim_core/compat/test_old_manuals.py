@@ -42,6 +42,7 @@ def test_readme_of_the_second_release(program, tmp_path):
         ("ab4ed16", "docs/how-to/python.md"),
         ("5c4aa13", "docs/guides/python.md"),
         ("9c10224", "docs/guides/python.md"),
+        ("cb6c1a75", "docs/guides/python.md"),
     ],
 )
 def test_python_examples(program, tmp_path, commit, path):

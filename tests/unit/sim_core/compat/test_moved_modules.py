@@ -1,4 +1,4 @@
-"""Modules that have moved are found under the names that the last release gave them."""
+"""Modules that have moved are found under the names that the releases gave them."""
 
 from importlib import import_module
 from importlib.util import find_spec
@@ -8,7 +8,11 @@ import pytest
 from quorumlab.sim_core.compat.modules import MOVED, RENAMED_IN
 from tests.support.docs.pages import ROOT
 
-RELEASED = (ROOT / "tests/support/surface/9c10224/modules.txt").read_text().split()
+RELEASED = {
+    name
+    for file in ROOT.glob("tests/support/surface/*/modules.txt")
+    for name in file.read_text().split()
+}
 DELETED = {
     "quorumlab.sim_core.models.external.repeat",
     "quorumlab.sim_core.models.external.worker.shapes",
@@ -21,7 +25,7 @@ DELETED = {
 """Internal modules of mechanisms that no longer exist. No page has named them."""
 
 
-def test_every_module_of_the_release_is_found():
+def test_every_module_of_the_releases_is_found():
     assert {name for name in RELEASED if find_spec(name) is None} == DELETED
 
 
