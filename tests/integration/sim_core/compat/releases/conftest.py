@@ -4,6 +4,7 @@ import json
 import tarfile
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import psycopg
 import pytest
@@ -17,7 +18,7 @@ class Old:
     """A workspace that a release wrote."""
 
     folder: Path
-    expected: dict[str, list[dict]]
+    expected: dict[str, Any]
 
     def call(self, *arguments: str) -> str:
         """Run a command that must succeed, and return all that it said."""
@@ -46,6 +47,7 @@ def unpack(tmp_path, request, monkeypatch):
 
 def restore(folder: Path, url: str) -> None:
     lines = (folder / "ledger.sql").read_text().splitlines()
+    (folder / "ledger.sql").unlink()
     with psycopg.connect(url) as connection:  # without the commands of psql itself
         connection.execute("\n".join(line for line in lines if not line.startswith("\\")))
     settings = folder / "workspace" / "ledger.json"

@@ -28,7 +28,7 @@ from tests.support.commands.inline import call
 from tests.support.commands.projects import write
 from tests.support.own_models.replayed import MEASURED, numbers_of_script, stored_numbers
 
-RELEASES = ("ab4ed16", "5c4aa13", "9c10224")
+RELEASES = ("ab4ed16", "5c4aa13", "9c10224", "cb6c1a75")
 ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
 
 

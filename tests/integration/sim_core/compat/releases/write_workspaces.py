@@ -5,6 +5,13 @@
 CHECKOUT is a checkout of the release after `make setup`. An archive has `workspace/`, a user's model,
 `ledger.sql` for PostgreSQL, and `expected.json`: the runs of each experiment as the release reported them,
 those of interrupted ones after it had resumed them.
+
+`COMMIT-used-*` has the experiments of `used_project.py`, and `COMMIT-study.zip` is what `quorumlab archive`
+made of some. There, `expected.json` has readings (see `reading.py`) by moment and experiment:
+
+    ended      a list, with a reading right after each of the experiment's own commands
+    last       after all commands, as the workspace is packed
+    resumed    after the release has resumed an interrupted experiment
 """
 
 from __future__ import annotations
@@ -13,16 +20,24 @@ import json
 import os
 import platform
 import shutil
-import signal
 import sqlite3
 import subprocess
 import sys
 import tarfile
 import tempfile
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
+from tests.integration.sim_core.compat.releases.used_project import (
+    ARCHIVED,
+    FILES,
+    HISTORY,
+    INTERRUPTED,
+    KILLED,
+    LAST_COMMANDS,
+)
 from tests.support.services.postgres import find_programs, postgres_server
 
 ARCHIVES = Path(__file__).with_name("workspaces")
@@ -51,7 +66,7 @@ SPECIAL = {
     "5c4aa13": ["shop", "shop-halted"],
     "9c10224": ["shop", "shop-halted", "clinic", "clinic-halted", "walk", "walk-halted"],
 }
-"""Experiments on SQLite beyond the two of the built-in model."""
+"""Experiments on SQLite beyond the two of the built-in model. Later releases have a used workspace."""
 SHOP = """import random
 
 
@@ -94,12 +109,16 @@ class Walk:
 """One model draws from its own generator and the global one. The other gets no seed, and appends."""
 KEY_FILE = "workspace/checkpoint.key"
 """Signs the checkpoints in an archive, and nothing else."""
-STARTUP = """import os, runpy
+STARTUP = """import os, platform, runpy
+platform.platform = platform.system
 if os.environ.get("QUORUMLAB_FAULT"):
     runpy.run_path({faults!r})
 del os.environ["QUORUMLAB_FAULT"], os.environ["PYTHONPATH"]
 """
-"""Injects the fault into the command alone. In a model's process, its files would count as inputs."""
+"""Injects the fault into the command alone. In a model's process, its files would count as inputs.
+
+It also hides the kernel's version, which cannot be taken out of a study's ZIP file afterwards.
+"""
 
 
 @dataclass(frozen=True)
@@ -107,41 +126,86 @@ class Release:
     commit: str
     checkout: Path
 
-    def call(self, *arguments: str, is_killed: bool = False) -> None:
-        faults = self.checkout / "tests" / "startup" / "sitecustomize.py"
+    def call(self, *arguments: str, code: int = 0, **variables: str) -> None:
+        """Run a command that must end with `code`. With `KILLED`, it dies after its first commit."""
+        (faults,) = self.checkout.glob("tests/**/startup/sitecustomize.py")
         command = [self.checkout / ".venv" / "bin" / "quorumlab", *arguments]
         with tempfile.TemporaryDirectory() as startup:
             Path(startup, "sitecustomize.py").write_text(STARTUP.format(faults=str(faults)))
             environment = os.environ | {
                 "PYTHONPATH": startup,
-                "QUORUMLAB_FAULT": "commit.after:1:kill" if is_killed else "",
+                "QUORUMLAB_FAULT": "commit.after:1:kill" if code == KILLED else "",
                 "QUORUMLAB_CHECKPOINT_KEY_FILE": str(ORIGIN / KEY_FILE),
             }
-            done = subprocess.run(command, cwd=ORIGIN, env=environment, check=False)
-        assert done.returncode == (-signal.SIGKILL if is_killed else 0), command
+            done = subprocess.run(command, cwd=ORIGIN, env=environment | variables, check=False)
+        assert done.returncode == code, command
+
+    def read(self, *names: str) -> dict[str, dict]:
+        """Return what the release says about experiments now."""
+        script = [self.checkout / ".venv" / "bin" / "python", ARCHIVES.with_name("reading.py")]
+        environment = os.environ | {
+            "PYTHONPATH": str(self.checkout),
+            "QUORUMLAB_CHECKPOINT_KEY_FILE": str(ORIGIN / KEY_FILE),
+        }
+        with tempfile.NamedTemporaryFile() as file:
+            subprocess.run([*script, file.name, *names], cwd=ORIGIN, env=environment, check=True)
+            return json.load(file)
 
 
 def write(release: Release, names: list[str], url: str | None = None) -> None:
-    ledger = ("ledger=postgresql", f"ledger.url={url}", "tracking=off") if url else ()
     ORIGIN.mkdir()
     (ORIGIN / "shop.py").write_text(SHOP)
     if "clinic" in names:
-        for file, code in MODELS.items():
-            (ORIGIN / file).write_text(code)
-        (ORIGIN / KEY_FILE).parent.mkdir()
-        (ORIGIN / KEY_FILE).write_text("0123456789abcdef" * 4)
-        (ORIGIN / KEY_FILE).chmod(0o600)
+        write_project(MODELS)
     for name in names:
-        overrides = dict.fromkeys((*EXPERIMENTS[name], *COMMON, *ledger, f"experiment.name={name}"))
-        release.call("run", *overrides, is_killed="halted" in name)
+        overrides = (*EXPERIMENTS[name], *COMMON, *ledger_at(url), f"experiment.name={name}")
+        release.call("run", *dict.fromkeys(overrides), code=KILLED if "halted" in name else 0)
+    with packed(release.commit, url) as expected:
+        expected.update({name: runs_of(release, name) for name in names})
+
+
+def write_used(release: Release, url: str | None = None) -> None:
+    ORIGIN.mkdir()
+    write_project(FILES)
+    ended = {name: [] for name in LAST_COMMANDS}
+    for command in HISTORY:
+        arguments = dict.fromkeys((*command.arguments, *ledger_at(url)))
+        release.call(*arguments, code=command.code, RATE=command.rate)
+        ended[command.name].append(release.read(command.name)[command.name])
+    with packed(f"{release.commit}-used", url) as expected:
+        expected.update(ended=ended, last=release.read(*ended))
+        for name in INTERRUPTED:
+            release.call("resume", name)
+        expected.update(resumed=release.read(*INTERRUPTED))
+        if not url:
+            release.call("archive", *ARCHIVED, "study.zip")
+            shutil.copyfile(ORIGIN / "study.zip", ARCHIVES / f"{release.commit}-study.zip")
+
+
+def write_project(files: dict[str, str]) -> None:
+    for file, text in files.items():
+        (ORIGIN / file).write_text(text)
+    (ORIGIN / KEY_FILE).parent.mkdir()
+    (ORIGIN / KEY_FILE).write_text("0123456789abcdef" * 4)
+    (ORIGIN / KEY_FILE).chmod(0o600)
+
+
+def ledger_at(url: str | None) -> tuple[str, ...]:
+    return ("ledger=postgresql", f"ledger.url={url}", "tracking=off") if url else ()
+
+
+@contextmanager
+def packed(name: str, url: str | None) -> Iterator[dict]:
+    """Pack the project as it is now, with the expected values that the block adds, and delete it."""
     with tempfile.TemporaryDirectory() as temporary:
-        kept = Path(temporary) / "kept"
+        kept, expected = Path(temporary) / "kept", {}
         shutil.copytree(ORIGIN, kept, ignore=shutil.ignore_patterns("logs", "__pycache__"))
         if url:
             dump = ["pg_dump", "--inserts", "--no-owner", "--file", kept / "ledger.sql", url]
             subprocess.run(dump, check=True)
-        (kept / "expected.json").write_text(json.dumps({n: runs_of(release, n) for n in names}))
-        pack(kept, ARCHIVES / f"{release.commit}-{'postgresql' if url else 'sqlite'}.tar.xz")
+        yield expected
+        (kept / "expected.json").write_text(json.dumps(expected))
+        pack(kept, ARCHIVES / f"{name}-{'postgresql' if url else 'sqlite'}.tar.xz")
     shutil.rmtree(ORIGIN)
 
 
@@ -170,9 +234,12 @@ def pack(folder: Path, target: Path) -> None:
 
 def main(commit: str, checkout: str) -> None:
     release = Release(commit, Path(checkout).absolute())
-    write(release, ["sweep", "halted", *SPECIAL[commit]])
+    write(release, ["sweep", "halted", *SPECIAL.get(commit, ())])
     with postgres_server(find_programs()) as server:
         write(release, ["sweep", "halted"], server.create().replace("+psycopg", ""))
+        if commit not in SPECIAL:
+            write_used(release)
+            write_used(release, server.create().replace("+psycopg", ""))
 
 
 if __name__ == "__main__":

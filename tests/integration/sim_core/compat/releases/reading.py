@@ -1,0 +1,54 @@
+"""What a user sees of experiments. A release runs this file as a script, and tests import it.
+
+python reading.py FILE.json NAME...
+"""
+
+from __future__ import annotations
+
+import json
+import re
+import sys
+from pathlib import Path
+from typing import Any
+
+import pandas as pd
+
+import quorumlab
+from tests.support.commands.inline import call
+
+TIMES = ("wall_seconds", "cpu_seconds", "peak_rss_mb", "steps_per_minute")
+LISTED_RUN = re.compile(r"(?m)^ *([0-9a-f]{12}) .* (\w+) +(\d+/\d+) +([0-9a-f]{12}|-)")
+Reading = dict[str, dict[str, Any]]
+
+
+def read(name: str) -> Reading:
+    """Return what `load` and `status` say about an experiment of the current folder's workspace."""
+    results, status = quorumlab.load(name), call("status", name, columns=400)
+    assert status.code == 0, status
+    runs = columns(results.runs)
+    listed = LISTED_RUN.findall(status.out)
+    assert len(listed) == len(results.runs), status.out
+    is_calibration = results.config.calibrate.data is not None
+    return {
+        "states": {
+            "load": results.state,
+            "status": status.out.split()[1],
+            "listed": [" ".join(run) for run in listed],
+        },
+        "runs": {key: values for key, values in runs.items() if key not in TIMES},
+        "times": {key: values for key, values in runs.items() if key in TIMES},
+        "steps": columns(results.steps),
+        "files": {
+            run: {file: path.read_text() for file, path in results.files(run).items()}
+            for run in runs["run_id"]
+        },
+        "estimates": columns(results.estimates.reset_index()) if is_calibration else {},
+    }
+
+
+def columns(table: pd.DataFrame) -> dict[str, list[Any]]:
+    return table.astype(object).where(table.notna(), None).to_dict("list")
+
+
+if __name__ == "__main__":
+    Path(sys.argv[1]).write_text(json.dumps({name: read(name) for name in sys.argv[2:]}))
