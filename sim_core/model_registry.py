@@ -10,7 +10,6 @@ from importlib.metadata import EntryPoint, entry_points
 from pathlib import Path
 from typing import Any, NoReturn
 
-from quorumlab.sim_core.compat import wide_model
 from quorumlab.sim_core.compat.keys import FIRST_MODEL, translate_settings
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.experiment import validated
@@ -24,6 +23,7 @@ from quorumlab.sim_core.metrics.expressions import (
 )
 from quorumlab.sim_core.metrics.meanings import Metric, directed
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
+from quorumlab.sim_core.model_interface import wide_model
 from quorumlab.sim_core.model_interface.capabilities import (
     OwnEntries,
     PointNames,

@@ -16,8 +16,8 @@ from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.metrics.meanings import as_json
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
-from quorumlab.sim_core.model_interface.provenance import ProjectVersions
 from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.execution.deliver_outputs import remove_files

@@ -47,8 +47,9 @@ from quorumlab.sim_core.ledger.growth import (
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
-from quorumlab.sim_core.model_interface.provenance import ProjectVersions, Provenance
+from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model, stored_model
+from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State

@@ -52,10 +52,10 @@ MOVED = {
     "quorumlab.sim_core.operations": ["sim_core.ledger.operations"],
     "quorumlab.sim_core.plugins": ["sim_core.network.plugins"],
     "quorumlab.sim_core.project": ["sim_core.folders.project"],
-    "quorumlab.sim_core.rules": ["sim_core.ledger.rules"],
+    "quorumlab.sim_core.rules": ["sim_core.model_interface.rules"],
     "quorumlab.sim_core.run_row": ["sim_core.runs.run_row"],
     "quorumlab.sim_core.simulation": [
-        "sim_core.compat.wide_model",
+        "sim_core.model_interface.wide_model",
         "sim_core.model_interface.simulation",
         "sim_core.model_interface.entries",
         "sim_core.model_interface.capabilities",
@@ -95,8 +95,15 @@ MOVED = {
         "tasks.history.earlier_results",
         "sim_core.models.external.reuse_notes",
     ],
+    # Moved after 0.3.0.
+    "quorumlab.sim_core.compat.wide_model": ["sim_core.model_interface.wide_model"],
+    "quorumlab.sim_core.ledger.rules": ["sim_core.model_interface.rules"],
 }
 """Each old module, and the modules below `quorumlab` that have its names now."""
+MOVED_MEMBERS = {
+    "quorumlab.sim_core.model_interface.provenance.ProjectVersions": "sim_core.project_versions",
+}
+"""Each name that has left a module which still exists, and the module that has it now."""
 RENAMED = {
     "CheckpointUnwritten": "FileWriteError",
     "ExperimentConfig": "NetworkExperiment",
@@ -138,6 +145,17 @@ def spec_of(name: str) -> ModuleSpec | None:
         return None
     is_whole = len(MOVED[name]) == 1 and not (_is_of_first_release(name) or name in RENAMED_IN)
     return ModuleSpec(name, _AliasLoader() if is_whole else _ViewLoader(), is_package=True)
+
+
+def moved_member(module: str, name: str) -> Any:
+    """Return what a release had under a name in a module, for that module's `__getattr__`.
+
+    Raises:
+        AttributeError: no such name has moved.
+    """
+    if (today := MOVED_MEMBERS.get(f"{module}.{name}")) is None:
+        raise AttributeError(f"module {module!r} has no attribute {name!r}")
+    return getattr(import_module(f"quorumlab.{today}"), name)
 
 
 def _is_of_first_release(module: str) -> bool:

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     import pandas as pd
     from sqlalchemy import Connection
 
-    from quorumlab.sim_core.ledger.rules import Rules
+    from quorumlab.sim_core.model_interface.rules import Rules
 
 TOGETHER_SIZE = 5_000
 """Maximum total agents in a batch of replicates. Larger batches use more memory and are no faster."""

@@ -6,13 +6,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
-from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.model_interface.capabilities import Capability
 from quorumlab.sim_core.model_interface.model import Note
-
-if TYPE_CHECKING:
-    from quorumlab.sim_core.ledger.store import Ledger
-    from quorumlab.sim_core.runs.plan import Point
 
 Stored = Mapping[str, Any]
 """Settings as plain values, as the ledger stores them."""
@@ -79,17 +75,7 @@ class Provenance(Capability):
         return ()
 
 
-class ProjectVersions(Capability):
-    """Runs execute a frozen version of the user's project, and versions may share runs."""
+if not TYPE_CHECKING:  # today's code must not rely on this
 
-    def continued(self, config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
-        """Return a configuration with the version that its experiment began with, if that still holds."""
-        return config
-
-    def notes_before_registering(self, ledger: Ledger, name: str, config: Stored) -> Sequence[str]:
-        """Return what to tell the user about the runs that an experiment is going to reuse."""
-        return ()
-
-    def notes_after_registering(self, ledger: Ledger, name: str) -> Sequence[str]:
-        """Return what to tell the user about the version that an experiment runs."""
-        return ()
+    def __getattr__(name: str) -> Any:
+        return moved_member(__name__, name)

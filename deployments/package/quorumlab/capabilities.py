@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from quorumlab.sim_core.ledger.rules import Query, Rules
 from quorumlab.sim_core.model_interface.capabilities import (
     Branching,
     Checkpointing,
@@ -17,6 +16,7 @@ from quorumlab.sim_core.model_interface.capabilities import (
     Sizing,
 )
 from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.model_interface.rules import Query, Rules
 
 __all__ = [
     "Branching",

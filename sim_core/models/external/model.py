@@ -8,7 +8,6 @@ from typing import Any
 
 import numpy as np
 
-from quorumlab.sim_core.compat.wide_model import ReleasedMembers
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.meanings import Metric
@@ -28,6 +27,7 @@ from quorumlab.sim_core.model_interface.model import Model, Note
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
+from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.models.external.ahead import look_ahead
 from quorumlab.sim_core.models.external.cluster import needs_of, on_node
 from quorumlab.sim_core.models.external.detection.detect import detected, with_binding

@@ -9,7 +9,8 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.model_interface.provenance import ProjectVersions, Stored
+from quorumlab.sim_core.model_interface.provenance import Stored
+from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Point
 
 if TYPE_CHECKING:

@@ -13,13 +13,13 @@ from collections.abc import Mapping
 from quorumlab.sim_core.ledger.expectations import (
     Query,
     Rules,
-    Run,
     described,
     entries,
     gaps,
     is_kept,
     where,
 )
+from quorumlab.sim_core.model_interface.rules import RunColumns
 from quorumlab.sim_core.models.network.comparisons import COMPARISONS, compare_run
 from quorumlab.sim_core.network.adversaries import Ballot
 from quorumlab.sim_core.network.consensus import Outcome
@@ -37,7 +37,7 @@ from quorumlab.sim_core.runs.draws import stored_setting
 KIND = {kind.name: kind for kind in ENTRIES}
 
 
-def settings_of(run: Run) -> dict[str, int | None]:
+def settings_of(run: RunColumns) -> dict[str, int | None]:
     """Return the run's settings that the queries use, with None for non-integer values."""
 
     def setting(*keys: str) -> int | None:

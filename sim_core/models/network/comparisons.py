@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 import numpy as np
 from sqlalchemy import Connection, text
 
-from quorumlab.sim_core.ledger.expectations import Compared, Run
+from quorumlab.sim_core.model_interface.rules import Compared, RunColumns
 from quorumlab.sim_core.models.network.decisions import (
     Decisions,
     RunReader,
@@ -40,7 +40,7 @@ Rule = Callable[[Decisions], tuple[str, Array, Array]]
 """Returns a format string for k numbers, and the expected and found values per decision `[n, k]`."""
 
 
-def compare_run(connection: Connection, run: Run) -> dict[str, list[Compared]]:
+def compare_run(connection: Connection, run: RunColumns) -> dict[str, list[Compared]]:
     """Return a run's mismatches for each rule in COMPARISONS.
 
     Unreadable rows are reported as a single mismatch.
@@ -53,7 +53,7 @@ def compare_run(connection: Connection, run: Run) -> dict[str, list[Compared]]:
     return mismatches
 
 
-def compare_decisions(connection: Connection, run: Run) -> dict[str, list[Compared]]:
+def compare_decisions(connection: Connection, run: RunColumns) -> dict[str, list[Compared]]:
     """Return the mismatches between a run's decisions and their ballots, by rule."""
     mismatches: dict[str, list[Compared]] = {name: [] for name in DECISION_RULES}
     try:
@@ -154,7 +154,7 @@ def votes(part: Decisions) -> tuple[str, Array, Array]:
     return "ballot {} in seat {}", expected, found
 
 
-def summary(connection: Connection, run: Run) -> Iterator[Compared]:
+def summary(connection: Connection, run: RunColumns) -> Iterator[Compared]:
     """Yield the metrics of the stored summary that do not follow from the steps' counts."""
     first = stored_setting(run["config"], "metrics.from_step")
     values = {"run": run["id"], "first": first, "horizon": run["horizon"]}

@@ -14,8 +14,8 @@ from numpy.typing import NDArray
 from sqlalchemy import Connection, Result, Select, bindparam, select
 
 from quorumlab.sim_core.compat.keys import upgrade_settings
-from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.verify import ROWS_AT_ONCE
+from quorumlab.sim_core.model_interface.rules import RunColumns
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.network.adversaries import choose_malicious, joined_nodes
 from quorumlab.sim_core.network.consensus import Tally, draw_voters
@@ -29,7 +29,7 @@ Counts = NDArray[np.int64]
 COLUMNS = ("step", "proposal", "outcome", "accept", "reject", "abstain", "registered", "ballots")
 
 
-def stored_config(run: Run) -> NetworkConfig:
+def stored_config(run: RunColumns) -> NetworkConfig:
     """Return the configuration of a run from its row.
 
     The stored configuration has no horizon and identifies data files by hash. Plug-in sections are
@@ -87,7 +87,7 @@ class RunReader:
     """Reads the rows of one run within one transaction."""
 
     connection: Connection
-    run: Run
+    run: RunColumns
 
     @cached_property
     def config(self) -> NetworkConfig:
@@ -111,7 +111,7 @@ class RunReader:
     def rows(self, kind: str, columns: tuple[str, ...], last: int, first: int = 0) -> Result[Any]:
         """Return columns of the run's entries of a kind, from step `first` to step `last`."""
         return self.connection.execute(
-            _select(kind, columns), {"run": self.run.id, "first": first, "last": last}
+            _select(kind, columns), {"run": self.run["id"], "first": first, "last": last}
         )
 
     def numbers(

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, ClassVar
 import numpy as np
 from pydantic import model_validator
 
-from quorumlab.sim_core.compat.wide_model import ReleasedMembers
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
@@ -31,6 +30,7 @@ from quorumlab.sim_core.model_interface.simulation import (
     Progress,
     Replicate,
 )
+from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.models.network.metric_meanings import METRICS
 from quorumlab.sim_core.network.arrays import Ints
 from quorumlab.sim_core.network.entries import ENTRIES, KEPT, METRIC_COUNTS, METRIC_VALUES, digest

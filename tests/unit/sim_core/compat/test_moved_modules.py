@@ -44,3 +44,10 @@ def test_renamed_members_keep_their_old_names():
 def test_module_that_never_existed_is_not_found():
     with pytest.raises(ModuleNotFoundError, match=r"quorumlab\.tasks\.nothing"):
         import_module("quorumlab.tasks.nothing")
+
+
+def test_member_that_left_its_module_is_still_found_there():
+    old = import_module("quorumlab.sim_core.model_interface.provenance")
+    today = import_module("quorumlab.sim_core.project_versions")
+    assert old.ProjectVersions is today.ProjectVersions
+    assert not hasattr(old, "Nothing")

@@ -5,12 +5,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from sqlalchemy import Connection
 
-from quorumlab.sim_core.runs.run_row import RunRow
-
+RunColumns = Mapping[str, Any]
+"""A run as the ledger returns it, by column."""
 CHAIN = "the chain recomputes"
 """Name of the hash chain rule, which `verify` checks for every model."""
 
@@ -47,11 +47,11 @@ class Rules:
     """The validation rules of a model."""
 
     queries: tuple[Query, ...] = ()
-    settings: Callable[[RunRow], Mapping[str, int | None]] = lambda _: {}
+    settings: Callable[[RunColumns], Mapping[str, int | None]] = lambda _: {}
     """Returns a run's integer settings, which become columns of `{batch}`."""
     comparisons: tuple[str, ...] = ()
     """Names of the rules that SQL cannot express."""
-    compare: Callable[[Connection, RunRow], Mapping[str, list[Compared]]] = lambda _, __: {}
+    compare: Callable[[Connection, RunColumns], Mapping[str, list[Compared]]] = lambda _, __: {}
     """Returns the mismatches for each rule in `comparisons`."""
 
     @property
@@ -59,13 +59,13 @@ class Rules:
         """Names of all rules."""
         return (*(query.name for query in self.queries), *self.comparisons, CHAIN)
 
-    def violations(self, runs: Sequence[RunRow]) -> str:
+    def violations(self, runs: Sequence[RunColumns]) -> str:
         """Return one query with a row for each violation of any of the `queries` in some runs."""
         each = (f"SELECT run FROM ({query.broken}) AS broken" for query in self.queries)
         every = " UNION ALL ".join(each).format(batch="batch")
         return f"SELECT run FROM (WITH batch AS ({self.batch(runs)}) {every}) AS violations"
 
-    def batch(self, runs: Sequence[RunRow]) -> str:
+    def batch(self, runs: Sequence[RunColumns]) -> str:
         """Return the `{batch}` subquery for one or more runs and their settings.
 
         Only integers are interpolated into the SQL.

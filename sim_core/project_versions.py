@@ -1,0 +1,30 @@
+"""The capability of models that consult the ledger, which `model_interface` must not import."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.model_interface.capabilities import Capability
+from quorumlab.sim_core.model_interface.provenance import Stored
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.store import Ledger
+    from quorumlab.sim_core.runs.plan import Point
+
+
+class ProjectVersions(Capability):
+    """Runs execute a frozen version of the user's project, and versions may share runs."""
+
+    def continued(self, config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
+        """Return a configuration with the version that its experiment began with, if that still holds."""
+        return config
+
+    def notes_before_registering(self, ledger: Ledger, name: str, config: Stored) -> Sequence[str]:
+        """Return what to tell the user about the runs that an experiment is going to reuse."""
+        return ()
+
+    def notes_after_registering(self, ledger: Ledger, name: str) -> Sequence[str]:
+        """Return what to tell the user about the version that an experiment runs."""
+        return ()
