@@ -86,6 +86,33 @@ def test_ledger_restored_from_an_sql_dump_is_migrated(unpack):
     expect_whole(path.parent)
 
 
+@pytest.mark.parametrize("database", ["sqlite", "postgresql"])
+@pytest.mark.parametrize("release", ["ab4ed16", "5c4aa13", "9c10224"])
+def test_each_release_opens_whole_after_a_kill_in_its_last_revision(unpack, release, database):
+    folder, n_revisions = unpack(f"{release}-{database}").folder, {"ab4ed16": 4, "5c4aa13": 3}
+    faults = {"PYTHONPATH": str(ROOT / "tests/support/faults/startup")}
+    faults["QUORUMLAB_FAULT"] = f"upgrade.migrated:{n_revisions.get(release, 1)}:kill"
+    command = [Path(sys.executable).with_name("quorumlab"), "status"]
+    assert subprocess.run(command, env=os.environ | faults).returncode == -signal.SIGKILL
+    expect_whole(folder)
+
+
+def test_view_of_a_user_and_a_damaged_run_stay(unpack):
+    folder = unpack("cb6c1a75-sqlite").folder
+    with closing(sqlite3.connect(folder / "ledger.db")) as database, database:
+        database.execute(
+            "CREATE VIEW mine AS SELECT state, steps, error FROM run JOIN experimentrun ON id = run"
+        )
+        database.execute("UPDATE run SET state = 'quarantined', error = 'damaged' WHERE id = 1")
+        before = sorted(database.execute("SELECT * FROM mine"), key=repr)
+    with opened(folder) as (_, ledger), ledger.reading() as connection:
+        assert sorted(connection.execute(text("SELECT * FROM mine")), key=repr) == before
+        rows = (row for each in ledger.experiments() for row in ledger.runs_of(each.name))
+        assert {(row.state, row.error) for row in rows if row.id == 1} == {
+            ("quarantined", "damaged")
+        }
+
+
 def test_dashboard_opens_an_old_ledger(unpack):
     with open_ledger(unpack("ab4ed16-sqlite").folder) as ledger:
         assert len(ledger.runs_of("sweep")) == 4

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.ledger.tables import HEAD
+import quorumlab
 from tests.integration.sim_core.compat.releases.reading import Reading, read
 from tests.integration.sim_core.compat.releases.used_project import (
     ARCHIVED,
@@ -23,7 +23,7 @@ from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
 from tests.support.commands.inline import call
 from tests.support.docs.pages import ROOT
 
-RELEASE, SCHEMA = "cb6c1a75", 9
+RELEASE = "cb6c1a75"
 on_both = pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 
 
@@ -68,7 +68,8 @@ def expect_whole(expected: dict) -> None:
     """Where a later command changed what the release showed, the earlier value may be back."""
     assert expected["last"].keys() == LAST_COMMANDS.keys()
     for name, last in expected["last"].items():
-        assert differences(read(name), last, expected["ended"][name][-1]) == {}, name
+        if name != "coarse":  # its results were erased, see below
+            assert differences(read(name), last, expected["ended"][name][-1]) == {}, name
 
 
 @on_both
@@ -86,11 +87,8 @@ def test_every_experiment_opens_whole_and_only_the_users_expectation_is_broken(u
 
 
 @on_both
-@pytest.mark.xfail(
-    raises=AssertionError, reason="failure and quarantine are stored on the shared run"
-)
 def test_failure_and_quarantine_of_another_experiment_do_not_show(used):
-    for name in ("lenient", "short"):
+    for name in ("lenient", "short", "strict", "strict-first", "lenient-second"):
         assert differences(read(name), results(used.expected["ended"][name][0])) == {}, name
 
 
@@ -116,6 +114,11 @@ def test_extension_reuses_the_runs_of_a_longer_experiment(used):
         assert differences(read(name), results(ended)) == {}, name
 
 
+def test_failed_experiment_keeps_its_own_errors(used):
+    for name in ("too-long", "stretched"):
+        assert quorumlab.load(name).runs["error"].str.contains("pop from empty list").all()
+
+
 def test_finished_calibration_and_search_are_not_simulated_again(used):
     for name in ("fit", "search"):
         last = used.expected["last"][name]
@@ -134,13 +137,15 @@ def test_interrupted_experiments_go_on_from_their_checkpoints(used):
 
 def test_resume_brings_back_the_results_that_more_detail_erased(used):
     assert "f1" not in used.expected["last"]["coarse"]["runs"]
+    found = quorumlab.load("coarse")
+    assert found.state == "interrupted"
+    assert "quorumlab resume coarse" in found.warnings[0]
     used.call("resume", "coarse")
     for name in ("coarse", "detailed"):
         assert differences(read(name), results(used.expected["ended"][name][0])) == {}, name
 
 
 @on_both
-@pytest.mark.skipif(HEAD == SCHEMA, reason="the release has today's schema")
 def test_workspace_opens_whole_after_a_killed_migration(used):
     faults = {
         "QUORUMLAB_FAULT": "upgrade.migrated:1:kill",
