@@ -46,6 +46,7 @@ from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import WITH_RESULT
 from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.tasks.history.generated_names import named_apart
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -317,7 +318,7 @@ def run(
         console.print(str(error), style="bold red", markup=False)
         if isinstance(error, ExtensionFailed):
             return load(error.name, workspace=config.workspace)
-    return load(plan_runs(config, found).name, workspace=config.workspace)
+    return load(plan_runs(named_apart(config, found), found).name, workspace=config.workspace)
 
 
 def calibrate(
@@ -362,7 +363,7 @@ def calibrate(
         named = config.calibrate.model_copy(update={"data": "the data"})
         config = config.model_copy(update={"calibrate": named})
     launch_experiment(config, [], console=Console(quiet=quiet))
-    return load(plan_runs(config, []).name, workspace=config.workspace)
+    return load(plan_runs(named_apart(config, []), []).name, workspace=config.workspace)
 
 
 def _as_override(value: Any) -> str:

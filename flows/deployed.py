@@ -27,6 +27,7 @@ from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailab
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.execution.open_executor import preferring_ray
+from quorumlab.tasks.history.generated_names import named_apart
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect.artifacts import show_outcome
 from quorumlab.tasks.report.markdown import answer_in_markdown
@@ -65,6 +66,7 @@ def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Poi
 
 def run_composed(config: ExperimentConfig, points: list[Point]) -> str:
     """Do what `run_from_form` does, for an experiment of `compose_for_worker`."""
+    config = named_apart(config, points)
     plan, _ = check_before_start(config, points)
     get_run_logger().info("%s: %d points, %d runs", plan.name, len(plan.labels), len(plan.runs))
     listener = OutcomeListener()

@@ -1,10 +1,16 @@
-"""Tell the user how to get the result that an experiment had before a failed extension."""
+"""Get back the result that an experiment had before a failed extension."""
 
 from __future__ import annotations
 
-from quorumlab.sim_core.errors import RunFailed
-from quorumlab.sim_core.ledger.extensions import earlier_experiment
+from collections.abc import Mapping
+
+from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.experiment_locks import present
+from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back
+from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.session import Session
 
 SIZES = ("simulation.steps", "experiment.replicates", "calibrate.runs")
@@ -18,7 +24,7 @@ class ExtensionFailed(RunFailed):
     """The name of that experiment."""
 
 
-def earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, int]:
+def _earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, int]:
     """Return the sizes that an extension has changed, with the values that they had."""
     found = {}
     for key in SIZES:
@@ -29,12 +35,33 @@ def earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, int]:
     return found
 
 
+def take_back(ledger: Ledger, name: str, keys: Mapping[str, object]) -> dict[str, int]:
+    """Undo an unfinished extension if `resume` is given the earlier sizes. Return these, or nothing.
+
+    Raises:
+        UserError: there is no such experiment, or a command is running the extension.
+    """
+    now, earlier = find_experiment(ledger, name), earlier_experiment(ledger, name)
+    sizes = _earlier_sizes(earlier, now) if earlier and now.state != State.FINISHED else {}
+    if not sizes or any(keys.get(key) != size for key, size in sizes.items()):
+        return {}
+    with present(ledger.engine, name) as locks:
+        if not locks.take_turn():
+            raise ExperimentConflict(
+                f"{name} is being extended. To go back, stop that command first"
+            )
+        go_back(ledger, name)
+    return sizes
+
+
 def way_back(session: Session) -> str:
     """Return a line of advice; nothing if the experiment was not extended."""
     earlier, now = earlier_experiment(session.ledger, session.name), session.experiment()
-    if earlier is None or earlier.key == now.key or session.config.optimise.factors:
+    if earlier is None or earlier.key == now.key:
         return ""
-    sizes = " ".join(f"{key}={value}" for key, value in earlier_sizes(earlier, now).items())
+    sizes = " ".join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
+    if session.config.optimise.factors and not sizes:  # its earlier command keeps all trials
+        return ""
     how = f"quorumlab resume {session.name} {sizes}" if sizes else "run its earlier command again"
     return f"To get back the result from before this extension: {how}"
 

@@ -20,6 +20,7 @@ from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.execution.open_executor import preferring_ray
+from quorumlab.tasks.history.generated_names import named_apart
 
 __all__ = ["PrefectOrchestrator", "call_flow", "experiment", "run_as_flow"]
 
@@ -76,4 +77,4 @@ def experiment(
             )
         refuse_untrusted(config, points)
         config = config.model_copy(update={"executor": preferring_ray(config.executor)})
-    run_in_flow(config, points, execute=execute)
+    run_in_flow(named_apart(config, points), points, execute=execute)

@@ -72,12 +72,15 @@ def _await_turn(session: Session) -> None:
 
 
 def _keep_result(session: Session, existing: Experiment, plan: Plan) -> None:
-    """Keep what an ended experiment says, unless this command only tries its extension again."""
-    detail = existing.config.get("ledger", {}).get("detail")
-    is_same = (existing.key, detail) == (plan.key, session.config.ledger.detail)
-    is_retry = is_same and existing.state == State.FAILED
-    if existing.state in ENDED and not (is_retry and earlier_experiment(session.ledger, plan.name)):
-        keep_earlier(session.ledger, plan.name)
+    """Keep what an ended experiment says. A failed extension does not replace the result before it."""
+    ledger, detail = session.ledger, existing.config.get("ledger", {}).get("detail")
+    if existing.state == State.FAILED and (earlier := earlier_experiment(ledger, plan.name)):
+        is_retry = (existing.key, detail) == (plan.key, session.config.ledger.detail)
+        lacks_results = not all(row.has_result for row in ledger.runs_of(plan.name))
+        if is_retry or (lacks_results and earlier.state == State.FINISHED):
+            return
+    if existing.state in ENDED:
+        keep_earlier(ledger, plan.name)
 
 
 def _replicates_so_far(session: Session, plan: Plan) -> list[int]:

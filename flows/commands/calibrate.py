@@ -11,6 +11,7 @@ from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.runs.plan import plan_runs
+from quorumlab.tasks.history.generated_names import named_apart
 from quorumlab.tasks.write_results import CALIBRATION
 
 
@@ -40,5 +41,5 @@ def calibrate(
     launch_experiment(config, points, console=console)
     if as_json:
         workspace = Workspace(config.workspace.expanduser().absolute())
-        folder = workspace.experiment(plan_runs(config, points).name)
+        folder = workspace.experiment(plan_runs(named_apart(config, points), points).name)
         Console().print_json((folder / CALIBRATION).read_text("utf-8"))

@@ -28,6 +28,7 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point, plan_runs
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.history.generated_names import named_apart
 
 DESCRIBED_POINTS = 4
 
@@ -39,6 +40,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         UserError: a point, a data file, the workspace or the name cannot be used.
         RunFailed: a run failed.
     """
+    config = named_apart(config, points)
     plan, _ = check_before_start(config, points)
     if plan.n_in_all is not None:  # the later runs of a calibration are not known yet
         plan = plan_runs(config, points, draws=[plan.runs[0].spec.drawn or {}] * plan.n_in_all)

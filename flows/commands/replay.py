@@ -47,20 +47,23 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         UserError: no run, or several, begin with `start`.
     """
     with opened(folder) as (_, ledger):
-        attempts: dict[int, list[Use]] = {}
-        for use in _uses_of(ledger, start):
+        every, attempts = _uses_of(ledger, start), dict[int, list[Use]]()
+        for use in every:
             attempts.setdefault(use[1].id, []).append(use)
-        ended = [uses for uses in attempts.values() if uses[-1][1].state in ENDED]
-        chosen = sorted(ended or [[*attempts.values()][-1]], key=lambda u: not u[-1][1].has_result)
-        verdicts = []
-        for uses in chosen:
+        damaged = [uses for uses in attempts.values() if _is_damaged(ledger, [r for _, r in uses])]
+        verdicts = [_restore(ledger, uses, console) for uses in damaged]
+        chosen = [] if damaged else _to_compare(every)
+        for experiment, row in chosen:
             if len(chosen) > 1:
-                console.print(f"in {listed([experiment.name for experiment, _ in uses])}:")
-            if _is_damaged(ledger, [row for _, row in uses]):
-                verdicts.append(_restore(ledger, uses, console))
-            else:
-                verdicts.append(_compare(ledger, *uses[-1], console))
+                console.print(f"in {experiment.name}:")
+            verdicts.append(_compare(ledger, experiment, row, console))
     return all(verdicts)
+
+
+def _to_compare(uses: Sequence[Use]) -> list[Use]:
+    """Return the longest result of each attempt, and then the run without one if that is longer."""
+    results = {row.id: (experiment, row) for experiment, row in uses if row.has_result}
+    return [*results.values(), *([] if uses[-1][1].has_result else uses[-1:])]
 
 
 def _is_damaged(ledger: Ledger, rows: Sequence[RunRow]) -> bool:

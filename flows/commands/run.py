@@ -23,7 +23,7 @@ from quorumlab.flows.environment import (
     quiet_prefect_console,
 )
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
-from quorumlab.flows.failed_extension import earlier_sizes
+from quorumlab.flows.failed_extension import take_back
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.warm_up import warm_up
@@ -31,13 +31,11 @@ from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.folders.workspace import (
     Workspace,
-    existing_workspace,
     open_workspace,
     read_ledger_settings,
     write_whole,
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.extensions import earlier_experiment
 from quorumlab.sim_core.ledger.growth import (
     check_growth,
     experiment_to_continue,
@@ -58,6 +56,7 @@ from quorumlab.sim_core.versions.sharing import shared_in_words
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
+from quorumlab.tasks.history.generated_names import generated_names, named_apart
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
@@ -89,7 +88,7 @@ def launch_experiment(
     with tempfile.TemporaryDirectory(prefix="quorumlab-tables-") as tables:
         os.environ[TABLES_FOLDER] = tables  # workers inherit it
         model = load_model(config.model)
-        config = ProjectVersions.of(model).continued(config, points)
+        config = named_apart(ProjectVersions.of(model).continued(config, points), points)
         plan, is_complete = check_before_start(config, points)
         workspace = open_workspace(config.workspace).folder
         config = config.model_copy(update={"workspace": workspace})
@@ -143,14 +142,16 @@ def resume_experiment(
         UserError: there is no such experiment, it cannot continue, or an override is refused.
         RunFailed: a run failed or is invalid.
     """
-    keys, config = read_keys(overrides), stored_config(workspace, name)
-    warn = Terminal(console or Console(highlight=False)).warn
+    keys, terminal = read_keys(overrides), Terminal(console or Console(highlight=False))
     with opened(workspace) as (_, ledger):
+        if sizes := take_back(ledger, name, keys):
+            terminal.note(f"{name} goes back to what it was before its unfinished extension")
+            keys = {key: value for key, value in keys.items() if key not in sizes}
         stored, rows = find_experiment(ledger, name), ledger.runs_of(name)
-        earlier = earlier_experiment(ledger, name)
-    may_ask_for_more = config.experiment.until is not None or bool(config.optimise.factors)
-    may_ask_for_more |= config.calibrate.is_set
-    is_over = stored.state in ENDED or (not may_ask_for_more and _are_own(stored, rows, config))
+    config, warn = stored_config(workspace, name), terminal.warn
+    is_over = stored.state in ENDED or (
+        not _may_ask_for_more(config) and _are_own(stored, rows, config)
+    )
     is_whole = all(row.has_result for row in rows)
     if config.calibrate.is_set:  # failed runs are part of its result
         is_whole = stored.state == State.FINISHED and all(
@@ -163,21 +164,21 @@ def resume_experiment(
             deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
         return
-    sizes = earlier_sizes(earlier, stored) if earlier and stored.state != State.FINISHED else {}
-    if earlier and sizes and all(keys.get(key) == size for key, size in sizes.items()):
-        stored, overrides = earlier, ()  # it goes back to what it was before its extension
-    config, points = renewed(
-        _config_of(existing_workspace(workspace), stored), stored_points(stored)[1]
-    )
+    config, points = renewed(*stored_experiment(workspace, name))
     if keys:
         config, points = extended(config, points, keys)
         if config.output.command and (more := of_the_study(overrides)):
             config = with_more_command(config, ["quorumlab", "resume", name, *more])
-    if keys and name == f"{config.experiment.title}-{stored.key[:8]}":
+    if keys and name in generated_names(config, stored.key):
         # A name made from the settings stays with them, so that their command can be repeated.
         section = config.experiment.model_copy(update={"name": None})
         config = config.model_copy(update={"experiment": section})
     launch_experiment(config, points, console=console)
+
+
+def _may_ask_for_more(config: ExperimentConfig) -> bool:
+    """Return whether an experiment's results decide on further runs."""
+    return bool(config.experiment.until or config.optimise.factors or config.calibrate.is_set)
 
 
 def _are_own(experiment: Experiment, rows: Sequence[RunRow], config: ExperimentConfig) -> bool:
@@ -211,7 +212,12 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
                 and not why_start_over(ledger, existing, plan, config)
             ):
                 check_growth(existing, plan, config)
-            finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
+            if (
+                existing is not None
+                and existing.key == plan.key
+                and (existing.state in ENDED or not _may_ask_for_more(config))
+            ):
+                finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
     is_complete = is_complete and len(finished) >= (plan.n_in_all or 0)
     if not is_complete:
@@ -282,12 +288,8 @@ def stored_config(workspace: Path, name: str) -> ExperimentConfig:
         UserError: there is no such experiment.
     """
     with opened(workspace) as (place, ledger):
-        return _config_of(place, find_experiment(ledger, name))
-
-
-def _config_of(place: Workspace, experiment: Experiment) -> ExperimentConfig:
-    config = readable_config(experiment)
-    section = config.experiment.model_copy(update={"name": experiment.name})
+        config = readable_config(find_experiment(ledger, name))
+    section = config.experiment.model_copy(update={"name": name})
     changes: dict[str, object] = {"experiment": section, "workspace": place.folder}
     settings = read_ledger_settings(place)
     if "postgresql" in (settings.kind, config.ledger.kind):  # the server may have moved since

@@ -9,8 +9,9 @@ from dataclasses import asdict
 from sqlalchemy import Connection, delete, select, tuple_
 
 from quorumlab.sim_core.ledger.experiments import among, in_parts
-from quorumlab.sim_core.ledger.tables import CHECKPOINTS
+from quorumlab.sim_core.ledger.tables import CHECKPOINTS, LINK_TABLES
 from quorumlab.sim_core.runs.checkpoints import Stored
+from quorumlab.sim_core.runs.run_row import WITH_RESULT
 
 KEPT_CHECKPOINTS = 2
 """Checkpoints kept per attempt. If the last one is damaged, the run resumes from the one before."""
@@ -29,13 +30,28 @@ def stored_checkpoints(
     return found
 
 
+def ends_of_results(connection: Connection, runs: Sequence[int]) -> set[tuple[int, int]]:
+    """Return attempt and step of each result that an experiment points to.
+
+    Their checkpoints stay, so that the experiment can be extended as if no other had come between.
+    """
+    found = set[tuple[int, int]]()
+    for links in (table.c for table in LINK_TABLES):
+        results = select(links.run, links.horizon).where(links.run_state.in_(WITH_RESULT))
+        for part in in_parts(runs):
+            found.update(connection.execute(results.where(among(links.run, part))).tuples())
+    return found
+
+
 def add_checkpoints(connection: Connection, new: Mapping[int, tuple[int, Stored]]) -> list[str]:
     """Enter the checkpoints of one file, and drop older ones; return the files that become unused."""
     known = stored_checkpoints(connection, list(new))
+    in_use = ends_of_results(connection, list(known))
     dropped, entered = [], []
     for run, (now, place) in new.items():
         steps = [step for step, _ in known[run]]
         kept = [step for step in steps if step < now][: KEPT_CHECKPOINTS - 1]
+        kept += [step for step in steps if step < now and (run, step) in in_use]
         dropped += [(run, step) for step in steps if step not in kept]
         entered.append({"run": run, "step": now, **asdict(place)})
     files = delete_checkpoints(connection, dropped)

@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from sqlalchemy import ColumnElement, Connection, delete, exists, func, select, union
+from sqlalchemy import ColumnElement, Connection, delete, exists, func, select, union, update
 
 from quorumlab.sim_core.ledger.attempts import empty_attempts, lock_pointers
 from quorumlab.sim_core.ledger.checkpoint_rows import stored_checkpoints
@@ -15,7 +15,6 @@ from quorumlab.sim_core.ledger.experiments import LINKS, among, in_parts
 from quorumlab.sim_core.ledger.extensions import EARLIER, PRESENT, delete_rows
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import (
-    EARLIER_EXPERIMENT_RUNS,
     EXPERIMENT_RUNS,
     LINK_TABLES,
     RUNS,
@@ -77,13 +76,17 @@ def delete_experiment(
     Return the files of their checkpoints, which are the caller's to remove.
     """
 
-    def write(connection: Connection) -> list[str]:
+    def find(connection: Connection) -> list[Unused]:
         _revoke_claims(connection, name)
-        own = _own_attempts(connection, name)
+        return _own_attempts(connection, name)
+
+    def write(connection: Connection) -> list[str]:
+        own = find(connection)
         for tables in PRESENT, EARLIER:
             delete_rows(connection, tables, name)
         return _delete(connection, own, remove_files)
 
+    ledger.write(lambda connection: _withdraw(connection, find(connection)))
     return ledger.write(write)
 
 
@@ -108,12 +111,21 @@ def unused_attempts(ledger: Ledger) -> list[Unused]:
 def delete_unused(ledger: Ledger, found: Sequence[Unused], remove_files: RemoveFiles) -> list[str]:
     """Delete those of `unused_attempts` that are still unused; return their checkpoints' files."""
 
-    def write(connection: Connection) -> list[str]:
+    def find(connection: Connection) -> list[Unused]:
         lock_pointers(connection)
-        still_unused = {*found} & {*_unused(connection, RUNS.c.steps > 0)}
-        return _delete(connection, sorted(still_unused), remove_files)
+        return sorted({*found} & {*_unused(connection, RUNS.c.steps > 0)})
 
-    return ledger.write(write)
+    ledger.write(lambda connection: _withdraw(connection, find(connection)))
+    return ledger.write(lambda connection: _delete(connection, find(connection), remove_files))
+
+
+def _withdraw(connection: Connection, unused: Sequence[Unused]) -> None:
+    """Keep attempts from being reused, in case a kill leaves them without their files."""
+    marked = update(RUNS).values(
+        state=State.QUARANTINED, error="quorumlab clean has begun to delete it"
+    )
+    for part in in_parts([each.id for each in unused]):
+        connection.execute(marked.where(among(RUNS.c.id, part)))
 
 
 def _delete(connection: Connection, unused: Sequence[Unused], remove: RemoveFiles) -> list[str]:
@@ -138,10 +150,8 @@ def _own_attempts(connection: Connection, name: str) -> list[Unused]:
 def _unused(
     connection: Connection, condition: ColumnElement[bool], apart_from: str = ""
 ) -> list[Unused]:
-    earlier = EARLIER_EXPERIMENT_RUNS.c
     attempts = select(RUNS.c.id, RUNS.c.run_key, RUNS.c.attempt, RUNS.c.steps).where(
         condition,
-        ~exists().where(LINKS.run == RUNS.c.id, LINKS.experiment != apart_from),
-        RUNS.c.id.not_in(select(earlier.run).where(earlier.experiment != apart_from)),
+        *(~exists().where(t.c.run == RUNS.c.id, t.c.experiment != apart_from) for t in LINK_TABLES),
     )
     return [Unused(*row) for row in connection.execute(attempts.order_by(RUNS.c.id))]

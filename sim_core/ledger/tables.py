@@ -15,6 +15,7 @@ from sqlalchemy import (
     Column,
     Connection,
     Float,
+    Index,
     LargeBinary,
     String,
     Table,
@@ -186,6 +187,7 @@ EXPERIMENTS = core_table(Experiment)
 RUNS = core_table(Run)
 EXPERIMENT_RUNS = core_table(ExperimentRun)
 EARLIER_EXPERIMENTS, EARLIER_EXPERIMENT_RUNS = _earlier(EXPERIMENTS), _earlier(EXPERIMENT_RUNS)
+Index("ix_earlier_experimentrun_run", EARLIER_EXPERIMENT_RUNS.c.run)
 LINK_TABLES = EXPERIMENT_RUNS, EARLIER_EXPERIMENT_RUNS
 """The tables that point to attempts."""
 SUMMARIES = core_table(Summary)

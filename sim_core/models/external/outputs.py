@@ -10,18 +10,15 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.models.external.usage import usage_of
-from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Content
 from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
 from quorumlab.sim_core.versions.conflicts import collisions, missed_outputs
 from quorumlab.sim_core.versions.copies import remove
-from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Record, Use
@@ -56,11 +53,7 @@ class RunFolder:
     """The files that one run reads and writes. It writes nothing to the user's folder."""
 
     def __init__(self, host: Host, parameters: Any, saved: Saved, *, is_dry: bool) -> None:
-        """Look at the named inputs, before the run starts or resumes.
-
-        Raises:
-            ModelFailed: an input has changed since the checkpoint.
-        """
+        """Look at the named inputs, before the run starts or resumes."""
         self._host, self._checkout, self._is_dry = host, host.checkout, is_dry
         self._began_ns = time.time_ns()
         self._inputs = RunInputs(host.checkout, parameters, host.expected)
@@ -73,14 +66,6 @@ class RunFolder:
         self._earlier = Use.of(saved.used) if saved.step else NOTHING
         self.used: Record = {}
         """What the run has used of its version."""
-        start = host.checkout.start
-        if names := [
-            n for n, was in saved.inputs.items() if fingerprint(absolute(n, start)) != was
-        ]:
-            raise ModelFailed(
-                f"{listed(names)} has changed since this run's checkpoint. Restore it, or start "
-                "anew with quorumlab run ... fresh=true"
-            )
 
     def at_checkpoint(self, opened: Opened) -> None:
         """Note the inputs so far, and where the run's own part of each appended file begins."""

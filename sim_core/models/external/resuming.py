@@ -16,6 +16,9 @@ from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.usage import usage_of
+from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.versions.mentions import absolute
 
 Values = dict[str, Any]
 
@@ -52,6 +55,14 @@ class Saved:
         values = asdict(self)
         parts = {"state": base64.b64decode(values.pop("state")), "run": json.dumps(values).encode()}
         return {name: np.frombuffer(part, dtype=np.uint8) for name, part in parts.items()}
+
+
+def has_same_inputs(saved: Saved, host: Host) -> bool:
+    """Return whether a run finds the files that its steps up to a checkpoint have used."""
+    checkout = host.checkout
+    if saved.used and not usage_of(checkout).contents.agrees_with(saved.used):
+        return False
+    return all(fingerprint(absolute(n, checkout.start)) == was for n, was in saved.inputs.items())
 
 
 def prove(

@@ -20,13 +20,12 @@ from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, Collec
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.randomness import uses_no_randomness
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
-from quorumlab.sim_core.models.external.resuming import Saved, prove
+from quorumlab.sim_core.models.external.resuming import Saved, has_same_inputs, prove
 from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     isolation_of,
 )
 from quorumlab.sim_core.models.external.steps import Steps, by_name
-from quorumlab.sim_core.models.external.usage import usage_of
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.manifest import Opened
@@ -56,7 +55,7 @@ class ExternalRun:
         """Find or start the model's process. A dry run takes no checkpoints and records nothing.
 
         Raises:
-            ModelFailed: the model cannot be loaded, or an input has changed since the checkpoint.
+            ModelFailed: the model cannot be loaded.
         """
         self._host = host_of(settings)
         self._process = self._host.process()
@@ -66,10 +65,8 @@ class ExternalRun:
         self._saved = Saved() if replicate.state is None else Saved.of(replicate.state)
         self._first = self._reported = self._saved.step
         """The first step of the next progress, and the step after the last one."""
-        if self._saved.used and not usage_of(self._host.checkout).contents.agrees_with(
-            self._saved.used
-        ):
-            self._saved, self._first = Saved(), 0  # another version has saved it, with other files
+        if not has_same_inputs(self._saved, self._host):
+            self._saved, self._first = Saved(), 0
         self._step, self._results = self._saved.step, self._saved.results
         self._seed = model_seed(settings, replicate)
         self._after_step: Callable[[int], None] = lambda _: None

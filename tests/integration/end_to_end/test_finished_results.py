@@ -7,12 +7,15 @@ import sqlite3
 import subprocess
 import sys
 from contextlib import closing
+from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 import quorumlab
+from quorumlab import UserError
 from tests.support.commands.inline import call
-from tests.support.commands.projects import SETTINGS, attempt, ran, write
+from tests.support.commands.projects import SETTINGS, attempt, command, ran, write
 
 MODEL = """
 import random
@@ -31,6 +34,21 @@ class Stock:
     def metrics(self):
         return {"sales": self.sales, "sold": self.sold}
 
+class Diary:
+    day = rate = 0
+
+    def step(self):
+        self.day += 1
+        with open("log.csv", "a") as log:
+            print(self.day, file=log)
+        if self.day > 5:
+            with open("txt.etar/.."[::-1]) as outside:  # only running it shows which file this is
+                self.rate += int(outside.read())
+        assert self.rate < 100
+
+    def metrics(self):
+        return {"rate": self.rate}
+
 def first_seed_only(seed):
     assert seed == 996108454
     return 1
@@ -40,8 +58,9 @@ STOCK = ("--model", "m.py:Stock", "check_seed=false")
 
 @pytest.fixture(autouse=True)
 def project(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    write({"m.py": MODEL})
+    (tmp_path / "project").mkdir()
+    monkeypatch.chdir(tmp_path / "project")
+    write({"m.py": MODEL, "../rate.txt": "4"})
 
 
 def stock(name, steps, *more):
@@ -110,6 +129,7 @@ def test_experiment_goes_back_after_further_points_have_failed():
     assert stock("first", 5, "-m", "parameters.days=8,9").code == 0
     before = reading("first")
     assert "run its earlier command again" in stock("first", 5, "-m", "parameters.days=1,8,9").err
+    assert stock("first", 5, "-m", "parameters.days=1,8,9,10").code == 1
     assert stock("first", 5, "-m", "parameters.days=8,9").code == 0
     assert reading("first") == before
 
@@ -152,6 +172,53 @@ def test_command_can_be_repeated_after_a_fresh_experiment():
     assert reading("first") == before
     stock("third", 5, "parameters.noise=1")
     assert reading("third") == reading("second")
+
+
+def test_unnamed_command_with_a_stricter_check_is_another_experiment():
+    def run(*more):
+        usual = (*SETTINGS, "simulation.steps=1", "validation.mode=strict")
+        return quorumlab.run(*usual, *more, model="m.py:Stock", quiet=True)
+
+    first = run()
+    check = "{type: expect_column_values_to_be_between, kwargs: {column: sales, max_value: 0}}"
+    strict = run(f"validation.expectations=[{check}]")
+    assert quorumlab.load(first.name).runs.equals(first.runs)
+    assert run().name == first.name
+    assert (strict.state, quorumlab.load(strict.name).state) == ("failed", "failed")
+
+
+def diary(name, steps):
+    own = f"experiment.name={name}", f"simulation.steps={steps}"
+    return command("m.py:Diary", *own, "checkpoint.every=5", "ledger.segments_at_once=1")
+
+
+def test_extension_after_a_failed_one_appends_each_row_once():
+    diary("first", 5)
+    assert call("resume", "first", "simulation.steps=50").code == 1
+    (head,), (key,) = (quorumlab.load("first").runs[c] for c in ("ledger_head", "run_id"))
+    assert f"head {head[:12]}, the record has {head[:12]}" in call("replay", key).out
+    assert call("resume", "first", "simulation.steps=8").code == 0
+    assert Path("log.csv").read_text().split() == list("12345678")
+
+
+@pytest.mark.parametrize("other_steps", [10, 50])
+def test_steps_from_an_outdated_outside_file_are_not_taken(other_steps):
+    diary("first", 5)
+    diary("other", other_steps)
+    write({"../rate.txt": "1"})
+    done = call("resume", "first", f"simulation.steps={other_steps}")
+    if other_steps == 10:
+        assert (done.code, "use quorumlab run" in " ".join(done.err.split())) == (2, True)
+    assert diary("new", other_steps).code == 0
+    assert list(quorumlab.load("new").runs["rate"]) == [other_steps - 5]
+
+
+def test_results_whose_deletion_was_stopped_are_not_reused():
+    stock("first", 2)
+    with patch("quorumlab.flows.commands.delete.remove_files", side_effect=UserError("stop")):
+        assert call("clean", "first", "--yes").code == 2
+    assert "0 reused" in stock("second", 2).out
+    assert call("clean", "first", "--yes").code == 0
 
 
 def test_program_may_have_sqlmodel_tables_of_its_own():

@@ -4,6 +4,7 @@ import re
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 from mlflow import MlflowClient
@@ -100,6 +101,14 @@ def test_failed_runs_that_succeed_in_another_calibration_leave_the_posterior(fit
     assert done.code == 0, done.out
     n_failed = (fit.runs["parameters.a"] > 2.5).sum()
     assert f"fit: no result to compare with for {n_failed} of its 400 runs" in done.out
+
+
+def test_stopped_extension_is_taken_back_with_its_failed_runs(fit, monkeypatch):
+    monkeypatch.setenv("STABLE", "1")
+    with patch("quorumlab.flows.experiment.validate", side_effect=quorumlab.UserError("stop")):
+        assert call("resume", "fit", "calibrate.runs=450").code == 2
+    assert call("clean").code == call("resume", "fit", "calibrate.runs=400").code == 0
+    expect_whole(fit)
 
 
 def test_replay_of_a_failed_run_gives_advice_that_stores_it(monkeypatch):

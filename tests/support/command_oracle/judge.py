@@ -40,6 +40,9 @@ class Experiment:
     failed_extension: Study | None = None
     """What was last asked for, if that has failed and left the result of `study`."""
 
+    last_finished: "Experiment | None" = None
+    """What it was before it failed. A later extension that fails may fall back to that."""
+
     @property
     def is_whole(self):
         return self.reading is not None and self.reading.is_whole
@@ -88,7 +91,12 @@ class Judge:
         reading = read(study.name)
         if earlier and _has_fallen_back(earlier, request, done, reading):
             self.seen["failed extension"] += 1
-            return Experiment(earlier.study, reading, failed_extension=study)
+            return replace(earlier, reading=reading, failed_extension=study)
+        finished = earlier and (
+            earlier if earlier.reading.state == "finished" else earlier.last_finished
+        )
+        if finished and _has_fallen_back(finished, request, done, reading):
+            return Experiment(finished.study, reading, failed_extension=study)
         found = mistakes(study, reading, self._stored(study))
         expect_none("a wrong answer", (f"{study.name}: {text}" for text in found))
         expect_code(done, int(reading.state != "finished"))
@@ -97,7 +105,7 @@ class Judge:
         elif known and known.is_whole and study.asks_the_same_as(known.study):
             expect_none("a repeat has changed results", _changed_results(known, study, reading))
         self.seen.update({f"{run['state']} runs" for run in reading.runs.values()})
-        return Experiment(study, reading)
+        return Experiment(study, reading, last_finished=finished)
 
     def _stored(self, study):
         """Return the runs of a study that it is certain to find in the workspace."""

@@ -70,7 +70,7 @@ def leave_unfinished(ledger: Ledger, run: int, state: str = "planned", error=Non
     ledger.execute(links.values(run_state=state, run_error=error, steps_done=0, ledger_head=None))
 
 
-def rechain(database: Path, run_id: str) -> None:
+def rechain(database: Path, run_id: str, *, with_links: bool = True) -> None:
     """Recompute a run's hashes after its rows were changed, as an attacker could.
 
     Updates the digests of stored kinds, all block hashes, and the heads of the run, its summaries and links.
@@ -98,8 +98,8 @@ def rechain(database: Path, run_id: str) -> None:
                 (previous.hex(), run, step + 1),
             )
             db.execute(
-                "UPDATE experimentrun SET ledger_head = ? WHERE run = ? AND steps_done = ?",
-                (previous.hex(), run, step + 1),
+                "UPDATE experimentrun SET ledger_head = ? WHERE run = ? AND steps_done = ? AND ?",
+                (previous.hex(), run, step + 1, with_links),
             )
         db.execute("UPDATE run SET head = ? WHERE id = ?", (previous.hex(), run))
     db.close()

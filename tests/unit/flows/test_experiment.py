@@ -132,7 +132,7 @@ def test_broken_run_is_quarantined_and_restored_by_replay(tmp_path: Path, change
     victim = sound.findings.records[0]
     with closing(sqlite3.connect(tmp_path / "ledger.db")) as database, database:
         database.execute(f"UPDATE {change}", (victim.number,))
-    rechain(tmp_path / "ledger.db", victim.run_id)
+    rechain(tmp_path / "ledger.db", victim.run_id, with_links=False)
 
     refused = run_inline(tmp_path, *strict)
     assert (refused.state, refused.counts["quarantined"]) == ("failed", 1)

@@ -122,7 +122,7 @@ def _create_tables_of_earlier_results(op: Operations) -> None:
     op.create_table(
         "earlier_experimentrun",
         sa.Column("experiment", sa.String, primary_key=True),
-        sa.Column("run", sa.Integer, primary_key=True, autoincrement=False),
+        sa.Column("run", sa.Integer, primary_key=True, autoincrement=False, index=True),
         *(sa.Column(n, sa.Integer, nullable=False) for n in ("point", "replicate", "horizon")),
         sa.Column("mlflow_run_id", sa.String),
         sa.Column("published", sa.Boolean, nullable=False),

@@ -131,9 +131,7 @@ def test_interrupted_run_goes_on_after_a_clean_up(folder: Path) -> None:
     longer = (*SMALL, "simulation.steps=50")
     spec = plan_runs(*compose_experiment(longer)).runs[0].spec
     with opened(folder) as (_, ledger):
-        (claim,) = ledger.claim(
-            "experiment", [spec]
-        ).claims  # its driver dies after the next segment
+        (claim,) = ledger.claim("small", [spec]).claims  # its driver dies after the next segment
         newest = CheckpointFolder(folder / "checkpoints").read(claim.checkpoints[0])
         ledger.commit(claim, next(simulate(spec, newest)))
     clean(folder)
