@@ -81,7 +81,7 @@ def run_records(
     units = units or common_units(rows, declared)
     shown = under_own_names(units.shown, taken=())
     meanings = Meanings(declared, named, has_cost=bool(weights), cost_parts=priced, units=shown)
-    counts = ledger.row_counts({row.id: row.steps_done for row in rows})
+    counts = ledger.row_counts({row.id: row.timed_steps for row in rows})
     records, known, reused = [], executions or {}, Execution()
     seeds = experiment.config.get("uncertainty", {}).get("seeds", 1)
     configs: dict[int, dict[str, Any]] = {}

@@ -31,6 +31,10 @@ from quorumlab.sim_core.text.messages import shortened, shown
 
 ADVICE = "Another program or quorumlab version may have written it: restore a copy of the ledger, or choose another workspace"
 MAX_REASON = 200
+STORED_AS = {"state": "run_state", "error": "run_error"} | {
+    name: f"{name}_so_far" for name in ("wall_seconds", "cpu_seconds", "peak_rss_mb")
+}
+"""The columns that some fields of a `RunRow` come from."""
 
 
 class _Row(BaseModel):
@@ -71,10 +75,11 @@ def damaged(location: str, column: str, reason: object) -> LedgerFailed:
     )
 
 
-def _first_error(location: str, error: ValidationError, *, skip: int = 0) -> LedgerFailed:
-    """Return an error for the first invalid column, ignoring the first `skip` parts of its path."""
+def _first_error(location: str, error: ValidationError, *, of_runs: bool = False) -> LedgerFailed:
+    """Return an error for the first invalid column of a row, or of a list of runs."""
     first = error.errors()[0]
-    column = ".".join(shortened(str(part)) for part in first["loc"][skip:])
+    column = ".".join(shortened(str(part)) for part in first["loc"][1 if of_runs else 0 :])
+    column = STORED_AS.get(column, column) if of_runs else column
     reason = shortened(first["msg"].removeprefix("Value error, "), MAX_REASON)
     return damaged(location, column, f"{reason}, found {shown(first['input'])}")
 
@@ -108,7 +113,7 @@ def checked_runs(experiment: str, rows: Sequence[dict[str, Any]]) -> list[RunRow
         number = error.errors()[0]["loc"][0]
         key = rows[number]["run_key"] if isinstance(number, int) else ""
         name = shown(key[:12] if isinstance(key, str) else key)
-        raise _first_error(location + name, error, skip=1) from error
+        raise _first_error(location + name, error, of_runs=True) from error
     for run in runs:
         run.config.setdefault("model", FIRST_MODEL)
     return runs

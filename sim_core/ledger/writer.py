@@ -6,9 +6,12 @@ import threading
 import time
 from concurrent.futures import Future
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.ledger.store import Claim, Ledger
 from quorumlab.sim_core.runs.simulate import Segment
+
+if TYPE_CHECKING:  # its locks need POSIX, and the report of a table does not
+    from quorumlab.sim_core.ledger.store import Claim, Ledger
 
 MAX_SEGMENTS = 500
 """Most segments in the queue, and so in one transaction."""

@@ -107,7 +107,7 @@ class RunRow(Mapping[str, Any]):
     ledger_head: Text | None
     """The hash after these steps."""
     timed_steps: Count
-    """The steps that its times cover. They may be more if a release before 0.4.0 has stored it."""
+    """The steps that its times and its count of rows cover: `steps_done`, or more if a release before 0.4.0 has stored it."""
     mlflow_run_id: Text | None
     published: bool
     summary: dict[str, StrictFloat | None] | None

@@ -1,5 +1,7 @@
 """Results carry the metrics of their own model, and what settings derive from them."""
 
+import sqlite3
+from contextlib import closing
 from dataclasses import replace
 from math import inf, nan
 
@@ -146,6 +148,11 @@ def test_a_run_of_one_step_keeps_series_of_any_length_under_its_hash(tmp_path, m
         assert list(verify_runs(ledger, ledger.runs_of("e"))) == [3]
 
 
+def time_as_earlier_releases(workspace):
+    with closing(sqlite3.connect(workspace / "ledger.db")) as database, database:
+        database.execute("UPDATE summary SET timed_steps = (SELECT steps FROM run WHERE id = run)")
+
+
 def test_times_that_include_other_steps_are_compared_with_a_caution(tmp_path, monkeypatch):
     def cautions():
         metrics = ["wait", "cpu_seconds", "wall_seconds", "peak_rss_mb"]
@@ -155,8 +162,9 @@ def test_times_that_include_other_steps_are_compared_with_a_caution(tmp_path, mo
     install(monkeypatch, rising("wait"))
     run_inline(tmp_path, *scripted(0, 1, steps=4))
     assert "earlier runs" in cautions()["peak_rss_mb"]
-    assert "longer experiment" not in cautions()["cpu_seconds"]
     run_inline(tmp_path, *scripted(0, steps=8), "experiment.name=longer")
+    assert "longer experiment" not in cautions()["cpu_seconds"]
+    time_as_earlier_releases(tmp_path)
     shared = "3 of 6 runs are shared with a longer experiment"
     assert [name for name, text in cautions().items() if shared in text] == [
         "cpu_seconds",
@@ -170,6 +178,7 @@ def test_cost_has_the_cautions_of_its_times(tmp_path, monkeypatch, price, has_ca
     cost = f"comparison.cost={{wait: 1, cpu_seconds: {price}}}"
     run_inline(tmp_path, *scripted(0, 1, steps=4), cost)
     run_inline(tmp_path, *scripted(0, steps=8), "experiment.name=longer")
+    time_as_earlier_releases(tmp_path)
     (caution,) = load("e", workspace=tmp_path).compare(metrics=["cost"])["caution"].fillna("")
     assert ("shared with a longer experiment" in caution) == has_caution
 

@@ -76,7 +76,9 @@ def test_file_of_another_command_is_not_taken_for_an_edit(tmp_path):
         write_whole(tmp_path / "summary.json", "2")
 
 
-@pytest.mark.parametrize("file", sorted(ARCHIVES.glob("*-sqlite.tar.xz")), ids=lambda f: f.name)
+@pytest.mark.parametrize(
+    "file", sorted(ARCHIVES.glob("*[0-9]-sqlite.tar.xz")), ids=lambda f: f.name
+)
 def test_folders_of_earlier_releases_lose_what_these_wrote(tmp_path, file):
     with tarfile.open(file) as archive:
         members = [each for each in archive if "/experiments/" in each.name]

@@ -79,12 +79,16 @@ COLUMNS: dict[str, dict[str, tuple[Any, ...]]] = {
         "seed": NOT_A_NUMBER,
         "replicate": NOT_A_NUMBER,
         "epoch": NOT_A_NUMBER,
-        "state": ("", "\x1b[31m\n", b"\x00\xff"),
         "claimed_at": NOT_A_TIME,
-        "wall_seconds": NOT_A_TIME,
         "tries": NOT_A_NUMBER,
     },
-    "experimentrun": {"point": (*NOT_A_NUMBER, 1), "horizon": (0, *NOT_A_NUMBER)},
+    "summary": {"wall_seconds_so_far": NOT_A_TIME},
+    "experimentrun": {
+        "run_state": ("", "\x1b[31m\n", b"\x00\xff"),
+        "steps_done": NOT_A_NUMBER,
+        "point": (*NOT_A_NUMBER, 1),
+        "horizon": (0, *NOT_A_NUMBER),
+    },
 }
 """Values that a column never has."""
 LEDGER_SETTINGS = [

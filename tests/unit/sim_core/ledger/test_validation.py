@@ -131,7 +131,7 @@ def test_steps_after_the_horizon_of_an_experiment_are_ignored(tmp_path: Path) ->
             {**PLAIN, "simulation": {**PLAIN["simulation"], "steps": steps}}, replicates=1
         )
         register(ledger, f"{steps} steps", [spec])
-        execute(ledger, spec)
+        execute(ledger, spec, f"{steps} steps")
     ledger.engine.dispose()
     database = tmp_path / "ledger.db"
     with closing(sqlite3.connect(database)) as db, db:

@@ -190,4 +190,6 @@ def test_runs_of_a_model_without_a_seed_are_reused_and_resumed(unpack, monkeypat
     assert "kept as" not in old.call("resume", "walk-halted")
     runs = old.expected["walk-halted"]
     assert stored(old, "walk-halted") == [(r["run_id"], 24, r["ledger_head"]) for r in runs]
-    assert any(run["resumed_from_step"] for run in summary(old, "walk-halted")["runs"])
+    resumed = summary(old, "walk-halted")  # its checkpoint is read, but is from another folder
+    assert "it holds paths, and the project has moved" in resumed["warnings"][0]
+    assert {run["resumed_from_step"] for run in resumed["runs"]} == {0}
