@@ -27,7 +27,7 @@ from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import ABSENT, stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State, is_damage
+from quorumlab.sim_core.runs.run_row import RunRow, State, is_damage
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
@@ -107,7 +107,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
         resumes = _resume_steps(
-            ledger, [row for row in rows if not row.has_result and state not in ENDED]
+            ledger, [row for row in rows if not row.has_result and state != State.FINISHED]
         )
     console.print(for_terminal(f"{name}: {state}", "bold"))
     for line in _summary(experiment, rows, workspace):

@@ -1,6 +1,7 @@
 """All that a user can read of an experiment, and how two such readings differ."""
 
 import hashlib
+import re
 from dataclasses import dataclass
 from itertools import zip_longest
 
@@ -51,6 +52,7 @@ def read(name):
         if path.is_file()
     }
     lines = [" ".join(line.replace("─", "").split()) for line in status.out.splitlines()]
+    lines = [re.sub(r" step \d+$", "", line) for line in lines]  # where a run would resume today
     points = {(row["label"], row["metric"]): row for row in _rows(found.points)}
     return Reading(found.state, runs, points, found.warnings, lines, folder)
 
