@@ -70,7 +70,8 @@ def run_experiment(
         if kept is not None and config.experiment.keep_old:
             compare_with_old(session, outcome, kept.name)
         if outcome.state != State.FINISHED:
-            raise RunFailed(f"{_why_unfinished(outcome)}\n{way_back(session)}".rstrip())
+            advice = way_back(session.ledger, session.experiment())
+            raise RunFailed(f"{_why_unfinished(outcome)}\n{advice}".rstrip())
     return outcome
 
 

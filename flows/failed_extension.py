@@ -11,7 +11,6 @@ from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.tasks.session import Session
 
 SIZES = ("simulation.steps", "experiment.replicates", "calibrate.runs")
 """The keys with which `resume` extends an experiment, and takes it back."""
@@ -54,15 +53,16 @@ def take_back(ledger: Ledger, name: str, keys: Mapping[str, object]) -> dict[str
     return sizes
 
 
-def way_back(session: Session) -> str:
+def way_back(ledger: Ledger, now: Experiment) -> str:
     """Return a line of advice; nothing if the experiment was not extended."""
-    earlier, now = earlier_experiment(session.ledger, session.name), session.experiment()
-    if earlier is None or earlier.key == now.key:
+    earlier = earlier_experiment(ledger, now.name)
+    if earlier is None or earlier.key == now.key or now.state == State.FINISHED:
         return ""
     sizes = " ".join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
-    if session.config.optimise.factors and not sizes:  # its earlier command keeps all trials
+    is_search = now.config.get("optimise", {}).get("factors")
+    if is_search and not sizes:  # its earlier command keeps all trials
         return ""
-    how = f"quorumlab resume {session.name} {sizes}" if sizes else "run its earlier command again"
+    how = f"quorumlab resume {now.name} {sizes}" if sizes else "run its earlier command again"
     return f"To get back the result from before this extension: {how}"
 
 

@@ -56,6 +56,7 @@ def read_results(
         state = experiment.state if experiment.state not in ENDED else state
     elif (state, validation) != (experiment.state, experiment.validation):
         ledger.set_experiment(session.name, was=experiment.state, **ending)
+        forget_earlier(ledger, session.name)
     return Outcome(
         name=session.name,
         key=experiment.key,

@@ -13,6 +13,7 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
+from quorumlab.flows.failed_extension import way_back
 from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.errors import CheckpointMismatch, UserError
@@ -106,6 +107,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         experiment = find_experiment(ledger, name)
         rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
+        advice = "" if state == State.RUNNING else way_back(ledger, experiment)
         resumes = _resume_steps(
             ledger, [row for row in rows if not row.has_result and state != State.FINISHED]
         )
@@ -147,6 +149,8 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         console.print("to restore a quarantined run: quorumlab replay RUN")
     if state in ("abandoned", "interrupted"):
         console.print(f"not running; to continue: quorumlab resume {name}")
+    if advice:
+        console.print(for_terminal(advice))
 
 
 def _resume_steps(ledger: Ledger, rows: Sequence[RunRow]) -> dict[int, int]:

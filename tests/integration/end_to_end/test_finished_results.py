@@ -121,6 +121,7 @@ def test_experiment_goes_back_after_further_replicates_have_failed():
     ran("--model", "m.py:first_seed_only", "experiment.replicates=1", name="first")
     before = reading("first")
     assert call("resume", "first", "experiment.replicates=3").code == 1
+    assert "quorumlab resume first experiment.replicates=1" in call("status", "first").out
     assert follow_advice(call("resume", "first")).code == 0
     assert reading("first") == before
 
@@ -185,6 +186,12 @@ def test_unnamed_command_with_a_stricter_check_is_another_experiment():
     assert quorumlab.load(first.name).runs.equals(first.runs)
     assert run().name == first.name
     assert (strict.state, quorumlab.load(strict.name).state) == ("failed", "failed")
+
+
+def test_runs_whose_steps_an_earlier_release_put_into_their_keys_are_reused():
+    with patch("quorumlab.sim_core.models.external.model._is_extendable", return_value=False):
+        stock("first", 5, "parameters.noise=1")
+    assert "2 reused" in stock("first", 5, "parameters.noise=1").out
 
 
 def diary(name, steps):
