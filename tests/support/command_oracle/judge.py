@@ -1,5 +1,6 @@
 """Remember what each experiment has said, and check both invariants after each command."""
 
+import re
 from collections import Counter
 from dataclasses import dataclass, replace
 
@@ -53,6 +54,8 @@ class Judge:
 
     def __init__(self):
         self.experiments = {}
+        self.set_aside = {}
+        """The readings of failed extensions that have become experiments of their own."""
         self.seen = Counter()
         """The situations that have occurred, to show what the sequences cover."""
 
@@ -88,6 +91,9 @@ class Judge:
             self.seen["refused"] += 1
             return known
         expect_code(done, 0, 1)
+        for name in re.findall(r"extension is kept as (\S+),", done.err):
+            self.set_aside[name] = read(name)
+            expect_none("a wrong answer", mistakes(replace(study, name=name), self.set_aside[name]))
         reading = read(study.name)
         if earlier and _has_fallen_back(earlier, request, done, reading):
             self.seen["failed extension"] += 1

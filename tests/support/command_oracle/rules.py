@@ -194,7 +194,10 @@ def finish(user):
     for known in list(filter(was_killed, user.judge.experiments.values())):
         resume_killed(user, known)
     done = user.terminal.call(["verify"])
-    runs = (run for each in user.judge.experiments.values() for run in each.reading.runs.values())
+    readings = [each.reading for each in user.judge.experiments.values()]
+    runs = (
+        run for each in (*readings, *user.judge.set_aside.values()) for run in each.runs.values()
+    )
     unmet = tuple(
         f"broken: run {run['run_id'][:12]}: expect_column"
         for run in runs
