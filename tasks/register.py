@@ -20,7 +20,7 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.run_row import ENDED, State
-from quorumlab.tasks.execution.deliver_outputs import remove_files
+from quorumlab.tasks.history.deleted_files import remove_files
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
 

@@ -47,7 +47,7 @@ from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name
 from quorumlab.sim_core.versions.copies import abandoned, remove, remove_abandoned
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import VersionStore
-from quorumlab.tasks.execution.deliver_outputs import remove_files
+from quorumlab.tasks.history.deleted_files import remove_files
 
 REPORT = "clean-up.json"
 """Time and result of the last clean-up."""

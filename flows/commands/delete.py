@@ -30,7 +30,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.execution.deliver_outputs import remove_files
+from quorumlab.tasks.history.deleted_files import remove_files
 
 
 def delete_named(

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import shutil
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from quorumlab.sim_core.ledger.deletion import Unused
 from quorumlab.sim_core.ledger.store import Claim, Ledger
-from quorumlab.sim_core.runs.run_files import RunFiles, Sender, attempt_name
+from quorumlab.sim_core.runs.run_files import RunFiles, Sender
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.versions.delivery import Delivery
 from quorumlab.sim_core.versions.pending import DeliveryRecord
@@ -30,17 +28,6 @@ def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -
     with record.locked():
         if ledger.is_running(claim):  # or another command has the run, and may have delivered it
             record.add(files.keep(segment, claim.attempt, sender).name, segment.outputs)
-
-
-def remove_files(workspace: Path, unused: Collection[Unused]) -> None:
-    """Delete the files of attempts from the workspace. What is pending of them is never delivered."""
-    record, attempts = DeliveryRecord(workspace), [(a.run_key, a.attempt) for a in unused]
-    names = {attempt_name(*each) for each in attempts}
-    for run in record.pending_runs():
-        if run.partition("-")[0] in names:
-            record.finish(run)
-    for folder in RunFiles(workspace).folders_of(attempts):
-        shutil.rmtree(folder)
 
 
 @contextmanager
