@@ -35,6 +35,7 @@ from quorumlab.sim_core.ledger.sqlite_files import (
     copy_database,
     is_read_only,
     read_only_options,
+    use_write_ahead_log,
 )
 from quorumlab.sim_core.ledger.tables import HEAD
 from quorumlab.sim_core.text.messages import shortened
@@ -204,20 +205,19 @@ def _sqlite_engine(
     )
     pragmas = {
         "busy_timeout": int(settings.lock_timeout_seconds * 1000),
-        "journal_mode": "WAL",
         "synchronous": settings.synchronous,
         "cache_size": -1024 * settings.cache_mb,  # negative: kibibytes
         "mmap_size": settings.mmap_mb * 1024 * 1024,
         "temp_store": settings.temp_store,
         "wal_autocheckpoint": settings.wal_checkpoint_pages,
     }
-    if as_it_is or read_from is not None:
-        del pragmas["journal_mode"]  # the only one that is written into the file
 
     @event.listens_for(engine, "connect")
     def configure(connection: Any, record: Any) -> None:
         del record
         connection.isolation_level = None
+        if not as_it_is and read_from is None:  # this setting is written into the file
+            use_write_ahead_log(connection, settings.lock_timeout_seconds)
         for name, value in pragmas.items():
             connection.execute(f"PRAGMA {name}={value}")
 

@@ -1,10 +1,11 @@
-"""Read and copy SQLite files without changing them."""
+"""Open, read and copy SQLite files."""
 
 from __future__ import annotations
 
 import os
 import shutil
 import sqlite3
+import time
 from contextlib import closing
 from pathlib import Path
 from urllib.parse import urlencode
@@ -28,6 +29,19 @@ def connect_read_only(path: Path) -> sqlite3.Connection:
     """Return a connection that cannot write. Use it for one transaction only."""
     address = f"{path.absolute().as_uri()}?{urlencode(read_only_options(path))}"
     return sqlite3.connect(address, uri=True, check_same_thread=False)
+
+
+def use_write_ahead_log(connection: sqlite3.Connection, timeout_seconds: float) -> None:
+    """Switch a file to WAL mode. SQLite does not wait here if another command is creating it too."""
+    end = time.monotonic() + timeout_seconds
+    while True:
+        try:
+            connection.execute("PRAGMA journal_mode=WAL")
+            return
+        except sqlite3.OperationalError as error:
+            if not error.sqlite_errorname.startswith("SQLITE_BUSY") or time.monotonic() > end:
+                raise
+        time.sleep(0.01)
 
 
 def copy_database(source: Path, target: Path) -> None:

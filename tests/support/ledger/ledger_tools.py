@@ -59,7 +59,8 @@ def register(ledger: Ledger, name: str, specs: Sequence[RunSpec]) -> None:
 def execute(ledger: Ledger, spec: RunSpec, name: str | None = None) -> None:
     """Simulate a registered run up to its horizon, by default for the latest experiment."""
     [claim] = ledger.claim(name or ledger.experiments()[0].name, [spec]).claims
-    for segment in simulate(spec):
+    checkpoint = ledger._checkpoints.read(claim.checkpoints[0]) if claim.checkpoints else None
+    for segment in simulate(spec, checkpoint):
         ledger.commit(claim, segment)
 
 

@@ -79,6 +79,9 @@ QUERIES = (
     "SELECT run_key, max(step) FROM checkpointfile JOIN run ON id = run GROUP BY run",
 )
 """All that must not depend on the course of events."""
+OWN_ATTEMPTS = """WITH run AS (
+    SELECT * FROM main.run WHERE id IN (SELECT run FROM experimentrun WHERE experiment = 'walks'))"""
+"""A checkpoint that cannot be read leaves an attempt behind, which only `clean` removes."""
 
 
 class Walk(RandomWalk):
@@ -273,7 +276,7 @@ class Simulator:
     def _found(self) -> dict[str, Any]:
         """Return the contents of the ledger, the disk and MLflow."""
         known = {name for (name,) in self._query("SELECT name FROM checkpointfile")}
-        found = {query: self._query(query) for query in QUERIES}
+        found = {query: self._query(f"{OWN_ATTEMPTS} {query}") for query in QUERIES}
         found["garbage"] = sorted(self.disk.files.keys() - known)
         if self.tracking == "off":
             return found

@@ -150,7 +150,8 @@ def test_a_run_of_one_step_keeps_series_of_any_length_under_its_hash(tmp_path, m
 
 def time_as_earlier_releases(workspace):
     with closing(sqlite3.connect(workspace / "ledger.db")) as database, database:
-        database.execute("UPDATE summary SET timed_steps = (SELECT steps FROM run WHERE id = run)")
+        longest = "SELECT max(b.steps) FROM run AS a JOIN run AS b USING (run_key) WHERE a.id = run"
+        database.execute(f"UPDATE summary SET timed_steps = ({longest})")
 
 
 def test_times_that_include_other_steps_are_compared_with_a_caution(tmp_path, monkeypatch):

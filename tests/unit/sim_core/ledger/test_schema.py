@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sqlite3
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing
 from pathlib import Path
 
@@ -33,6 +34,17 @@ def test_sqlite_without_returning_is_refused(tmp_path: Path, monkeypatch: pytest
     with pytest.raises(WorkspaceError, match=r"needs SQLite 3\.35 or newer.* has 3\.34\.1"):
         open_engine(tmp_path / "ledger.db")
     assert not (tmp_path / "ledger.db").exists()
+
+
+def test_new_ledger_waits_for_another_command_that_is_creating_it(tmp_path: Path):
+    path = tmp_path / "ledger.db"
+    with ThreadPoolExecutor() as pool, closing(sqlite3.connect(path)) as other:
+        other.execute("BEGIN IMMEDIATE")
+        opening = pool.submit(open_engine, path)
+        wait([opening], timeout=0.5)
+    opening.result().dispose()
+    with closing(sqlite3.connect(path)) as database:
+        assert database.execute("PRAGMA journal_mode").fetchone() == ("wal",)
 
 
 def test_file_that_is_no_database_is_refused(tmp_path: Path):
