@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator
 from functools import partial
 
 from quorumlab.flows.services.prefect_server import is_starting
+from quorumlab.sim_core.charts.drawing import start_engine
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.tasks.charts.drawing import start_engine
 from quorumlab.tasks.report.page import template
 from quorumlab.tasks.validate import uses_great_expectations
 

@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.analysis.calibration.findings import Calibration
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.optimisation.report import optimisation_of
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.methods.calibration.findings import Calibration
+from quorumlab.sim_core.methods.search.report import optimisation_of
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.execution.rounds import PointSearch
@@ -21,7 +21,7 @@ from quorumlab.tasks.report.answers import answer_of_outcome
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.analysis.stored_sensitivity import Sensitivity
+    from quorumlab.sim_core.methods.sensitivity.stored import Sensitivity
 
 MAX_COMPARISONS = 2_000
 """Most comparisons made at the end of an experiment. This many take a few seconds."""
@@ -48,7 +48,7 @@ def _sensitivity(session: Session, outcome: Outcome) -> Sensitivity | None:
     is_wanted = config.design.kind in ("saltelli", "morris") and config.output.tables
     if not is_wanted or outcome.state != State.FINISHED:
         return None
-    from quorumlab.sim_core.analysis.stored_sensitivity import sensitivity_of  # imports pandas
+    from quorumlab.sim_core.methods.sensitivity.stored import sensitivity_of  # imports pandas
 
     known = metric_names(outcome.findings.records)
     metrics = [name for name in directed(config.comparison.metrics) if name in known]
@@ -61,7 +61,7 @@ def _sensitivity(session: Session, outcome: Outcome) -> Sensitivity | None:
 
 
 def _calibration(session: Session, outcome: Outcome) -> Calibration | None:
-    from quorumlab.sim_core.analysis.stored_calibration import stored_calibration  # slow
+    from quorumlab.sim_core.methods.calibration.stored import stored_calibration  # slow
 
     if outcome.state != State.FINISHED:
         return None

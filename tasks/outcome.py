@@ -6,16 +6,16 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.analysis.calibration.findings import Calibration
 from quorumlab.sim_core.analysis.comparison.answer import Answer
 from quorumlab.sim_core.analysis.comparison.findings import Report
-from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.analysis.results import Execution, ExperimentResults
 from quorumlab.sim_core.ledger.writer import QueueCounts
+from quorumlab.sim_core.methods.calibration.findings import Calibration
+from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, summarised
 
 if TYPE_CHECKING:  # it imports pandas
-    from quorumlab.sim_core.analysis.stored_sensitivity import Sensitivity
+    from quorumlab.sim_core.methods.sensitivity.stored import Sensitivity
 
 ON_LAST_VALUES = "The name of a series stands for its last value"
 """A model's warning that is not true of a calibration, whose data say which values count."""

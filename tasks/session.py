@@ -11,7 +11,6 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost
 from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, remember_ledger
@@ -20,6 +19,7 @@ from quorumlab.sim_core.ledger.experiment_locks import Presence, present
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.search.trials import Aim, Trial
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log

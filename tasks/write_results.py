@@ -11,15 +11,15 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.frames import StepsOf, steps_in_parts
-from quorumlab.sim_core.analysis.optimisation.report import document
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.methods.search.report import document
+from quorumlab.sim_core.methods.until.stopping import stops_of
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
@@ -32,7 +32,7 @@ from quorumlab.tasks.report.subject import sections_of, subject_of
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:  # it is slow to import
-    from quorumlab.tasks.charts.theme import Picture
+    from quorumlab.sim_core.charts.theme import Picture
 
 HIDDEN = {
     "number",
@@ -156,7 +156,7 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
 
 
 def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[str, list[Picture]]:
-    from quorumlab.tasks.charts import gallery
+    from quorumlab.sim_core.charts import gallery
 
     def sections() -> Iterator[gallery.Section]:
         yield from sections_of(outcome, session.config, subject)

@@ -123,7 +123,7 @@ def compare_experiments(
     title = ", ".join(names)
     show_report(report, console, title=title, notes=notes)
     if html_file is not None:
-        from quorumlab.tasks.charts.gallery import gallery
+        from quorumlab.sim_core.charts.gallery import gallery
         from quorumlab.tasks.report.page import ReportData, write_report
 
         steps_of = partial(steps_in_parts, ledger)

@@ -97,7 +97,7 @@ def _write_page(
     title = Path(source).name
     subject = ReportData(title, [], table.labels, table.runs, report, lambda _: (), reading=notes)
     try:
-        from quorumlab.tasks.charts.gallery import gallery
+        from quorumlab.sim_core.charts.gallery import gallery
 
         pictures = gallery(subject.points, table.runs, report, subject.steps_of)
     except ModuleNotFoundError:

@@ -17,7 +17,10 @@ from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.series import expect_named
-from quorumlab.sim_core.analysis.stored_sensitivity import (
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.methods.sensitivity.stored import (
     DESIGNS,
     HEADINGS,
     Factors,
@@ -28,9 +31,6 @@ from quorumlab.sim_core.analysis.stored_sensitivity import (
     stored_design,
     withheld,
 )
-from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.text.escaping import for_terminal
 

@@ -20,8 +20,8 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
     settings = config.calibrate
     if settings.data is None:
         return config
-    from quorumlab.sim_core.analysis.calibration.data import observed_in  # imports pandas
-    from quorumlab.sim_core.analysis.calibration.noise import noise_model
+    from quorumlab.sim_core.methods.calibration.data import observed_in  # imports pandas
+    from quorumlab.sim_core.methods.calibration.noise import noise_model
 
     if points:
         raise ConfigurationError(

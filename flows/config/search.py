@@ -9,19 +9,19 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorumlab.flows.config.design_points import Compose, PointMaker, is_group, value_at
-from quorumlab.sim_core.analysis.optimisation.report import fresh_labels, n_fresh, start_of
-from quorumlab.sim_core.analysis.optimisation.sampler import Space, derived_seed, propose
-from quorumlab.sim_core.analysis.optimisation.trials import (
+from quorumlab.sim_core.analysis.results import ExperimentResults, RunRecord
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.factors import Range, bounded
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.search.report import fresh_labels, n_fresh, start_of
+from quorumlab.sim_core.methods.search.sampler import Space, derived_seed, propose
+from quorumlab.sim_core.methods.search.trials import (
     Row,
     Trial,
     aim_of,
     best_trial,
     trial_of,
 )
-from quorumlab.sim_core.analysis.results import ExperimentResults, RunRecord
-from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.factors import Range, bounded
-from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.text.messages import expect_known

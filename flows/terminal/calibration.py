@@ -6,7 +6,7 @@ from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.table import Table
 
-from quorumlab.sim_core.analysis.calibration.findings import HEADS, Calibration
+from quorumlab.sim_core.methods.calibration.findings import HEADS, Calibration
 from quorumlab.sim_core.text.escaping import for_terminal
 
 

@@ -12,9 +12,9 @@ from rich.table import Table
 from rich.text import Text
 
 from quorumlab.sim_core.analysis.comparison.formatting import plain
-from quorumlab.sim_core.analysis.optimisation.report import Optimisation, verdict
-from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial, best_trial, gain_of
 from quorumlab.sim_core.analysis.results import in_words
+from quorumlab.sim_core.methods.search.report import Optimisation, verdict
+from quorumlab.sim_core.methods.search.trials import Aim, Trial, best_trial, gain_of
 from quorumlab.sim_core.text.escaping import for_terminal, printable
 from quorumlab.tasks.write_results import OPTIMISATION
 

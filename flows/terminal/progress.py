@@ -38,12 +38,12 @@ from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS, answer_of
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
 from quorumlab.sim_core.analysis.comparison.findings import ALPHA
 from quorumlab.sim_core.analysis.intervals import means_title
-from quorumlab.sim_core.analysis.optimisation.trials import Aim, Trial
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import mean_cell
-from quorumlab.sim_core.analysis.stopping import stops_of
 from quorumlab.sim_core.config.design import SampledDesign, UntilConfig
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
+from quorumlab.sim_core.methods.search.trials import Aim, Trial
+from quorumlab.sim_core.methods.until.stopping import stops_of
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan

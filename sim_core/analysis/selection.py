@@ -20,6 +20,7 @@ from quorumlab.sim_core.analysis.events import (
     is_constant,
     scale_of,
 )
+from quorumlab.sim_core.config.design import UntilConfig
 
 
 @dataclass(frozen=True)
@@ -36,6 +37,13 @@ class Race:
     step: int | None = None
     """Replicates of each further round. Defaults to `batch`."""
     alpha: float = 0.05
+
+
+def race_of(until: UntilConfig | None, batch: int) -> Race | None:
+    """Return the selection of the best point that a rule asks for, if it does."""
+    if until is None or until.best is None or until.within is None:
+        return None
+    return Race(until.best, until.within, until.minimum or batch, until.maximum, until.step)
 
 
 @dataclass(frozen=True)

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.calibration.fit import Fit, Round, lacks_randomness
-from quorumlab.sim_core.analysis.calibration.weights import have_values
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.stored_calibration import (
+from quorumlab.sim_core.analysis.stored_runs import run_records
+from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
+from quorumlab.sim_core.errors import ConfigurationError, RunFailed
+from quorumlab.sim_core.ledger.deletion import release_runs
+from quorumlab.sim_core.methods.calibration.fit import Fit, Round, lacks_randomness
+from quorumlab.sim_core.methods.calibration.stored import (
     expect_observable,
     simulated_values,
     stored_fit,
     why_failed,
 )
-from quorumlab.sim_core.analysis.stored_runs import run_records
-from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
-from quorumlab.sim_core.errors import ConfigurationError, RunFailed
-from quorumlab.sim_core.ledger.deletion import release_runs
+from quorumlab.sim_core.methods.calibration.weights import have_values
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.register import write_plan

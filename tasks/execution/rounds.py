@@ -6,12 +6,12 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Protocol
 
-from quorumlab.sim_core.analysis.optimisation.trials import Trial, aim_of
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
 from quorumlab.sim_core.analysis.series import expect_named
-from quorumlab.sim_core.analysis.stopping import counts_so_far
 from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.methods.search.trials import Trial, aim_of
+from quorumlab.sim_core.methods.until.stopping import counts_so_far
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
 from quorumlab.sim_core.text.messages import similar_names
 from quorumlab.tasks.register import write_plan

@@ -11,7 +11,6 @@ from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Literal
 
-from quorumlab.sim_core.analysis.calibration.findings import short
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
@@ -19,6 +18,7 @@ from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.calibration.findings import short
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_registry import stored_model

@@ -12,16 +12,16 @@ import numpy as np
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
 from quorumlab.sim_core.analysis.comparison.factors import Factor, factors_of_runs
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
-from quorumlab.sim_core.analysis.optimisation.report import verdict
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS, Inputs
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.methods.search.report import verdict
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.tasks.outcome import Outcome
 
 if TYPE_CHECKING:
-    from quorumlab.sim_core.analysis.stored_sensitivity import Sensitivity
+    from quorumlab.sim_core.methods.sensitivity.stored import Sensitivity
 
 MAX_STATEMENTS, MAX_METRICS, MAX_FACTORS = 12, 4, 4
 NUMBERED = re.compile(r"\b[pt]\d+\b")
@@ -104,7 +104,7 @@ def _over_design(findings: ExperimentResults, metrics: Sequence[str]) -> Iterato
 
 
 def _of_sensitivity(found: Sensitivity) -> Answer:
-    from quorumlab.sim_core.analysis import stored_sensitivity as analysis  # imports pandas
+    from quorumlab.sim_core.methods.sensitivity import stored as analysis  # imports pandas
 
     statements, notes = [], []
     for metric, (variance, factors) in list(found.metrics.items())[:MAX_METRICS]:

@@ -43,7 +43,7 @@ from quorumlab.tasks.report.origin import Origin
 if TYPE_CHECKING:  # charts are slow to import
     from jinja2 import Template
 
-    from quorumlab.tasks.charts.gallery import Gallery
+    from quorumlab.sim_core.charts.gallery import Gallery
 
 MAX_ROWS = 100
 MARKS = {
@@ -132,7 +132,7 @@ def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
     report = subject.report if subject.report and subject.report.comparisons else None
     style = (FOLDER / "report.css").read_text("utf-8")
     if pictures:
-        from quorumlab.tasks.charts.theme import dark_style
+        from quorumlab.sim_core.charts.theme import dark_style
 
         style += dark_style()
     sections = {title: list(charts) for title, charts in pictures.items()}

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from quorumlab.sim_core.analysis.calibration.findings import HEADS, Calibration
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.methods.calibration.findings import HEADS, Calibration
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.answers import shown_by
 from quorumlab.tasks.report.methods import methods_of
@@ -17,8 +17,8 @@ from quorumlab.tasks.report.origin import Origin
 from quorumlab.tasks.report.page import MAX_ROWS, ReportData, ReportTable, Row
 
 if TYPE_CHECKING:  # they are slow to import
-    from quorumlab.sim_core.analysis.stored_sensitivity import Sensitivity
-    from quorumlab.tasks.charts.gallery import Section
+    from quorumlab.sim_core.charts.gallery import Section
+    from quorumlab.sim_core.methods.sensitivity.stored import Sensitivity
 
 
 def subject_of(
@@ -67,7 +67,7 @@ def _calibration_tables(fit: Calibration) -> Iterator[ReportTable]:
 
 
 def _sensitivity_tables(found: Sensitivity) -> Iterator[ReportTable]:
-    from quorumlab.sim_core.analysis.stored_sensitivity import HEADINGS, by_importance, cells_of
+    from quorumlab.sim_core.methods.sensitivity.stored import HEADINGS, by_importance, cells_of
 
     for metric, (_, factors) in found.metrics.items():
         figures = by_importance(factors)
@@ -80,19 +80,21 @@ def sections_of(
     outcome: Outcome, config: ExperimentConfig, subject: ReportData
 ) -> Iterator[Section]:
     """Yield the charts that suit an experiment. The first one stands beside its answer."""
-    from quorumlab.tasks.charts import gallery
+    from quorumlab.sim_core.charts import gallery
 
     if config.calibrate.is_set:  # means over its runs would say nothing
-        from quorumlab.tasks.charts.calibration import calibration_sections
+        from quorumlab.sim_core.methods.calibration.charts import calibration_sections
 
         yield from calibration_sections(outcome.calibration) if outcome.calibration else ()
         return
     if outcome.sensitivity is not None:
-        from quorumlab.tasks.charts.sensitivity import sensitivity_sections
+        from quorumlab.sim_core.methods.sensitivity.charts import sensitivity_sections
 
         yield from sensitivity_sections(outcome.sensitivity, outcome.findings.meanings)
     if outcome.optimisation is not None:
-        yield "Optimisation", {"optimisation": gallery.optimisation(outcome.optimisation)}
+        from quorumlab.sim_core.methods.search.charts import optimisation
+
+        yield "Optimisation", {"optimisation": optimisation(outcome.optimisation)}
     if isinstance(config.design, SampledDesign) and subject.report is None:
         metrics = shown_by(outcome.findings, config)
         yield from gallery.design_sections(subject.points, subject.records, metrics)

@@ -49,6 +49,8 @@ class Statement(NamedTuple):
     """The start of the claim, which is worth stressing."""
     verdict: Verdict | None = None
     """Of a finding. A sole winner without a caution is `better`."""
+    points: tuple[str, ...] = ()
+    """The labels that the claim names, in that order."""
 
     @property
     def text(self) -> str:

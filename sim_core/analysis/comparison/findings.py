@@ -27,8 +27,7 @@ from quorumlab.sim_core.analysis.comparison.verdicts import (
 from quorumlab.sim_core.analysis.intervals import (
     Interval,
 )
-from quorumlab.sim_core.analysis.selection import Race
-from quorumlab.sim_core.analysis.stopping import race_of
+from quorumlab.sim_core.analysis.selection import Race, race_of
 from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, Spread
 from quorumlab.sim_core.compat import bootstrap
 from quorumlab.sim_core.config import ExperimentConfig

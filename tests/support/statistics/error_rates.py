@@ -10,8 +10,8 @@ from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.results import interval
 from quorumlab.sim_core.analysis.selection import Race, select_best
-from quorumlab.sim_core.analysis.stopping import is_narrow
 from quorumlab.sim_core.config.design import UntilConfig
+from quorumlab.sim_core.methods.until.stopping import is_narrow
 from tests.support.statistics.run_records import record, records
 
 TRIALS = 1_000

@@ -30,7 +30,7 @@ PRIVATE_USE = {
     "hydra-core": "its file source, override parser and error texts in flows/config",
     "mlflow": "the paths in its tables, its view tags, links and error texts in tasks/mlflow",
     "numba": "`numba.np.arraymath`, which workers load without SciPy; the state of its generators in the worker",
-    "optuna": "the generation of a trial in sim_core/analysis/optimisation/sampler.py",
+    "optuna": "the generation of a trial in sim_core/methods/search/sampler.py",
     "prefect": (
         "its command line, its model of a deployment, `AioSqliteConfiguration`, `set_database_config` "
         "and `_temporary_global_settings_context` in flows/services"

@@ -8,10 +8,10 @@ from typing import Any
 from quorumlab.flows.archive import container
 from quorumlab.flows.config import overrides, sweeps
 from quorumlab.sim_core.analysis import designs
-from quorumlab.sim_core.analysis.calibration.data import MAX_OBSERVATIONS
 from quorumlab.sim_core.analysis.tables import cells, formats, sizes
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import LimitsConfig
+from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS
 from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.models.external.worker import protocol, report, snapshots, text
 from quorumlab.sim_core.models.network import dry_run, model

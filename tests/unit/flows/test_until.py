@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
-from quorumlab.sim_core.analysis.stopping import counts_so_far
 from quorumlab.sim_core.config.design import UntilConfig
 from quorumlab.sim_core.errors import ExperimentConflict
+from quorumlab.sim_core.methods.until.stopping import counts_so_far
 from quorumlab.tasks.execution.rounds import next_round
 from tests.support.commands.inline import heads, run_inline
 

@@ -15,9 +15,9 @@ from quorumlab.flows.commands.run import stored_experiment
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.stored_plan import stored_plan
-from quorumlab.sim_core.analysis.optimisation.report import Optimisation
 from quorumlab.sim_core.errors import ConfigurationError, RunFailed
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.runs.plan import Point, plan_runs
 from quorumlab.tasks.outcome import Outcome

@@ -32,7 +32,9 @@ def test_every_module_of_the_releases_is_found():
     assert {name for name in RELEASED if find_spec(name) is None} == DELETED
 
 
-@pytest.mark.parametrize("name", [name for name in MOVED if name.startswith("quorumlab.")])
+@pytest.mark.parametrize(
+    "name", [name for name in MOVED if name.startswith("quorumlab.") and MOVED[name]]
+)
 def test_old_module_has_the_names_of_todays(name):
     old, first = import_module(name), import_module(f"quorumlab.{MOVED[name][0]}")
     public = {key: value for key, value in vars(first).items() if not key.startswith("_")}

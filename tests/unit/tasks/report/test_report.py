@@ -18,8 +18,8 @@ from pypdf import PdfReader
 from quorumlab.sim_core.analysis.comparison.factors import point_results
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.results import RunRecord
-from quorumlab.tasks.charts.gallery import Gallery, gallery, resource_curves
-from quorumlab.tasks.charts.theme import render_chart
+from quorumlab.sim_core.charts.gallery import Gallery, gallery, resource_curves
+from quorumlab.sim_core.charts.theme import render_chart
 from quorumlab.tasks.report.page import Origin, ReportData, write_report
 from tests.support.statistics.run_records import NETWORK
 

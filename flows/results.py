@@ -1,0 +1,297 @@
+"""The results of an experiment in Python."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorumlab.flows.config.calibration import expect_no_calibration
+from quorumlab.flows.environment import workspace_folder
+from quorumlab.sim_core.analysis.bands import LEVELS
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
+from quorumlab.sim_core.analysis.series import expect_named, stored_series, with_expressions
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.design import ComparisonConfig
+from quorumlab.sim_core.config.experiment import validated
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.access import find_experiment, opened
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.methods.calibration.findings import Calibration
+from quorumlab.sim_core.methods.calibration.stored import stored_calibration
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.models.network.sources import Source, top_sources
+from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_row import WITH_RESULT
+from quorumlab.sim_core.text.messages import expect_known
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+
+@dataclass(frozen=True)
+class Results:
+    """Results of an experiment, as tables."""
+
+    name: str
+    state: str
+    """`finished`, `running`, `interrupted`, or `failed` if a run has no valid result."""
+    folder: Path
+    """Folder of its files: plots, report, Parquet tables."""
+    config: ExperimentConfig = field(repr=False)
+    runs: pd.DataFrame = field(repr=False)
+    """A row per run: label, the point's values, replicate, state, ledger head, metrics."""
+    steps: pd.DataFrame = field(repr=False)
+    """A row per run and step."""
+    points: pd.DataFrame = field(repr=False)
+    """A row per point and metric: n, mean, 95 % interval, standard deviation."""
+    _results: ExperimentResults = field(repr=False)
+    _calibration: Calibration | None = field(default=None, repr=False)
+
+    @property
+    def warnings(self) -> list[str]:
+        """What speaks against trusting the results."""
+        return [*self._results.warnings, *(self._calibration.warnings if self._calibration else ())]
+
+    @property
+    def posterior(self) -> pd.DataFrame:
+        """Of a calibration: equally weighted draws, with a column for each key."""
+        import pandas as pd
+
+        return pd.DataFrame(self._fit().posterior)
+
+    @property
+    def estimates(self) -> pd.DataFrame:
+        """Of a calibration: a row for each key, with mean, sd, median and 95 % interval."""
+        import pandas as pd
+
+        return pd.DataFrame(self._fit().estimates).set_index("key")
+
+    @property
+    def predictions(self) -> pd.DataFrame:
+        """Of a calibration: a row for each observation, with percentiles of what fresh runs predict."""
+        import pandas as pd
+
+        return pd.DataFrame(self._fit().predictions)
+
+    def _fit(self) -> Calibration:
+        if self._calibration is None:
+            raise UserError(f"{self.name} is not a finished calibration")
+        return self._calibration
+
+    def compare(
+        self,
+        baseline: str | None = None,
+        *,
+        metrics: Sequence[str] = (),
+        alpha: float | None = None,
+        smallest_effect: float | None = None,
+    ) -> pd.DataFrame:
+        """Return a row per point and metric: difference from a baseline, interval, p, verdict.
+
+        Args:
+            baseline: Label of a point; by default the configuration's, or the first.
+            metrics: Metrics or expressions such as `"max(ill)"`; by default the configuration's,
+                or the main ones.
+            alpha: Family-wise error rate; by default the configuration's.
+            smallest_effect: Smallest relevant difference, as a share of the baseline's mean.
+
+        Raises:
+            UserError: there is no such point or metric, or nothing to compare.
+        """
+        import pandas as pd
+
+        report = self.report(
+            baseline, metrics=metrics, alpha=alpha, smallest_effect=smallest_effect
+        )
+        return pd.DataFrame(report.rows())
+
+    def best(self, metric: str, *, alpha: float | None = None) -> pd.DataFrame:
+        """Return a row per point, best mean first. Column `can_be_best` marks the possible winners.
+
+        `attrs["sentence"]` has the answer in words, and `attrs["effects"]` the effects of the factors.
+
+        Args:
+            metric: A metric or expression, with `:higher` or `:lower` unless the model declares it.
+            alpha: Probability of ruling out the best point; by default 0.05.
+
+        Raises:
+            UserError: there is no such metric, it has no direction, or there are too few points.
+        """
+        import pandas as pd
+
+        rankings = self.report(metrics=[metric], alpha=alpha).rankings
+        if not rankings:
+            raise UserError(
+                f"no ranking by {metric}: it needs :higher or :lower, and results of three or "
+                "more points. For two points, use compare()"
+            )
+        (ranking,) = rankings
+        frame = pd.DataFrame(ranking.standings).assign(caution=ranking.caution or None)
+        frame.attrs = {
+            "sentence": ranking.sentence,
+            "effects": [e.sentence for e in ranking.effects],
+        }
+        return frame
+
+    def report(
+        self,
+        baseline: str | None = None,
+        *,
+        metrics: Sequence[str] = (),
+        alpha: float | None = None,
+        smallest_effect: float | None = None,
+        percentiles: Sequence[float] = (),
+    ) -> Report:
+        """Return the comparison as an object with its sentences. The arguments are those of `compare`."""
+        expect_no_calibration(self.name, self.config)
+        question = Question.of(self.config)
+        if smallest_effect is not None:
+            question = replace(question, smallest=SmallestEffect(smallest_effect))
+        question = replace(
+            question,
+            baseline=baseline or question.baseline,
+            metrics=tuple(metrics) or question.metrics,
+            alpha=alpha or question.alpha,
+            tradeoff=None if metrics else question.tradeoff,
+        )
+        records = self._results.records
+        if directed(metrics).keys() - metric_names(records):
+            with opened(self.folder.parents[1]) as (_, ledger):
+                records = with_expressions(ledger, records, metrics)
+                expect_named(ledger, records, metrics)
+        return compare(
+            records,
+            self._results.labels,
+            replace(question, percentiles=tuple(percentiles) or question.percentiles),
+        )
+
+    def percentiles(self, *levels: float, metrics: Sequence[str] = ()) -> pd.DataFrame:
+        """Return a row per metric, point and percentile across runs, with its confidence interval.
+
+        Args:
+            levels: Numbers between 0 and 100; by default the median.
+            metrics: Metrics or expressions; by default the configuration's, or the main ones.
+
+        Raises:
+            UserError: there is no such metric, or a level is out of range.
+        """
+        import pandas as pd
+
+        asked = validated(ComparisonConfig, {"percentiles": levels or (50,)}).percentiles
+        return pd.DataFrame(self.report(metrics=metrics, percentiles=asked).percentiles)
+
+    def bands(self, series: str, baseline: str | None = None) -> pd.DataFrame:
+        """Return a row per point and step: percentiles of the runs, and the difference from a baseline.
+
+        `low` and `high` enclose the mean `difference` at all steps at once, with 95 % confidence.
+
+        Raises:
+            UserError: there is no such series or point.
+        """
+        import pandas as pd
+
+        from quorumlab.sim_core.analysis.stored_bands import read_bands
+
+        settings, labels = self.config.comparison, self._results.labels
+        baseline = baseline or settings.baseline or labels[0]
+        expect_known("point", [baseline], labels)
+        runs = [record for record in self._results.records if record.state == "finished"]
+        with opened(self.folder.parents[1]) as (_, ledger):
+            expect_known("series", [series], list(stored_series(ledger, runs)))
+            found = read_bands(
+                ledger, runs, series, baseline, settings.alpha, self.config.output.time
+            )
+        if found is None:
+            raise UserError(f"{series} has only one step. For its spread, use percentiles()")
+        parts = []
+        for label, values in found.percentiles.items():
+            columns = {f"p{level:g}": row for level, row in zip(LEVELS, values, strict=True)}
+            if band := found.differences.get(label):
+                columns |= {"difference": band.mean, "low": band.low, "high": band.high}
+            parts.append(pd.DataFrame({"label": label, "step": found.steps.astype(int), **columns}))
+        return pd.concat(parts, ignore_index=True)
+
+    def files(self, run_id: str) -> dict[str, Path]:
+        """Return what a run of your own model printed and wrote, and its tables, by name.
+
+        Args:
+            run_id: The run, as in column `run_id` of `runs`.
+
+        Raises:
+            UserError: there is no such run.
+        """
+        run = self._run(run_id)
+        if run.state not in WITH_RESULT:  # another experiment may have finished it
+            return {}
+        return RunFiles(self.folder.parents[1]).paths(run_id, run.horizon, run.attempt)
+
+    def _run(self, run_id: str) -> RunRecord:
+        runs = {record.run_id: record for record in self._results.records}
+        expect_known("run", [run_id], list(runs))
+        return runs[run_id]
+
+    def top_sources(
+        self, run_id: str, *, first_step: int = 0, last_step: int | None = None
+    ) -> pd.DataFrame:
+        """Return up to 100 source addresses with at least 10 alerts, most alerts first.
+
+        Args:
+            run_id: The run, as in column `run_id` of `runs`.
+            first_step: First step to include.
+            last_step: Last step to include; by default the last step of the run.
+
+        Raises:
+            UserError: there is no such run, or it keeps no alerts. `ledger.detail=alerts` keeps them.
+        """
+        import pandas as pd
+
+        run = self._run(run_id)
+        last = run.steps - 1 if last_step is None else min(last_step, run.steps - 1)
+        with opened(self.folder.parents[1]) as (_, ledger):
+            found = top_sources(ledger, run_id, run.attempt, first_step=first_step, last_step=last)
+        return pd.DataFrame(found, columns=Source._fields)
+
+
+def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:
+    """Return the results of an experiment so far.
+
+    `metrics` are expressions to add to `runs` and `points`, such as `"max(ill)"` or `"length"`.
+
+    Raises:
+        UserError: there is no such experiment or metric, or no workspace.
+    """
+    import pandas as pd
+
+    with opened(chosen_workspace(workspace)) as (place, ledger):
+        experiment = find_experiment(ledger, name)
+        config = readable_config(experiment)
+        found = collect_results(ledger, name, metrics=metrics)
+        expect_named(ledger, found.records, metrics)
+        is_fitted = config.calibrate.is_set and experiment.state == "finished"
+        points = [
+            {"label": label, "metric": metric, **asdict(interval)}
+            for label, intervals in zip(found.labels, found.points, strict=True)
+            for metric, interval in intervals.items()
+        ]
+        return Results(
+            name,
+            experiment.state,
+            place.experiment(name),
+            config,
+            runs_frame(found.records),
+            found.steps,  # read while the ledger is open
+            pd.DataFrame(points),
+            found,
+            stored_calibration(ledger, experiment, config, found.records) if is_fitted else None,
+        )
+
+
+def chosen_workspace(workspace: Path | str | None) -> Path:
+    """Return the folder that an argument names, by default the usual one."""
+    return Path(workspace).expanduser().absolute() if workspace else workspace_folder()

@@ -1,0 +1,258 @@
+"""Select the charts of a report, and draw the time series."""
+
+from __future__ import annotations
+
+from collections import ChainMap
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import islice
+
+import altair as alt
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.analysis.comparison.factors import PointResult
+from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.verdicts import by_p_value
+from quorumlab.sim_core.analysis.curves import CARRIED, point_curves, series_behind
+from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
+from quorumlab.sim_core.analysis.running_sums import Curve
+from quorumlab.sim_core.charts.points import effects, intervals, over_factors, standings
+from quorumlab.sim_core.charts.theme import (
+    MAX_DRAWN,
+    Colours,
+    Picture,
+    heading,
+    metric_label,
+    render_chart,
+    series,
+    with_intervals,
+)
+from quorumlab.sim_core.charts.tradeoffs import chances_by_price, plane
+from quorumlab.sim_core.charts.uncertainty import (
+    band_curves,
+    difference_curves,
+    shares_of_variance,
+    tornado_chart,
+    value_of_information,
+)
+from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.machine.operating_system import allowed_processors
+from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.text.escaping import for_file
+
+MAX_X_VALUES = 300
+WIDTH, HEIGHT = 400, 220
+MAX_METRICS = 4
+MAX_CURVES = 8
+STEPS = TimeConfig()
+Gallery = dict[str, list[Picture]]
+"""Pictures by the title of their section."""
+Section = tuple[str, Mapping[str, alt.TopLevelMixin]]
+"""A title, and charts by name."""
+
+
+def gallery(
+    points: Sequence[PointResult],
+    records: Sequence[RunRecord],
+    report: Report | None,
+    steps_of: StepsOf,
+    time: TimeConfig = STEPS,
+) -> Gallery:
+    """Render the charts of an experiment. Charts of differences need a `report`."""
+    return render(sections(points, records, report, steps_of, time))
+
+
+def render(parts: Iterable[Section]) -> Gallery:
+    """Render the sections that have charts."""
+    pictures: Gallery = {}
+    for title, charts in parts:
+        for name, chart in charts.items():
+            pictures.setdefault(title, []).append(render_chart(for_file(name, charts), chart))
+    return pictures
+
+
+def sections(
+    points: Sequence[PointResult],
+    records: Sequence[RunRecord],
+    report: Report | None,
+    steps_of: StepsOf,
+    time: TimeConfig = STEPS,
+) -> Iterator[Section]:
+    """Yield the charts of an experiment."""
+    finished = [record for record in records if record.state == "finished"]
+    meanings = meanings_of(records)
+    drawn = [m for m in metric_names(finished) if any(_can_draw(r, m) for r in finished)]
+    shown = meanings.main(drawn)
+    if not shown:
+        return
+    colours = Colours(point.label for point in points)
+    if report and report.tornados:
+        first, *rest = report.tornados[:MAX_METRICS]
+        yield "Ranking", {"tornado": tornado_chart(first)}
+        yield "Factors", {f"tornado_{n}": tornado_chart(each) for n, each in enumerate(rest, 2)}
+    elif report and report.rankings:
+        yield "Ranking", {"ranking": standings(report.rankings[0], colours)}
+    yield "Results", {"intervals": intervals(finished, shown, colours)}
+    if report:
+        yield from _beyond_verdicts(report, meanings, colours)
+    metrics = (
+        dict.fromkeys(c.metric for c in (*report.findings, *report.comparisons)) if report else {}
+    )
+    if report:
+        differences = {}
+        for metric in metrics:
+            chart = effects([c for c in report.comparisons if c.metric == metric], colours)
+            if chart is not None:
+                differences[f"effects_{metric}"] = chart
+        yield f"Differences from {report.baseline}", differences
+    ranked = [metric for metric in metrics or shown if metric in drawn]
+    over = () if report and (report.tornados or report.uncertainty) else ranked
+    found = filter(None, (over_factors(finished, metric, points) for metric in over))
+    yield "Factors", dict(ChainMap(*islice(found, MAX_METRICS)))
+    if report and report.bands:
+        yield "Over steps", dict(_band_charts(report, meanings, colours))
+        return
+    clearest = _labels_to_plot(points, report)
+
+    def choose(names: Sequence[str]) -> list[str]:
+        main = meanings.main(names)
+        counts = [m for m in main if meanings.of(m).is_count]
+        lists = [m for m in main if m not in drawn][:2]  # series that have no final value
+        wanted = (shown[0], *counts, *ranked[:2], *lists)
+        behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in wanted)
+        return [name for name in dict.fromkeys(behind) if name is not None]
+
+    runs = [record for record in finished if record.label in clearest]
+    curves = {
+        f"curve_{metric}": step_curves(own, metric, meanings, len(points), colours, time)
+        for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN).items()
+    }
+    yield "Over steps", {name: chart for name, chart in curves.items() if chart}
+
+
+def design_sections(
+    points: Sequence[PointResult], records: Sequence[RunRecord], metrics: Sequence[str]
+) -> Iterator[Section]:
+    """Yield the charts of a sampled design, whose points are known by their parameters alone."""
+    finished = [record for record in records if record.state == "finished"]
+    drawn = [metric for metric in metrics if any(_can_draw(r, metric) for r in finished)]
+    found = [over_factors(finished, metric, points) for metric in drawn]
+    yield "Factors", {name: chart for each in found for name, chart in each.items()}
+
+
+def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:
+    if (found := report.tradeoff) is not None:
+        charts = {"tradeoff": plane(found, meanings, colours)}
+        if found.chances:
+            charts["chance_by_price"] = chances_by_price(found, meanings, colours)
+        yield "Trade-off", charts
+    if report.uncertainty is not None:
+        influences, charts = report.uncertainty.influences, {}
+        for metric in list(dict.fromkeys(each.metric for each in influences))[:MAX_METRICS]:
+            own = [each for each in influences if each.metric == metric]
+            charts[f"inputs_{metric}"] = shares_of_variance(own, colours)
+        for worth in [each for each in report.uncertainty.information if each.perfect][
+            :MAX_METRICS
+        ]:
+            charts[f"information_{worth.metric}"] = value_of_information(
+                worth, meanings.of(worth.metric)
+            )
+        yield "Which input matters?", charts
+
+
+def _band_charts(
+    report: Report, meanings: Meanings, colours: Colours
+) -> Iterator[tuple[str, alt.TopLevelMixin]]:
+    for bands in report.bands:
+        meaning = meanings.of(bands.metric)
+        yield f"curve_{bands.metric}", band_curves(bands, meaning, colours)
+        if bands.differences:
+            yield f"difference_{bands.metric}", difference_curves(bands, meaning, colours)
+
+
+def _can_draw(record: RunRecord, metric: str) -> bool:
+    value = record.metrics.get(metric)
+    return value is not None and abs(value) < MAX_DRAWN
+
+
+def _labels_to_plot(points: Sequence[PointResult], report: Report | None) -> list[str]:
+    """Return the labels to plot: the baseline and the points with the smallest p-values."""
+    labels = [point.label for point in points if any(i.n for i in point.intervals.values())]
+    if report is None or len(labels) <= MAX_CURVES:
+        return labels[:MAX_CURVES]
+    ranked = [report.baseline, *(c.point for c in sorted(report.comparisons, key=by_p_value))]
+    chosen = list(dict.fromkeys(ranked))[:MAX_CURVES]
+    return [label for label in labels if label in chosen]
+
+
+def step_curves(
+    curves: Mapping[str, Curve],
+    metric: str,
+    meanings: Meanings,
+    n_points: int,
+    colours: Colours,
+    time: TimeConfig = STEPS,
+) -> alt.TopLevelMixin | None:
+    """Plot a metric over steps, one curve per point. Return None if there is too little data.
+
+    `curves` may cover only some of the `n_points` points.
+    """
+    label = metric_label(metric, meanings.of(metric))
+    tables = [
+        pd.DataFrame({"label": x, "step": c.steps, "mean": c.mean, "sd": c.sd, "n": c.n})
+        for x, c in curves.items()
+    ]
+    means = pd.concat(tables, ignore_index=True).astype({"n": int})
+    means = with_intervals(
+        means[means["step"] % -(-int(means["step"].max() + 1) // MAX_X_VALUES) == 0],
+        label,
+        is_binary=all(curve.are_events for curve in curves.values()),
+        is_never_negative=all(curve.is_never_negative for curve in curves.values()),
+    )
+    is_carried = any(curve.is_carried for curve in curves.values())
+    if means.dropna(subset="mean")["step"].nunique() < 2:
+        return None
+    labels = list(dict.fromkeys(means["label"]))
+    up = label.axis + (" so far" if label.is_count else "")
+    across = alt.X("step:Q", title=time.unit).scale(nice=False, zero=False).axis(grid=False)
+    base = alt.Chart(means.assign(step=time.at(means["step"])))
+    base = base.encode(across, **colours.series("label:N", labels))
+    band = base.mark_area(opacity=min(0.18, 0.6 / len(labels)), stroke=None)
+    band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
+    line = base.mark_line().encode(alt.Y("mean:Q"))
+    few = f"; {len(labels)} of {n_points} points" if len(labels) < n_points else ""
+    title = heading(
+        label, means, f"mean with 95 % interval{few}", *([CARRIED] if is_carried else [])
+    )
+    return alt.layer(band, line).properties(width=WIDTH, height=HEIGHT, title=title)
+
+
+def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:
+    """Plot the CPU and memory use of the last command. See `read_resources`."""
+    history = history.iloc[np.flatnonzero(history["seconds"] == 0)[-1] :]
+    thinned = history.iloc[:: -(-len(history) // MAX_X_VALUES)]
+    panels = {
+        "processors in use (% of all)": {
+            "this experiment": thinned["process_tree_cpu_percentage"] / len(allowed_processors()),
+            "other programs": thinned["other_programs_cpu_percentage"],
+        },
+        "resident memory (MB)": {
+            "driver": thinned["driver_rss_megabytes"],
+            "workers": thinned["workers_rss_megabytes"],
+        },
+    }
+    charts = []
+    for title, columns in panels.items():
+        table = pd.DataFrame({"seconds": thinned["seconds"], **columns}).melt("seconds")
+        lines = alt.Chart(table).mark_line().encode(
+            alt.X("seconds:Q", title="seconds since the start").scale(nice=False).axis(grid=False),
+            alt.Y("value:Q", title=title),
+            **series("variable:N", list(columns)),
+        )  # fmt: skip
+        charts.append(lines.properties(width=WIDTH, height=150))
+    name = alt.Title("Resources of the last command", subtitle=["sampled while it ran"])
+    chart: alt.VConcatChart = alt.vconcat(*charts, title=name).resolve_scale(
+        color="independent", strokeDash="independent"
+    )
+    return chart

@@ -1,0 +1,218 @@
+"""Reasons not to trust a calibration. Each is a sentence with advice."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import combinations
+from typing import Any
+
+import numpy as np
+from scipy.special import ndtr
+from scipy.stats import rankdata
+
+from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
+from quorumlab.sim_core.config.factors import Factor
+from quorumlab.sim_core.methods.calibration.findings import short
+from quorumlab.sim_core.methods.calibration.fit import Fit, values_of
+from quorumlab.sim_core.methods.calibration.noise import NoiseModel
+from quorumlab.sim_core.methods.calibration.sampler import FEWEST_DRAWS, Posterior
+from quorumlab.sim_core.methods.calibration.weights import Array, Indices
+
+RARE = 0.002
+"""A pattern that the fit itself produces less often is taken for a misfit."""
+FAR = 4.5
+"""Standard deviations of the prediction."""
+FEWEST_IN_GROUP, MAX_DOUBTS_OF_A_KIND = 5, 3
+LITTLE_LEARNT = 0.8
+"""The posterior's standard deviation over the prior's, in normal scores."""
+MORE_SPREAD = {
+    "poisson": "calibrate.noise=negative_binomial",
+    "binomial": "calibrate.noise=negative_binomial on a series of expected counts",
+    "normal": "a larger sd, or leave sd out so that it is fitted",
+    "negative_binomial": "a larger dispersion",
+}
+
+
+def _groups(metrics: Sequence[str]) -> list[Indices]:
+    """Return the places of each metric's observations. Metrics with few are judged together."""
+    names = np.array(metrics)
+    own = [np.flatnonzero(names == name) for name in dict.fromkeys(metrics)]
+    few = [places for places in own if len(places) < FEWEST_IN_GROUP]
+    many = [places for places in own if len(places) >= FEWEST_IN_GROUP]
+    return [*many, np.concatenate(few)] if few else many
+
+
+def misfits(fit: Fit, predicted: Array) -> Iterator[str]:
+    """Yield where the data do not look like `predicted`, which has a row for each imagined data set."""
+    data, advice = fit.data.observations, "Check the model, its fixed parameters and the priors"
+    both = np.vstack([fit.observed, predicted])
+    low, high = np.quantile(predicted, [0.025, 0.975], axis=0)
+    smallest = np.where(
+        (both == both.round()).all(axis=0), 0.5, 1e-6 * np.abs(fit.observed) + 1e-300
+    )
+    scores = (both - predicted.mean(axis=0)) / np.maximum(predicted.std(axis=0), smallest)
+    is_outside = (both < low - smallest) | (both > high + smallest)
+
+    def is_rare(figure: Array) -> bool:
+        return bool(np.mean(figure[1:] >= figure[0]) < RARE)
+
+    for places in _groups([each.metric for each in data]):
+        names = list(dict.fromkeys(data[place].metric for place in places))
+        own, n_outside = np.clip(scores[:, places], -1e9, 1e9), is_outside[:, places].sum(axis=1)
+        farthest, worst = np.abs(own).max(axis=1), places[np.abs(own[0]).argmax()]
+        is_series = len(names) == 1 and len({data[p].step for p in places}) == len(places) > 4
+        together = (own[:, 1:] * own[:, :-1]).sum(axis=1) / ((own**2).sum(axis=1) + 1e-300)
+        if n_outside[0] >= max(2, 0.15 * len(places)) and is_rare(n_outside):
+            how = (
+                f"{n_outside[0]} of {len(places)} values of {some(names)} are outside its 95 % band"
+            )
+        elif farthest[0] > FAR and is_rare(farthest):
+            when = "" if data[worst].time is None else f" at {fit.data.time} {data[worst].time:g}"
+            how = (
+                f"{data[worst].metric}{when} is {plain(data[worst].value)}, but it predicts "
+                f"{plain(low[worst])} to {plain(high[worst])}"
+            )
+        elif is_series and together[0] > 0.5 and is_rare(together):
+            how = f"{names[0]} stays above or below it for longer than chance explains"
+        else:
+            continue
+        yield f"the fit misses the data: {how}. {advice}"
+
+
+def narrow_noise(fit: Fit, noise: NoiseModel, rng: np.random.Generator) -> Iterator[str]:
+    """Yield where the data scatter more around the fitted runs than the noise model allows."""
+    posterior, data = fit.posterior, fit.data.observations
+    points = posterior.draws[:2_000]
+    values = np.concatenate(fit.simulated)[posterior.runs[:2_000]]
+    real, imagined, kinds = np.empty_like(values), np.empty_like(values), {}
+    for part in noise.parts:
+        own, spread = values[:, part.columns], noise.spread(part, points)
+        real[:, part.columns] = part.residuals(part.observed, own, spread)
+        imagined[:, part.columns] = part.residuals(part.draw(own, spread, rng), own, spread)
+        kinds[part.metric] = part.kind
+    for places in _groups([each.metric for each in data]):
+        scatter = posterior.power * (np.clip(real[:, places], -1e9, 1e9) ** 2).mean(axis=1)
+        times = float(np.sqrt(np.median(scatter)))
+        if times > 1.25 and np.mean((imagined[:, places] ** 2).mean(axis=1) >= scatter) < RARE:
+            names = list(dict.fromkeys(data[place].metric for place in places))
+            kind = kinds[names[0]]
+            yield (
+                f"the noise model is too narrow, and so are the intervals: {some(names)} scatters "
+                f"{times:,.1f} times as much as {kind} noise allows. Use {MORE_SPREAD[kind]}"
+            )
+
+
+def few_draws(fit: Fit) -> Iterator[str]:
+    """Yield a doubt if the runs were too few for the data."""
+    posterior, more = fit.posterior, f"To continue, set calibrate.runs={2 * fit.settings.runs}"
+    if posterior.effective_draws < 0.9 * FEWEST_DRAWS:
+        yield f"the posterior rests on few effective draws ({posterior.effective_draws:.0f}). {more}"
+    elif posterior.power < 1:
+        yield (
+            "too few effective draws came near the data, so the data could not be used in full, and the "
+            f"intervals are probably too wide. {more}. For a random model, also try calibrate.noise=none"
+        )
+
+
+def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iterator[str]:
+    """Yield doubts about single parameters and pairs."""
+    draws = posterior.draws
+    keys, spread = list(priors), draws.std(axis=0)
+    peaked = [key for k, key in enumerate(keys) if _has_peaks(priors[key], draws[:, k])]
+    if peaked:
+        yield (
+            f"the posterior of {some(list(map(short, peaked)))} has separate peaks, so a mean says little. "
+            "Look at the picture, and narrow the prior if you can rule a peak out"
+        )
+    is_ordered = [
+        not isinstance(prior, list) and key not in peaked for key, prior in priors.items()
+    ]
+    ranks = rankdata(draws[:, : len(keys)], axis=0)
+    paired = set[int]()
+    for a, b in combinations([k for k in range(len(keys)) if is_ordered[k] and spread[k] > 0], 2):
+        correlation = np.corrcoef(ranks[:, a], ranks[:, b])[0, 1]
+        is_open = min(spread[a], spread[b]) > 0.25
+        if is_open and abs(correlation) >= 0.9 and len(paired) < 2 * MAX_DOUBTS_OF_A_KIND:
+            paired |= {a, b}
+            yield (
+                f"{short(keys[a])} and {short(keys[b])} only matter together (correlation "
+                f"{correlation:.2f}). Do not read their intervals one by one. Fix one, or add other data"
+            )
+    open_ = []
+    for place, (key, prior) in enumerate(priors.items()):
+        own = draws[:, place]
+        if key not in peaked and _is_like(prior, own):
+            open_ += [] if place in paired else [short(key)]
+        elif is_ordered[place] and place not in paired:
+            yield from _at_edge(key, prior, own)
+    if open_ and posterior.power == 1:
+        yield (
+            f"the data say little about {some(open_)}: the posterior is much like the prior. "
+            "Choose that prior with care, or add other data"
+        )
+
+
+def _has_peaks(prior: Factor, scores: Array) -> bool:
+    """Return whether the middle 90 % of the draws leave a wide gap."""
+    if isinstance(prior, list) or getattr(prior, "integer", False):
+        return False
+    middle = np.quantile(ndtr(scores), np.linspace(0.05, 0.95, 91))
+    gaps = np.diff(middle)
+    return bool(gaps.max() > max(0.2 * gaps.sum(), 20 * np.median(gaps)) and np.median(gaps) > 0)
+
+
+def _is_like(prior: Factor, scores: Array) -> bool:
+    """Return whether draws are spread much like their prior."""
+    is_list = isinstance(prior, list)
+    counts, _ = np.histogram(ndtr(scores), len(prior) if isinstance(prior, list) else 10, (0, 1))
+    if is_list:
+        return bool(counts.min() > 0.5 * counts.max())
+    has_gaps = np.count_nonzero(counts < 0.01 * len(scores)) >= 3
+    return bool(scores.std() > LITTLE_LEARNT and abs(scores.mean()) < 0.5 and not has_gaps)
+
+
+def _at_edge(key: str, prior: Factor, scores: Array) -> Iterator[str]:
+    side, end = (1, "high") if np.median(scores) > 0 else (-1, "low")
+    nearest, median = np.quantile(ndtr(-side * scores), [0.025, 0.5])
+    bound = getattr(prior, end, None)
+    if bound is not None and getattr(prior, "integer", False):
+        is_at_bound = (
+            np.mean(np.array(values_of({key: prior}, scores[:, None])[key]) == bound) > 0.2
+        )
+    else:
+        is_at_bound = bound is not None and median < 0.3 and nearest <= 0.15 * median
+    if is_at_bound:
+        yield (
+            f"{short(key)} lies at the edge of its prior ({end}: {bound:g}). "
+            "Widen the prior, unless values beyond it are impossible"
+        )
+    elif bound is None and median < 0.005:
+        yield (
+            f"{short(key)} lies at the edge of its prior, among the {end}est 0.5 % of its values. "
+            "Prior and data disagree: check both"
+        )
+
+
+def where_runs_fail(values: Mapping[str, Sequence[Any]], has_failed: Array) -> str:
+    """Return the one condition on a parameter that best tells failed runs from others."""
+    best: tuple[float, str, float, float] = (0.0, "", 0.0, 0.0)
+    n, n_failed = len(has_failed), has_failed.sum()
+    for key, column in values.items():
+        if all(isinstance(value, int | float) for value in column):
+            numbers = np.array(column, dtype=float)
+            ends = np.quantile(numbers[has_failed > 0], np.linspace(0, 1, 41), method="nearest")
+            parts = {f"{short(key)} of {plain(end)} or more": numbers >= end for end in ends}
+            parts |= {f"{short(key)} of {plain(end)} or less": numbers <= end for end in ends}
+        else:
+            texts = np.array(list(map(str, column)))
+            parts = {f"{short(key)}={text}": texts == text for text in sorted(set(texts))}
+        for condition, is_inside in parts.items():
+            if 0 < (size := is_inside.sum()) < n:
+                inside = has_failed[is_inside].mean()
+                outside = (n_failed - inside * size) / (n - size)
+                gain = (inside - outside) * np.sqrt(size * (n - size))
+                best = max(best, (gain, condition, inside, max(0.0, round(outside, 9))))
+    _, condition, inside, outside = best
+    if inside < 0.2 or inside < 4 * outside:
+        return "No single parameter explains which"
+    return f"They are {percent(inside)} of the runs with {condition}, and {percent(outside)} of the others"

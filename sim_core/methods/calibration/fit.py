@@ -1,0 +1,129 @@
+"""A calibration in the terms of its user: keys and their values, round by round."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+from scipy.special import ndtr
+from threadpoolctl import threadpool_limits
+
+from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation
+from quorumlab.sim_core.config.factors import Factor, values_at
+from quorumlab.sim_core.methods.calibration.noise import noise_model
+from quorumlab.sim_core.methods.calibration.proposals import Proposal
+from quorumlab.sim_core.methods.calibration.sampler import N_TWINS, Posterior, Sampler
+from quorumlab.sim_core.methods.calibration.weights import Array, Indices, have_values
+
+MOST_FRESH_RUNS = 200
+
+
+def values_of(priors: Mapping[str, Factor], points: Array) -> dict[str, list[Any]]:
+    """Return the values that the first coordinates of points stand for, by key."""
+    columns = zip(priors.items(), ndtr(points).T, strict=False)
+    return {key: values_at(prior, units.tolist()) for (key, prior), units in columns}
+
+
+def _series(data: Sequence[Observation]) -> list[Indices]:
+    found: dict[str, list[tuple[int, int]]] = {}
+    for place, each in enumerate(data):
+        if each.step is not None:
+            found.setdefault(each.metric, []).append((each.step, place))
+    return [np.array([place for _, place in sorted(own)]) for own in found.values()]
+
+
+@dataclass(frozen=True)
+class Round:
+    """Runs that are executed together."""
+
+    replicates: range
+    draws: Sequence[Mapping[str, Any]]
+    """The values of each."""
+
+
+class Fit:
+    """Says which runs a calibration needs next, and is told their values.
+
+    Run 0 tries the model at the medians of the priors. The rounds of the sampler follow. The last round
+    is made of fresh runs from the posterior, which show what it predicts.
+    """
+
+    def __init__(
+        self, settings: CalibrateConfig, seed: int, proposals: Sequence[dict[str, Any]] = ()
+    ) -> None:
+        """`proposals` are the `stored_proposals` of the same calibration."""
+        self.settings, self.seed, self.data = settings, seed, settings.observed()
+        self.observed: Array = np.array([each.value for each in self.data.observations])
+        self.noise = noise_model(self.data.observations, settings.noise)
+        self.priors = {**settings.factors, **(self.noise.priors if self.noise else {})}
+        self.n_fresh = min(MOST_FRESH_RUNS, settings.runs // 10)
+        self.sampler = Sampler(
+            len(self.priors),
+            self.observed,
+            self.noise.log_likelihood if self.noise else None,
+            n_runs=settings.runs - 1 - self.n_fresh,
+            batch=settings.batch,
+            seed=seed,
+            series=_series(self.data.observations),
+            lists={k: len(p) for k, p in enumerate(self.priors.values()) if isinstance(p, list)},
+            proposals=list(map(Proposal.from_json, proposals)),
+        )
+        self.simulated: list[Array] = []
+        """The values of each round's runs: a row for each, with NaN if it has failed."""
+        self._asked: Array = np.empty(0)
+
+    @property
+    def n_rounds(self) -> int:
+        """How many rounds there will be."""
+        return len(self.sampler.sizes) + 1
+
+    @property
+    def is_done(self) -> bool:
+        """Whether all rounds have been told."""
+        return len(self.simulated) == self.n_rounds
+
+    @property
+    def stored_proposals(self) -> list[dict[str, Any]]:
+        """What repeats the rounds so far on any machine, as JSON."""
+        return [proposal.to_json() for proposal in self.sampler.proposals]
+
+    def ask(self) -> Round:
+        """Return the next round."""
+        with threadpool_limits(1):  # sums then do not depend on the number of processors
+            is_fresh = self.sampler.is_done
+            self._asked = self.posterior.draws[: self.n_fresh] if is_fresh else self.sampler.ask()
+        first, values = (
+            1 + len(self.sampler.sample.points),
+            values_of(self.settings.factors, self._asked),
+        )
+        draws = [dict(zip(values, row, strict=True)) for row in zip(*values.values(), strict=True)]
+        return Round(range(first, first + len(draws)), draws)
+
+    def tell(self, simulated: Array) -> None:
+        """Take the values of the round that was asked for."""
+        if not self.sampler.is_done:
+            with threadpool_limits(1):
+                self.sampler.tell(self._asked, simulated)
+        self.simulated.append(simulated)
+
+    @cached_property
+    def posterior(self) -> Posterior:
+        """The result. All rounds of the sampler must have been told."""
+        with threadpool_limits(1):
+            return self.sampler.posterior(self.settings.draws)
+
+
+def lacks_randomness(simulated: Array) -> bool:
+    """Return whether the first runs follow from their parameters alone.
+
+    They come in twins, with the same parameters and other seeds. Values that most parameters share,
+    such as a count of 0, may agree by chance and prove nothing.
+    """
+    first, second = simulated[0 : 2 * N_TWINS : 2], simulated[1 : 2 * N_TWINS : 2]
+    are_whole = have_values(first + second)
+    first, second = first[are_whole], second[are_whole]
+    n_distinct = len(np.unique(first, axis=0))
+    return n_distinct >= max(3, 0.7 * len(first)) and np.array_equal(first, second)

@@ -1,0 +1,188 @@
+"""Noise models: how likely the observations are, given the values of a run."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+from scipy.special import gammaln, ndtr, xlog1py, xlogy
+
+from quorumlab.sim_core.config.calibrate import EVERY_METRIC, Noise, Observation
+from quorumlab.sim_core.config.factors import Distribution, Factor, values_at
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.calibration.weights import Array, Indices
+from quorumlab.sim_core.text.messages import expect_known
+
+TINY = 1e-9
+"""Stands for a mean of 0, so that impossible runs can still be ranked."""
+MAX_COUNT = 1e15
+USUAL_DISPERSION = Distribution(distribution="exponential", mean=0.2)
+FEWEST_FOR_SPREAD = 3
+PLACE = "calibrate.noise"
+
+
+@dataclass(frozen=True)
+class MetricNoise:
+    """The noise on the observations of one metric. Arrays of values have a row for each run."""
+
+    metric: str
+    kind: str
+    columns: Indices
+    """Places of its observations among all."""
+    observed: Array
+    given: Array
+    """Each observation's sd, dispersion or trials; NaN where it is fitted."""
+    prior: Factor | None = None
+    """Of the spread, if that is fitted."""
+
+    @property
+    def name(self) -> str:
+        """Name of its spread."""
+        return f"{'sd' if self.kind == 'normal' else 'dispersion'} of {self.metric}"
+
+    def _means(self, values: Array, spread: Array) -> Array:
+        if self.kind == "binomial":
+            return np.asarray(np.clip(values, TINY, 1 - TINY) * spread)
+        return values if self.kind == "normal" else np.clip(values, TINY, MAX_COUNT)
+
+    def log_likelihood(self, values: Array, spread: Array) -> Array:
+        """Return that of each run, up to a constant."""
+        y, mean = self.observed, self._means(values, spread)
+        logs: NDArray[Any]
+        if self.kind == "normal":
+            logs = -np.log(spread) - np.clip((y - mean) / spread, -1e100, 1e100) ** 2 / 2
+        elif self.kind == "poisson":
+            logs = xlogy(y, mean) - mean
+        elif self.kind == "binomial":
+            logs = xlogy(y, mean / spread) + xlog1py(spread - y, -mean / spread)
+        else:
+            size = 1 / np.maximum(spread, TINY)
+            logs = gammaln(y + size) - gammaln(size) - size * np.log1p(mean / size)
+            logs = logs + xlogy(y, mean / (mean + size))
+        return np.asarray(logs.sum(axis=1))
+
+    def draw(self, values: Array, spread: Array, rng: np.random.Generator) -> Array:
+        """Return observations as they could have been."""
+        mean = self._means(values, spread)
+        if self.kind == "normal":
+            return rng.normal(mean, spread)
+        if self.kind == "binomial":
+            return np.asarray(rng.binomial(spread.astype(int), mean / spread), dtype=float)
+        if self.kind == "negative_binomial":
+            mean = np.minimum(rng.gamma(1 / spread, mean * spread), MAX_COUNT)
+        return np.asarray(rng.poisson(mean), dtype=float)
+
+    def residuals(self, observed: Array, values: Array, spread: Array) -> Array:
+        """Return how many standard deviations observations are from the values."""
+        mean = self._means(values, spread)
+        if self.kind == "normal":
+            return np.asarray((observed - mean) / spread)
+        extra = {"poisson": 0 * spread, "binomial": -1 / spread, "negative_binomial": spread}[
+            self.kind
+        ]
+        return np.asarray((observed - mean) / np.sqrt(mean + extra * mean**2))
+
+
+class NoiseModel:
+    """The noise on all observations. Fitted spreads are the last coordinates of a point."""
+
+    def __init__(self, parts: Sequence[MetricNoise]) -> None:
+        self.parts = parts
+        self.priors = {part.name: part.prior for part in parts if part.prior is not None}
+
+    def spread(self, part: MetricNoise, points: Array) -> Array:
+        """Return the spread of one metric's observations, with a row for each point."""
+        if part.prior is None:
+            return np.tile(part.given, (len(points), 1))
+        scores = points[:, list(self.priors).index(part.name) - len(self.priors)]
+        fitted = np.maximum(values_at(part.prior, ndtr(scores).tolist()), 1e-150)
+        return np.where(np.isnan(part.given), fitted[:, None], part.given)
+
+    def log_likelihood(self, points: Array, values: Array) -> Array:
+        """Return that of each run."""
+        logs = [p.log_likelihood(values[:, p.columns], self.spread(p, points)) for p in self.parts]
+        return np.asarray(np.sum(logs, axis=0))
+
+    def draw(self, points: Array, values: Array, rng: np.random.Generator) -> Array:
+        """Return data as they could have been observed in each run."""
+        drawn = np.empty_like(values)
+        for part in self.parts:
+            spread = self.spread(part, points)
+            drawn[:, part.columns] = part.draw(values[:, part.columns], spread, rng)
+        return drawn
+
+
+def noise_model(
+    data: Sequence[Observation], settings: Mapping[str, Noise] | None
+) -> NoiseModel | None:
+    """Return the noise that the settings and the data describe; None if they describe none.
+
+    Raises:
+        ConfigurationError: they do not go together.
+    """
+    if settings is None and any(each.sd is not None for each in data):
+        settings = {EVERY_METRIC: Noise(kind="normal")}
+    if not settings:
+        return None
+    metrics = list(dict.fromkeys(each.metric for each in data))
+    expect_known("metric of the data", settings.keys() - {EVERY_METRIC}, metrics, PLACE)
+    parts = []
+    for metric in metrics:
+        if (noise := settings.get(metric, settings.get(EVERY_METRIC))) is None:
+            raise ConfigurationError(
+                f"{PLACE}: {metric} has none. Give every metric a noise, or none of them"
+            )
+        columns = np.flatnonzero([each.metric == metric for each in data])
+        own = [data[column] for column in columns.tolist()]
+        values = np.array([each.value for each in own])
+        given, prior = _spread_of(noise, own, values)
+        if noise.kind != "normal":
+            _expect_counts(noise.kind, own, given)
+        parts.append(MetricNoise(metric, noise.kind, columns, values, given, prior))
+    return NoiseModel(parts)
+
+
+def _spread_of(
+    noise: Noise, own: Sequence[Observation], values: Array
+) -> tuple[Array, Factor | None]:
+    """Return the known spread of each observation, and the prior for the others."""
+    metric, spread = own[0].metric, noise.spread
+    if noise.kind == "poisson":
+        return np.ones(len(own)), None
+    if noise.kind == "binomial":
+        given = np.array([each.trials or noise.trials or np.nan for each in own], dtype=float)
+        if np.isnan(given).any():
+            raise ConfigurationError(
+                f"{PLACE}: binomial noise needs the number of trials for each value of {metric}. Give "
+                "the data a column trials, or set 'calibrate.noise={kind: binomial, trials: N}'"
+            )
+        return given, None
+    is_normal = noise.kind == "normal"
+    given = np.array([each.sd if is_normal and each.sd else np.nan for each in own], dtype=float)
+    if isinstance(spread, list) and len(spread) == 1:
+        given = np.where(np.isnan(given), spread[0], given)
+    if not (n_open := np.count_nonzero(np.isnan(given))):
+        return given, None
+    if spread is not None or not is_normal:
+        return given, spread or USUAL_DISPERSION
+    if n_open < max(FEWEST_FOR_SPREAD, len(own)) or values.std() == 0:
+        raise ConfigurationError(
+            f"{PLACE}: {n_open} of {len(own)} values of {metric} have no sd, and it cannot be fitted "
+            "from them. Give them an sd in the data, or set 'calibrate.noise={kind: normal, sd: ...}'"
+        )
+    return given, Distribution(distribution="exponential", mean=float(values.std()))
+
+
+def _expect_counts(kind: str, own: Sequence[Observation], given: Array) -> None:
+    for each, trials in zip(own, given, strict=True):
+        most = trials if kind == "binomial" else np.inf
+        if not (0 <= each.value <= most and each.value.is_integer()):
+            when = "" if each.time is None else f" at {each.time:g}"
+            span = f"from 0 to its {most:g} trials" if kind == "binomial" else "of 0 or more"
+            raise ConfigurationError(
+                f"calibrate.data: {each.metric} is {each.value:g}{when}, but {kind} noise is for counts: "
+                f"whole numbers {span}. Correct it, or use calibrate.noise=normal"
+            )

@@ -1,0 +1,176 @@
+"""Choose the points of each round from the results so far, and turn all results into a posterior."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass, field
+
+import numpy as np
+from scipy.special import ndtr
+
+from quorumlab.sim_core.methods.calibration import approximate
+from quorumlab.sim_core.methods.calibration.mixture import fit_mixture
+from quorumlab.sim_core.methods.calibration.proposals import Proposal, Sample
+from quorumlab.sim_core.methods.calibration.tempering import tempered
+from quorumlab.sim_core.methods.calibration.weights import (
+    Array,
+    Indices,
+    effective_size,
+    have_values,
+    resampled,
+)
+
+GROWTH = 0.15
+"""A round adds this share of the runs so far, or a batch if that is more."""
+FEWEST_DRAWS = 100
+"""A posterior rests on at least so many effective draws, even if that makes it too wide."""
+WIDER, SHARE_OF_WIDER = 5.0, 0.5
+"""Without a likelihood, few runs from the tails come near the data. So more are sent there."""
+NEIGHBOURHOODS = (1, 2, 4)
+"""Multiples of the nearest runs that may be adjusted into a posterior."""
+N_TWINS = 10
+"""Without a likelihood, the first points are each run twice. That shows whether runs are random."""
+LogLikelihood = Callable[[Array, Array], Array]
+"""Takes points and their simulated values."""
+
+
+def round_sizes(n_runs: int, batch: int) -> list[int]:
+    """Return the full size of each round that begins within `n_runs`. More runs only add rounds.
+
+    >>> round_sizes(1000, 100)
+    [200, 100, 100, 100, 100, 100, 105, 121, 139]
+    """
+    sizes = [2 * batch]
+    while sum(sizes) < n_runs:
+        sizes.append(max(batch, round(GROWTH * sum(sizes))))
+    return sizes
+
+
+@dataclass(frozen=True)
+class Posterior:
+    """Equally weighted draws, in normal scores."""
+
+    draws: Array
+    effective_draws: float
+    runs: Indices = field(default_factory=lambda: np.empty(0, dtype=np.intp))
+    """With a likelihood, each draw is the point of a run. These are their numbers."""
+    power: float = 1.0
+    """Of the likelihood. Below 1, there were too few runs to use the data fully."""
+
+
+class Sampler:
+    """Asks for points round by round, and is told their simulated values. A failed run has NaN.
+
+    All that it does follows from the seed and the values, in the order of the points.
+    """
+
+    def __init__(
+        self,
+        d: int,
+        observed: Array,
+        log_likelihood: LogLikelihood | None,
+        *,
+        n_runs: int,
+        batch: int,
+        seed: int,
+        series: Sequence[Indices],
+        lists: Mapping[int, int],
+        proposals: Sequence[Proposal] = (),
+    ) -> None:
+        """Prepare the rounds for points with `d` coordinates.
+
+        `series` has the places of each series in `observed`, in the order of time. `lists` says which
+        coordinates choose from a list, and among how many values. `proposals` are those of an earlier
+        sampler with the same settings. They are not fitted again.
+        """
+        self.proposals = list(proposals) or [Proposal()]
+        self.n_runs, self.sizes = n_runs, round_sizes(n_runs, batch)
+        self.sample = Sample(d)
+        self._d, self._observed, self._log_likelihood = d, observed, log_likelihood
+        self._seed, self._series, self._lists = seed, series, lists
+        self._results: list[Array] = []
+
+    @property
+    def is_done(self) -> bool:
+        """Whether all rounds have been told."""
+        return len(self._results) == len(self.sizes)
+
+    def _rng(self, *purpose: int) -> np.random.Generator:
+        return np.random.default_rng([self._seed, *purpose])
+
+    def ask(self) -> Array:
+        """Return the points of the next round. At least one earlier run must have values."""
+        number = len(self._results)
+        if number == len(self.proposals):
+            self.proposals.append(self._next_proposal(self._rng(0, number)))
+        points = self.proposals[number].draw(self.sizes[number], self._d, self._rng(1, number))
+        if number == 0 and self._log_likelihood is None:
+            points[1 : 2 * N_TWINS : 2] = points[0 : 2 * N_TWINS : 2]
+        return points[: self.n_runs - len(self.sample.points)]
+
+    def tell(self, points: Array, simulated: Array) -> None:
+        """Take the values of the points that were asked for, a row for each."""
+        self.sample.add(self.proposals[len(self._results)], points)
+        if self._log_likelihood is None:
+            spreads = approximate.spread_gaps(simulated, self._observed, self._series)
+            self._results.append(np.hstack([simulated - self._observed, spreads]))
+        else:
+            has_values = have_values(simulated)
+            logs = np.full(len(points), -np.inf)
+            logs[has_values] = self._log_likelihood(points[has_values], simulated[has_values])
+            self._results.append(logs)
+
+    def _next_proposal(self, rng: np.random.Generator) -> Proposal:
+        n, d = self.sample.points.shape
+        if self._log_likelihood is not None:
+            weights, _ = self._tempered(max(25 + 5 * d, n / 50))
+            return Proposal(fit_mixture(self.sample.points, weights, rng))
+        runs = self._runs()
+        weights = runs.nearest(max(30 + 5 * d, self._n_kept() * 0.7))
+        return Proposal(fit_mixture(runs.points, weights, rng).with_wider(WIDER, SHARE_OF_WIDER))
+
+    def _tempered(self, wanted: float) -> tuple[Array, float]:
+        return tempered(self.sample.log_weights, np.concatenate(self._results), wanted)
+
+    def _n_kept(self) -> float:
+        """Return the effective draws to keep. More runs allow both more of them, and nearer ones."""
+        n, d = self.sample.points.shape
+        return 0.45 * math.sqrt(d) * float(n**0.75)
+
+    def _runs(self) -> approximate.Runs:
+        gaps = np.concatenate(self._results)
+        has_values = have_values(gaps)
+        points, gaps = self.sample.points[has_values], approximate.scaled(gaps[has_values])
+        distances = approximate.distances_of(points, gaps, len(self._observed))
+        chosen = np.floor(ndtr(points[:, list(self._lists)]) * list(self._lists.values()))
+        return approximate.Runs(
+            points,
+            gaps,
+            self.sample.log_weights[has_values],
+            distances,
+            choices=np.unique(chosen, axis=0, return_inverse=True)[1].ravel().astype(float),
+            is_movable=~np.isin(np.arange(self._d), list(self._lists)),
+        )
+
+    def posterior(self, n: int) -> Posterior:
+        """Return `n` draws from the posterior, given the rounds so far."""
+        rng = self._rng(2)
+        if self._log_likelihood is not None:
+            weights, power = self._tempered(FEWEST_DRAWS)
+            chosen = resampled(weights, n, rng)
+            return Posterior(self.sample.points[chosen], effective_size(weights), chosen, power)
+        runs, fewest = self._runs(), max(FEWEST_DRAWS, self._n_kept())
+        points, weights, mixture = approximate.best_adjusted(
+            runs, [fewest * times for times in NEIGHBOURHOODS], rng
+        )
+        draws = approximate.smoothed(points, weights, mixture, runs.is_movable, n, rng)
+        has_failed = ~have_values(np.concatenate(self._results))
+        if has_failed.any():  # moving and smoothing may have led there
+            kept = draws[~approximate.among_failures(draws, self.sample.points, has_failed)]
+            draws = (
+                np.resize(kept, draws.shape)
+                if len(kept)
+                else runs.points[resampled(weights, n, rng)]
+            )
+        return Posterior(draws, effective_size(weights))

@@ -1,0 +1,119 @@
+"""Give a calibration the values of its stored runs."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.series import (
+    expect_named,
+    length_of,
+    series_of,
+    stored_series,
+    with_expressions,
+)
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.calibrate import Observation
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.calibration.findings import Calibration
+from quorumlab.sim_core.methods.calibration.fit import Fit
+from quorumlab.sim_core.methods.calibration.result import calibration_of
+from quorumlab.sim_core.methods.calibration.weights import Array, have_values
+from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.sim_core.text.messages import expect_known
+
+PLACE = "calibrate.data"
+HOW_TO_CHOOSE = "To choose or rename columns, set 'calibrate.columns={COLUMN: METRIC}'"
+
+
+def stored_fit(experiment: Experiment, config: ExperimentConfig) -> Fit:
+    """Return a calibration that will ask for the rounds that are stored, and then for new ones."""
+    return Fit(config.calibrate, config.experiment.seed, experiment.points[0].get("proposals", ()))
+
+
+def simulated_values(
+    ledger: Ledger, records: Sequence[RunRecord], data: Sequence[Observation]
+) -> Array:
+    """Return what runs have for each observation, a row for each run; NaN where one has nothing.
+
+    A run that stops early keeps its last value.
+    """
+    values = np.full((len(records), len(data)), np.nan)
+    rows = {record.number: row for row, record in enumerate(records)}
+    finished = [record for record in records if record.state == State.FINISHED]
+    whole = {place: each.metric for place, each in enumerate(data) if each.step is None}
+    for record in with_expressions(ledger, finished, whole.values()) if whole else ():
+        found = [record.metrics.get(metric) for metric in whole.values()]
+        values[rows[record.number], list(whole)] = np.array(found, dtype=float)
+    if len(whole) == len(data):
+        return values
+    stored, places = stored_series(ledger, finished), dict[str, list[int]]()
+    for place, each in enumerate(data):
+        if each.step is not None:
+            places.setdefault(stored.get(each.metric, each.metric), []).append(place)
+    steps = {name: np.array([data[place].step for place in own]) for name, own in places.items()}
+    for record, series in series_of(ledger, finished, list(places)):
+        last = max(length_of(record, series), 1) - 1 if record.horizon > 1 else np.inf
+        for name, own in series.items():
+            wanted = np.minimum(steps[name], last).astype(int)
+            found_at = np.append(own, np.nan)[np.minimum(wanted, len(own))]
+            values[rows[record.number], places[name]] = found_at
+    return values
+
+
+def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) -> None:
+    """Check that finished runs report what the data has. A single run may lack values by chance.
+
+    Raises:
+        ConfigurationError: a column is no metric, a step has no value, or a share is none.
+    """
+    data = fit.data.observations
+    whole = [each.metric for each in data if each.step is None]
+    try:
+        expect_named(ledger, with_expressions(ledger, records, whole), whole, PLACE)
+        series = [each.metric for each in data if each.step is not None]
+        expect_known("series", series, list(stored_series(ledger, records)), PLACE)
+    except ConfigurationError as error:
+        end = "" if str(error).endswith(("?", ".")) else "."
+        raise ConfigurationError(f"{error}{end} {HOW_TO_CHOOSE}") from error
+    values = simulated_values(ledger, records, data)
+    for each, column in zip(data, values.T, strict=True):
+        if each.step is not None and np.isnan(column).all() and len(records) > 1:
+            raise ConfigurationError(
+                f"{PLACE}: the model reports no {each.metric} at step {each.step} ({fit.data.time} "
+                f"{each.time:g}). Let it run longer, leave the row out, or set calibrate.start and per_step"
+            )
+    for part in fit.noise.parts if fit.noise else ():
+        if part.kind == "binomial" and (own := values[:, part.columns] > 1.001).any():
+            raise ConfigurationError(
+                f"calibrate.noise: binomial noise needs a share from 0 to 1, but the model's {part.metric} "
+                f"is {values[:, part.columns][own][0]:g}. Report a share, or use poisson"
+            )
+
+
+def stored_calibration(
+    ledger: Ledger, experiment: Experiment, config: ExperimentConfig, records: Sequence[RunRecord]
+) -> Calibration | None:
+    """Return the result of a calibration; None unless all its runs have ended. The model is not needed."""
+    is_whole = [record.replicate for record in records] == list(range(config.calibrate.runs))
+    if not is_whole or any(record.state not in ENDED for record in records):
+        return None
+    fit = stored_fit(experiment, config)
+    values = simulated_values(ledger, records, fit.data.observations)
+    while not fit.is_done:
+        replicates = fit.ask().replicates
+        fit.tell(values[replicates.start : replicates.stop])
+    first = next(iter(np.flatnonzero(~have_values(values)).tolist()), None)
+    errors = [] if first is None else [why_failed(records[first], values[first], fit)]
+    return calibration_of(fit, errors, has_trial_failed=first == 0)
+
+
+def why_failed(record: RunRecord, values: Array, fit: Fit) -> str:
+    """Return why a run has no values."""
+    lacking = fit.data.observations[int(np.argmin(np.isfinite(values)))]
+    why = (record.error or f"it has no finite value of {lacking.metric}").partition("\n")[0]
+    return f"run {record.run_id[:12]}: {why}"

@@ -1,0 +1,191 @@
+"""Report the best point of an optimisation and its confirmation on fresh replicates."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass
+from typing import Any
+
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
+from quorumlab.sim_core.analysis.comparison.formatting import plain
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, SmallestEffect, Verdict
+from quorumlab.sim_core.analysis.intervals import Interval, in_words, interval, is_binary_metric
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.methods.search.trials import (
+    Aim,
+    Trial,
+    aim_of,
+    best_so_far,
+    best_trial,
+)
+
+MIN_FRESH = 5
+"""Minimum number of fresh replicates. Fewer cannot show a difference."""
+
+
+@dataclass(frozen=True)
+class Optimisation:
+    """The trials of an optimisation, and a comparison of the best with the starting point."""
+
+    keys: tuple[str, ...]
+    """The factors."""
+    replicates: int
+    """Replicates per trial during the search."""
+    aim: Aim
+    trials: tuple[Trial, ...]
+    best: Trial | None
+    """None if no trial meets the constraints."""
+    start: Trial | None
+    """The first trial, which is the baseline for the best."""
+    fresh: Mapping[str, Mapping[str, Interval]]
+    """Intervals of the best and starting points by label and metric, on replicates not used in the
+    search."""
+    comparison: Report | None
+    """Comparison of the best and starting points on fresh replicates."""
+
+    @property
+    def failed(self) -> list[Trial]:
+        """Trials without a result."""
+        return [trial for trial in self.trials if trial.value is None]
+
+
+def optimisation_of(
+    config: ExperimentConfig, trials: Sequence[Trial], records: Sequence[RunRecord]
+) -> Optimisation:
+    """Summarise an optimisation from its trials and runs."""
+    aim = aim_of(config, meanings_of(records))
+    first = config.experiment.replicates  # the first replicate that the search has not used
+    best, start = best_trial(trials, aim), start_of(config, trials)
+    fresh_runs = [
+        r
+        for r in records
+        if r.state == "finished" and first <= r.replicate < first + n_fresh(config)
+    ]
+    fresh = {
+        label: {
+            m: interval(
+                [r.metrics.get(m) for r in fresh_runs if r.label == label],
+                is_binary=is_binary_metric(records, m),
+            )
+            for m in aim.metrics
+        }
+        for label in fresh_labels(best, start)
+        if any(r.label == label for r in fresh_runs)
+    }
+    comparison = None
+    if len(fresh) == 2:
+        metric, smallest = f"{aim.metric}:{aim.better}", config.comparison.smallest_effect
+        question = Question(
+            metrics=(metric,), alpha=config.comparison.alpha, smallest=SmallestEffect(smallest)
+        )
+        comparison = compare([r for r in fresh_runs if r.label in fresh], list(fresh), question)
+    return Optimisation(
+        tuple(config.optimise.factors), first, aim, tuple(trials), best, start, fresh, comparison
+    )
+
+
+def start_of(config: ExperimentConfig, trials: Sequence[Trial]) -> Trial | None:
+    """Return the trial that the best is compared with; None if `optimise.start` is an empty list."""
+    return trials[0] if trials and config.optimise.start != () else None
+
+
+def fresh_labels(best: Trial | None, start: Trial | None) -> list[str]:
+    """Return the labels of the points that are run again, the start first."""
+    return list(dict.fromkeys(t.label for t in (start, best) if t is not None and best is not None))
+
+
+def n_fresh(config: ExperimentConfig) -> int:
+    """Return how many fresh replicates the best point and the start get."""
+    asked = config.optimise.confirm
+    return max(MIN_FRESH, config.experiment.replicates) if asked is None else asked
+
+
+def document(found: Optimisation, name: str) -> dict[str, Any]:
+    """Return the optimisation as a JSON document."""
+    return {
+        "experiment": name,
+        "verdict": verdict(found),
+        "metric": found.aim.metric,
+        "direction": found.aim.verb,
+        "constraints": [str(constraint) for constraint in found.aim.constraints],
+        "replicates": found.replicates,
+        "start": found.start.label if found.start else None,
+        "best": found.best.label if found.best else None,
+        "fresh": {
+            label: {metric: asdict(i) for metric, i in metrics.items()}
+            for label, metrics in found.fresh.items()
+        },
+        "comparisons": found.comparison.rows() if found.comparison else [],
+        "best_so_far": best_so_far(found.trials, found.aim),
+        "trials": [
+            {
+                "number": trial.number,
+                "point": trial.label,
+                "values": dict(zip(found.keys, trial.row, strict=True)),
+                "means": {metric: asdict(i) for metric, i in trial.means.items()},
+                "is_feasible": trial.is_feasible,
+                "is_best": trial == found.best,
+                "failed": trial.reason,
+            }
+            for trial in found.trials
+        ],
+    }
+
+
+def verdict(found: Optimisation) -> list[str]:
+    """Return the conclusion, followed by warnings about violated constraints."""
+    if found.best is None:
+        return [_describe_no_best(found)]
+    lines = [_describe_best(found, found.best)]
+    if found.start is not None and (violations := _violations(found.aim, found.start.means)):
+        lines.append(f"The start violates {violations}.")
+    if violations := _violations(found.aim, found.fresh.get(found.best.label, {})):
+        lines.append(f"On fresh replicates {found.best.label} violates {violations}.")
+    return lines
+
+
+def _violations(aim: Aim, means: Mapping[str, Interval]) -> str:
+    """Describe the constraints that the means violate."""
+    found = [(c, means[c.metric].mean) for c in aim.constraints if c.metric in means]
+    return ", ".join(f"{c} (it is {m:.4g})" for c, m in found if m is not None and c.excess(m) > 0)
+
+
+def _describe_no_best(found: Optimisation) -> str:
+    n = f"{len(found.trials)} trials"
+    with_result = [t for t in found.trials if t.value is not None]
+    if not with_result:
+        reason = next((t.reason for t in found.trials if t.reason), "")
+        return f"None of {n} has a result. First failure: {reason}."
+    names = " and ".join(map(str, found.aim.constraints))
+    nearest = min(with_result, key=lambda t: sum(max(0.0, part) for part in t.excess))
+    values = ", ".join(
+        f"{constraint.metric} {plain(nearest.means[constraint.metric].mean)}"
+        for constraint in found.aim.constraints
+    )
+    return f"None of {n} meets {names}. The nearest is {nearest.label} ({values})."
+
+
+def _describe_best(found: Optimisation, trial: Trial) -> str:
+    metric = found.aim.metric
+    n = f"{len(found.trials)} trials"
+    if found.start is not None and trial.label == found.start.label:
+        return f"Nothing better than the start was found in {n}: {_describe_value(found, trial, metric)}."
+    headline = f"{trial.label} is the best of {n}"
+    if found.comparison is None:
+        return f"{headline}: {_describe_value(found, trial, metric)}."
+    (comparison,) = found.comparison.comparisons
+    replicates = f"{comparison.found.n} fresh replicates"
+    if comparison.is_finding or comparison.verdict in EXPLAINED:
+        return f"{headline}. On {replicates}, {comparison.sentence}."
+    if comparison.verdict == Verdict.TOO_FEW:
+        return f"{headline}, but {replicates} are too few to distinguish it from the start. {comparison.sentence}."
+    return f"{headline}, but not better than the start on {replicates}: {comparison.sentence}."
+
+
+def _describe_value(found: Optimisation, trial: Trial, metric: str) -> str:
+    fresh = found.fresh.get(trial.label, {}).get(metric)
+    if fresh is not None and fresh.mean is not None:
+        return f"{metric} is {in_words(fresh)} on {fresh.n} fresh replicates"
+    return f"{metric} is {in_words(trial.means[metric])} on the replicates used in the search"

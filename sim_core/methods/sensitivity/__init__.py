@@ -1,0 +1,1 @@
+"""Which factor matters: Sobol' indices and elementary effects."""

@@ -1,0 +1,227 @@
+"""The sensitivity analysis of a stored experiment, and its wording."""
+
+from __future__ import annotations
+
+import math
+import shlex
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import asdict, astuple, dataclass
+from itertools import chain
+from typing import Any
+
+import pandas as pd
+
+from quorumlab.sim_core.analysis.comparison.formatting import plain
+from quorumlab.sim_core.analysis.designs import Design, make_design
+from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.sensitivity.indices import (
+    ElementaryEffects,
+    Estimate,
+    SobolIndices,
+    VarianceParts,
+    elementary_effects,
+    sobol_indices,
+    split_variance,
+)
+from quorumlab.sim_core.runs.draws import ABSENT, part_at
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.messages import listed
+
+Factors = Sequence[SobolIndices] | Sequence[ElementaryEffects]
+DESIGNS = ("saltelli", "morris")
+HEADINGS = {
+    "first": "first order",
+    "total": "total order",
+    "mu_star": "mu*",
+    "mu": "mu",
+    "sigma": "sigma",
+    "noise": "mu* by seeds alone",
+}
+"""Column headings by field name."""
+
+
+@dataclass(frozen=True)
+class Sensitivity:
+    """How much each factor moves each metric."""
+
+    experiment: str
+    design: SampledDesign
+    n_points: int
+    n_replicates: int
+    metrics: Mapping[str, tuple[VarianceParts, Factors]]
+    left_out: Mapping[str, str]
+    """Metrics that cannot be analysed, with the reason."""
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the analysis as JSON-compatible values."""
+        return {
+            "experiment": self.experiment,
+            "design": self.design.kind,
+            "samples": self.design.samples,
+            "points": self.n_points,
+            "replicates": self.n_replicates,
+            "metrics": {
+                metric: {"variance": asdict(variance), "factors": [asdict(f) for f in factors]}
+                for metric, (variance, factors) in self.metrics.items()
+            },
+            "left_out": dict(self.left_out),
+        }
+
+
+def sensitivity_of(
+    experiment: Experiment, findings: ExperimentResults, metrics: Sequence[str] = ()
+) -> Sensitivity:
+    """Return the sensitivity of some metrics; by default, of the main ones.
+
+    Raises:
+        UserError: the experiment has another design, or runs are missing.
+    """
+    settings, design = stored_design(experiment)
+    results = complete_replicates(findings.records, experiment.name, len(design.rows))
+    n_replicates = results.index.get_level_values("replicate").nunique()
+    chosen = metrics or findings.meanings.main(results.columns.tolist())
+    left_out = {m: reason for m in chosen if (reason := exclusion_reason(results, m)) is not None}
+    found: dict[str, tuple[VarianceParts, Factors]] = {}
+    for metric in [metric for metric in chosen if metric not in left_out]:
+        by_point = results[metric].unstack("replicate").to_numpy(float)
+        values = by_point[design.row_of].reshape(settings.samples, -1, n_replicates)
+        if settings.kind == "saltelli":
+            found[metric] = split_variance(values[:, [0, -1]]), sobol_indices(design.keys, values)
+        else:
+            effects = elementary_effects(design.keys, design.unit, values)
+            found[metric] = split_variance(values), effects
+    return Sensitivity(experiment.name, settings, len(design.rows), n_replicates, found, left_out)
+
+
+def by_importance(factors: Factors) -> list[tuple[str, dict[str, Estimate | float | None]]]:
+    """Return each factor with its figures by field, the most important first. Unknown ones may be that."""
+    rows = [vars(factor) for factor in factors]
+    by = "total" if "total" in rows[0] else "mu_star"
+    rows.sort(key=lambda row: -math.inf if row[by].value is None else -row[by].value)
+    fields = [field for field in HEADINGS if field in rows[0]]
+    return [
+        (row["factor"], {f: as_share(row[f]) if by == "total" else row[f] for f in fields})
+        for row in rows
+    ]
+
+
+def main_figure(figures: Mapping[str, Any]) -> Estimate:
+    """Return the one that says whether a factor matters."""
+    found: Estimate = figures.get("total") or figures["mu_star"]
+    return found
+
+
+def cells_of(figures: Mapping[str, Estimate | float | None]) -> list[str]:
+    """Return the figures of a factor as text, with their intervals."""
+    if main_figure(figures).value is None:
+        return ["unknown"] * len(figures)
+    return [
+        plain(each.value)
+        + ("" if each.low is None else f" ({plain(each.low)} to {plain(each.high)})")
+        if isinstance(each, Estimate)
+        else plain(each)
+        for each in figures.values()
+    ]
+
+
+def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
+    """Return the settings and the draws of an experiment's design.
+
+    Raises:
+        UserError: it has another design or none, or another version of the libraries drew its points.
+    """
+    config, points = readable_config(experiment), experiment.points
+    if not isinstance(config.design, SampledDesign) or config.design.kind not in DESIGNS:
+        raise UserError(
+            f"experiment {experiment.name} has design={config.design.kind}; sensitivity needs points "
+            "of design=saltelli (indices), design=morris (screening) or design=one_at_a_time, or uncertain inputs"
+        )
+    design = make_design(config.design, config.experiment.seed)
+    base = config.model_dump(mode="json")
+    stored = [[part_at(base | p["settings"], key) for key in design.keys] for p in points]
+    pairs = zip(chain(*stored), chain(*design.rows), strict=False)
+    is_same = all(
+        isinstance(mine, Mapping) or mine == drawn or (mine, drawn) == (ABSENT, None)
+        for mine, drawn in pairs
+    )
+    if len(stored) != len(design.rows) or not is_same:
+        raise UserError(
+            f"the design of experiment {experiment.name} cannot be reproduced: it was sampled with "
+            "other versions of scipy or SALib. Use the version of quorumlab that ran it"
+        )
+    return config.design, design
+
+
+def complete_replicates(records: Sequence[RunRecord], name: str, n_points: int) -> pd.DataFrame:
+    """Return a row of metrics per point and replicate, for the replicates that all points have.
+
+    Raises:
+        UserError: there is no such replicate.
+    """
+    finished = [record for record in records if record.state == State.FINISHED]
+    n_finished = Counter(record.replicate for record in finished)
+    complete = [record for record in finished if n_finished[record.replicate] == n_points]
+    if not complete:
+        raise UserError(
+            f"no replicate of experiment {name} has a result at all of its {n_points} points; "
+            f"to continue: quorumlab resume {name}"
+        )
+    places = [(record.point_index, record.replicate) for record in complete]
+    index = pd.MultiIndex.from_tuples(places, names=["point", "replicate"])
+    return pd.DataFrame(
+        [record.metrics for record in complete], index, metric_names(records), float
+    )
+
+
+def exclusion_reason(results: pd.DataFrame, metric: str) -> str | None:
+    """Return why a metric cannot be analysed, or None if it can."""
+    if infinite := (results[metric].abs() == float("inf")).sum():
+        return f"it is infinite in {infinite} of {len(results)} runs"
+    if undefined := results[metric].isna().sum():
+        return f"it is undefined in {undefined} of {len(results)} runs"
+    return "it is the same in all runs" if results[metric].nunique() == 1 else None
+
+
+def withheld(factors: Factors, name: str, samples: int) -> Iterator[str]:
+    """Say which factors have no usable figures, and what they need."""
+    indices = [factor for factor in factors if isinstance(factor, SobolIndices)]
+    if noisy := [factor for factor in indices if factor.replicates_needed]:
+        n = max(factor.replicates_needed or 0 for factor in noisy)
+        yield (
+            f"Chance swamps the effect of {listed([f.factor for f in noisy])}, which may be large "
+            f"or small. About {n:,} replicates are needed: quorumlab resume {shlex.quote(name)} "
+            f"experiment.replicates={n}"
+        )
+    if vague := [factor.factor for factor in indices if factor.needs_samples]:
+        yield f"The samples are too few to say anything about {listed(vague)}. Try design.samples={4 * samples}"
+    effects = (factor for factor in factors if isinstance(factor, ElementaryEffects))
+    if faint := [f.factor for f in effects if f.noise and (f.mu_star.low or 0.0) <= f.noise]:
+        yield (
+            f"Chance alone could explain the mu* of {listed(faint)}. Four times the replicates "
+            "halve what it explains"
+        )
+
+
+def as_share(found: Estimate) -> Estimate:
+    """Return an estimate within what a share can be."""
+    return Estimate(*(x if x is None else min(max(x, 0.0), 1.0) for x in astuple(found)))
+
+
+def in_words(parts: VarianceParts) -> str:
+    """Return how the variance of single runs is split."""
+    if parts.seeds.value is None or parts.parameters.value is None:
+        return (
+            f"Runs vary by {plain(parts.sd)} (standard deviation). With one replicate, random "
+            "variation is attributed to the parameters. Use two or more."
+        )
+    shared = f" ({parts.shared:.0%} is common to all points)" if parts.shared else ""
+    return (
+        f"Runs vary by {plain(parts.sd)} (standard deviation). Parameters explain "
+        f"{parts.parameters.value:.0%} of the variance and seeds {parts.seeds.value:.0%}{shared}."
+    )

@@ -1,0 +1,1 @@
+"""Replicates until the means are precise, or the best point is known."""

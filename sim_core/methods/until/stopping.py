@@ -1,0 +1,117 @@
+"""Sequential stopping rule for the number of replicates.
+
+A point gets batches of `experiment.replicates` replicates until the 95 % interval of each metric is
+narrow enough, or while it can be the best (see `selection`). The rule only evaluates complete batches, so its decisions do not depend on
+interruptions or on the order in which runs finish.
+
+Such rules tend to stop slightly early (Chow & Robbins 1965; Law & Kelton 1982). See docs/guides/compare.md.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+from quorumlab.sim_core.analysis.events import ROUNDING, are_many
+from quorumlab.sim_core.analysis.intervals import Interval, finished_metrics, interval
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.analysis.selection import Race, Selection, race_of, select_best
+from quorumlab.sim_core.config.design import UntilConfig
+from quorumlab.sim_core.metrics.meanings import Direction, directed
+from quorumlab.sim_core.model_interface.simulation import Metrics
+
+
+@dataclass(frozen=True)
+class Stop:
+    """The state of the stopping rule for one point."""
+
+    replicates: int
+    reached: bool
+    """Whether all intervals are narrow enough, or the point has won or lost. If not, the point hit `maximum` or is still running."""
+    half_widths: dict[str, float | None]
+    """Half-width of each metric's interval, or None with fewer than two values."""
+
+
+def is_narrow(found: Interval, until: UntilConfig) -> bool:
+    """Return whether an interval meets the target width.
+
+    >>> found = interval([0.8, 0.9, 1.0])
+    >>> until = UntilConfig(metrics=["f1"], half_width=0.3)
+    >>> is_narrow(found, until), is_narrow(found, UntilConfig(metrics=["f1"], relative=0.1))
+    (True, False)
+    """
+    half = found.half_width
+    if half is None or found.mean is None:
+        return False
+    if (found.sd or 0.0) <= ROUNDING * abs(found.mean) and not are_many(found.n):
+        return False  # equal values may only mean that a rare outcome has not occurred yet
+    by_width = until.half_width is not None and half <= until.half_width
+    return by_width or (until.relative is not None and half <= until.relative * abs(found.mean))
+
+
+def stop_of(finished: Sequence[Metrics], until: UntilConfig) -> Stop:
+    """Evaluate the stopping rule on the metrics of a point's replicates."""
+    intervals = {
+        name: interval([metrics.get(name) for metrics in finished])
+        for name in directed(until.metrics)
+    }
+    return Stop(
+        replicates=len(finished),
+        reached=all(is_narrow(found, until) for found in intervals.values()),
+        half_widths={name: found.half_width for name, found in intervals.items()},
+    )
+
+
+def counts_so_far(
+    records: Sequence[RunRecord], n_points: int, until: UntilConfig, batch: int
+) -> list[int]:
+    """Return how many replicates each point should have, given the results so far.
+
+    A point gets another batch only after all its earlier replicates have a result.
+
+    `batch` replicates are added at a time.
+    """
+    if (race := race_of(until, batch)) is not None:
+        return _selection(records, n_points, race).counts
+    known: list[dict[int, Metrics]] = [{} for _ in range(n_points)]
+    for record in records:
+        if record.metrics:
+            known[record.point_index][record.replicate] = record.metrics
+    return [_count_so_far(summaries, until, batch) for summaries in known]
+
+
+def _selection(records: Sequence[RunRecord], n_points: int, race: Race) -> Selection:
+    ((name, better),) = directed([race.metric]).items()
+    sign = 1 if (better or meanings_of(records).of(name).better) == Direction.HIGHER else -1
+    scores: list[dict[int, float]] = [{} for _ in range(n_points)]
+    for record in records:
+        if record.state == "finished":
+            value = record.metrics.get(name)
+            scores[record.point_index][record.replicate] = (
+                math.nan if value is None else sign * value
+            )
+    return select_best(scores, race)
+
+
+def _count_so_far(summaries: Mapping[int, Metrics], until: UntilConfig, batch: int) -> int:
+    n = until.minimum or batch
+    while n < until.maximum and all(replicate in summaries for replicate in range(n)):
+        if stop_of([summaries[replicate] for replicate in range(n)], until).reached:
+            break
+        n = min(n + (until.step or batch), until.maximum)
+    return n
+
+
+def stops_of(
+    records: Sequence[RunRecord], labels: Sequence[str], until: UntilConfig | None, batch: int
+) -> dict[str, Stop]:
+    """Evaluate the stopping rule for each point. Return an empty dict if there is no rule."""
+    if until is None:
+        return {}
+    finished = finished_metrics(records, labels)
+    if (race := race_of(until, batch)) is not None:
+        selection = _selection(records, len(labels), race)
+        undecided = set(selection.remaining if len(selection.remaining) > 1 else ())
+        return {x: Stop(len(finished[x]), k not in undecided, {}) for k, x in enumerate(labels)}
+    return {label: stop_of(metrics, until) for label, metrics in finished.items()}
