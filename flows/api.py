@@ -12,31 +12,37 @@ from __future__ import annotations
 
 import re
 import tempfile
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
-from quorumlab.flows.commands.run import launch_experiment
+from quorumlab.flows.commands.run import launch_study
 from quorumlab.flows.config.calibration import expect_calibration
-from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
 from quorumlab.flows.config.overrides import choose_model, override_value
 from quorumlab.flows.environment import is_in_flow, worker_overrides
-from quorumlab.flows.failed_extension import ExtensionFailed
 from quorumlab.flows.results import Results, chosen_workspace, load
-from quorumlab.sim_core.errors import ConfigurationError, RunFailed
-from quorumlab.sim_core.runs.plan import plan_runs
-from quorumlab.tasks.history.generated_names import named_apart
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.messages import shortened
 
 if TYPE_CHECKING:
     import pandas as pd
 
 
+__all__ = ["Results", "calibrate", "load", "optimise", "run"]
+
+ModelArgument = str | Path | Callable[..., Any] | None
+SWEEP_FLAGS = ("-m", "--multirun")
+
+
 def run(
     *overrides: str,
     points: Mapping[str, Sequence[str]] | None = None,
-    model: str | None = None,
+    model: ModelArgument = None,
     workspace: Path | str | None = None,
     orchestrator: str | None = None,
     quiet: bool = False,
@@ -46,8 +52,10 @@ def run(
 
     Args:
         overrides: As on the command line, such as `"adversary=poisoner"` or `"+study=quorum"`.
+            `"parameters.a=1,2"` is a sweep; it needs no `-m`.
         points: Overrides of each point, by its label; by default those of the study.
-        model: A model of your own, as with `--model`: `"wolves.py:WolfSheep"`.
+        model: A function or class that you have imported, or a text as for `--model`:
+            `"wolves.py:WolfSheep"`.
         workspace: Workspace folder; by default QUORUMLAB_WORKSPACE, or `workspace`.
         orchestrator: `none` for this process; `prefect` for a flow (not within a running event loop,
             such as a notebook's). By default a subflow within a Prefect flow, otherwise `none`.
@@ -65,17 +73,45 @@ def run(
             raise ConfigurationError(
                 f"points[{label!r}]: expected a list of overrides, such as [{settings!r}]"
             )
-    config, found = compose_experiment(arguments, points=points)
-    console = Console(quiet=quiet)
-    try:
-        launch_experiment(config, found, console=console)
-    except RunFailed as error:
-        if raise_on_failure:
-            raise
-        console.print(str(error), style="bold red", markup=False)
-        if isinstance(error, ExtensionFailed):
-            return load(error.name, workspace=config.workspace)
-    return load(plan_runs(named_apart(config, found), found).name, workspace=config.workspace)
+    config, found = compose_study(arguments, multirun=True, points=points)
+    return _results(config, found, quiet=quiet, raise_on_failure=raise_on_failure)
+
+
+def optimise(
+    *overrides: str,
+    metric: str | None = None,
+    factors: Mapping[str, Any] | None = None,
+    trials: int | None = None,
+    constraints: Sequence[str] | None = None,
+    model: ModelArgument = None,
+    workspace: Path | str | None = None,
+    orchestrator: str | None = None,
+    quiet: bool = False,
+    raise_on_failure: bool = False,
+) -> Results:
+    """Search for the best settings. The results have an `answer` and `trials`.
+
+    Args:
+        overrides: As on the command line, such as `"experiment.replicates=10"`.
+        metric: The goal, such as `"wait:lower"`.
+        factors: A range or a list for each key, such as `{"parameters.x": {"low": 0, "high": 9}}`.
+        trials: How many points to try. More continue an earlier search.
+        constraints: Bounds on means, such as `["cost <= 100"]`.
+        model: As in `run`.
+        workspace: As in `run`.
+        orchestrator: As in `run`.
+        quiet: Print nothing.
+        raise_on_failure: As in `run`.
+
+    Raises:
+        UserError: the settings cannot be used.
+        RunFailed: a run failed, and `raise_on_failure` is set.
+    """
+    words = _section(
+        "optimise", metric=metric, factors=factors, trials=trials, constraints=constraints
+    )
+    config = compose_optimisation(_arguments([*overrides, *words], model, workspace, orchestrator))
+    return _results(config, [], quiet=quiet, raise_on_failure=raise_on_failure)
 
 
 def calibrate(
@@ -84,7 +120,7 @@ def calibrate(
     factors: Mapping[str, Any] | None = None,
     noise: str | Mapping[str, Any] | None = None,
     runs: int | None = None,
-    model: str | None = None,
+    model: ModelArgument = None,
     workspace: Path | str | None = None,
     orchestrator: str | None = None,
     quiet: bool = False,
@@ -110,8 +146,9 @@ def calibrate(
         file = data if data is None or isinstance(data, Path | str) else Path(folder, "data.csv")
         if data is not None and not isinstance(data, Path | str):
             data.to_csv(str(file), index=data.index.name is not None)
-        given = {"data": file and str(file), "factors": factors, "noise": noise, "runs": runs}
-        words = [f"calibrate.{k}={_as_override(v)}" for k, v in given.items() if v is not None]
+        words = _section(
+            "calibrate", data=file and str(file), factors=factors, noise=noise, runs=runs
+        )
         config, _ = compose_experiment(
             _arguments([*overrides, *words], model, workspace, orchestrator)
         )
@@ -119,14 +156,34 @@ def calibrate(
     if file is not data:
         named = config.calibrate.model_copy(update={"data": "the data"})
         config = config.model_copy(update={"calibrate": named})
-    launch_experiment(config, [], console=Console(quiet=quiet))
-    return load(plan_runs(named_apart(config, []), []).name, workspace=config.workspace)
+    return _results(config, [], quiet=quiet, raise_on_failure=True)
+
+
+def _results(
+    config: ExperimentConfig, points: Sequence[Point], *, quiet: bool, raise_on_failure: bool
+) -> Results:
+    console = Console(quiet=quiet, highlight=False)
+    name, failure = launch_study(config, points, console)
+    if failure is not None:
+        if raise_on_failure:
+            raise failure
+        console.print(str(failure), style="bold red", markup=False)
+    return load(name, workspace=config.workspace)
+
+
+def _section(name: str, **values: Any) -> list[str]:
+    """Return an override for each argument that was given."""
+    return [f"{name}.{key}={_as_override(v)}" for key, v in values.items() if v is not None]
 
 
 def _as_override(value: Any) -> str:
     """Return a value in Hydra's grammar, which takes keys of any text if signs are escaped."""
+    if hasattr(value, "tolist"):  # of NumPy or pandas
+        value = value.tolist()
+    if isinstance(value, list | tuple | range):
+        return f"[{','.join(map(_as_override, value))}]"
     if not isinstance(value, Mapping):
-        return override_value(list(value) if isinstance(value, tuple) else value)
+        return override_value(value)
     keys = (re.sub(r"[()\[\]{}:=, ]", r"\\\g<0>", str(key)) for key in value)
     parts = (f"{key}:{_as_override(part)}" for key, part in zip(keys, value.values(), strict=True))
     return "{" + ",".join(parts) + "}"
@@ -134,16 +191,21 @@ def _as_override(value: Any) -> str:
 
 def _arguments(
     overrides: Sequence[str],
-    model: str | None,
+    model: ModelArgument,
     workspace: Path | str | None,
     orchestrator: str | None,
 ) -> list[str]:
+    if wrong := [word for word in overrides if not isinstance(word, str)]:
+        raise ConfigurationError(
+            f'{shortened(repr(wrong[0]))}: each override is a text, such as "parameters.a=1,2". '
+            "Pass a model as model=..."
+        )
     arguments = (
         [*worker_overrides(), "orchestrator=prefect"] if is_in_flow() else ["orchestrator=none"]
     )
     if orchestrator is not None:
         arguments.append(f"orchestrator={orchestrator}")
-    arguments += [*choose_model(model), *overrides]
+    arguments += [*choose_model(model), *(w for w in overrides if w not in SWEEP_FLAGS)]
     is_among_overrides = any(word.lstrip("+").startswith("workspace=") for word in overrides)
     if workspace is not None or not is_among_overrides:
         arguments.append(f"workspace={chosen_workspace(workspace)}")

@@ -15,9 +15,8 @@ from prefect import get_run_logger
 from prefect.artifacts import create_markdown_artifact
 from rich.console import Console
 
-from quorumlab.flows.commands.optimise import named, points_so_far
 from quorumlab.flows.commands.run import check_before_start
-from quorumlab.flows.config.compose import IsOptimisation, compose_experiment, compose_optimisation
+from quorumlab.flows.config.compose import compose_study
 from quorumlab.flows.environment import prepare_environment, worker_overrides, workspace_folder
 from quorumlab.flows.flow_run import call_flow
 from quorumlab.flows.services.heartbeats import heartbeats
@@ -25,12 +24,11 @@ from quorumlab.flows.services.mlflow_pages import mlflow_links
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import PrefectUnseen, RunFailed, ServiceUnavailable
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import named_apart
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.prefect.artifacts import show_outcome
-from quorumlab.tasks.report.markdown import answer_in_markdown
+from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 
 MAX_VERDICTS = 20
@@ -56,11 +54,7 @@ def compose_for_worker(overrides: list[str]) -> tuple[ExperimentConfig, list[Poi
     folder = workspace_folder()
     prepare_environment(folder)
     everything = [*worker_overrides(), *overrides, f"workspace={folder}"]
-    try:
-        config, points = compose_experiment(everything, multirun=True)
-    except IsOptimisation:
-        config = named(compose_optimisation(everything))
-        points = points_so_far(config)
+    config, points = compose_study(everything, multirun=True)
     return config.model_copy(update={"executor": preferring_ray(config.executor)}), points
 
 
@@ -102,9 +96,7 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
     ]
     if outcome.effort.executor:
         lines.append(f"Simulated by {outcome.effort.executor}")
-    lines += [f"**Warning:** {for_markdown(text)}" for text in outcome.warnings]
-    if outcome.answer is not None:
-        lines.append(answer_in_markdown(outcome.answer, "## {}"))
+    lines.append(findings_in_markdown(outcome.conclusion, "## {}"))
     lines += ["## More", *(f"- [{text}]({address})" for text, address in links.items())]
     lines.append(f"- `experiments/{outcome.name}/report.html` in the workspace")
     try:

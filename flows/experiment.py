@@ -11,17 +11,16 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import NoReturn
 
-from quorumlab.flows.config.search import Search, is_optimisation
 from quorumlab.flows.failed_extension import extension_failed, way_back
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension_aside
-from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, State, is_damage
 from quorumlab.tasks.compare import compare_points
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.history.earlier_results import compare_with_old
+from quorumlab.tasks.history.generated_names import with_name
 from quorumlab.tasks.history.start_over import rename_if_outdated
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.plan import plan_experiment, renewed
@@ -63,7 +62,7 @@ def run_experiment(
         plan = stages.run(register, session, plan)
         with _running(session, plan):
             with session.telemetry.sampling():
-                effort = stages.run(simulate, session, plan, stages, _search(config))
+                effort = stages.run(simulate, session, plan, stages)
             if has_lost_results(session.ledger, plan.name):
                 _give_up_extension(session, stages, effort)
             outcome = _report(session, stages, effort)
@@ -80,8 +79,7 @@ def _give_up_extension(
 ) -> NoReturn:
     """Give an experiment its earlier result back, and report its extension under another name."""
     aside = set_extension_aside(session.ledger, session.workspace, session.name)
-    section = session.config.experiment.model_copy(update={"name": aside})
-    config = session.config.model_copy(update={"experiment": section})
+    config = with_name(session.config, aside)
     outcome = _report(replace(session, name=aside, config=config), stages, effort)
     raise extension_failed(session.name, aside, _why_unfinished(outcome))
 
@@ -91,8 +89,7 @@ def _report(
 ) -> Outcome:
     validation = stages.run(validate, session, effort)
     results = stages.run(read_results, session, validation, effort)
-    search = _search(session.config, results.findings.meanings)
-    compared = stages.run(compare_points, session, results, search)
+    compared = stages.run(compare_points, session, results)
     session.listener.compared(compared)
     files = stages.run(write_results, session, compared, validation)
     stages.show_results(compared)
@@ -117,10 +114,6 @@ def report_experiment(
     stages = orchestrator or Orchestrator()
     with open_session(name, config, listener=listener, log=stages.log) as session:
         return _report(session, stages)
-
-
-def _search(config: ExperimentConfig, meanings: Meanings | None = None) -> Search | None:
-    return Search(config, meanings) if is_optimisation(config) else None
 
 
 @contextmanager
@@ -162,7 +155,7 @@ def expect_finished(outcome: Outcome) -> Outcome:
 
 
 def _why_unfinished(outcome: Outcome) -> str:
-    counts, records = outcome.counts, outcome.findings.records
+    counts, records = outcome.counts, outcome.results.records
     parts = [f"{counts[s]} {s}" for s in (State.FAILED, State.QUARANTINED) if counts[s]]
     damaged = (r for r in records if is_damage(r.state, r.error))
     advice = f"To {'restore a quarantined' if any(damaged) else 'repeat a failed'} run: quorumlab replay RUN"

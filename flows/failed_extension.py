@@ -8,8 +8,10 @@ from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.experiment_locks import present
 from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.run_row import State
 
 SIZES = ("simulation.steps", "experiment.replicates", "calibrate.runs")
@@ -59,8 +61,7 @@ def way_back(ledger: Ledger, now: Experiment) -> str:
     if earlier is None or earlier.key == now.key or now.state == State.FINISHED:
         return ""
     sizes = " ".join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
-    is_search = now.config.get("optimise", {}).get("factors")
-    if is_search and not sizes:  # its earlier command keeps all trials
+    if not sizes and method_of(readable_config(now)).chooses_points:  # any command keeps all points
         return ""
     how = f"quorumlab resume {now.name} {sizes}" if sizes else "run its earlier command again"
     return f"To get back the result from before this extension: {how}"

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import asdict, dataclass, field, replace
+from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from quorumlab.flows.config.calibration import expect_no_calibration
+from quorumlab.flows.commands.compare import expect_sample
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.analysis.bands import LEVELS
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
@@ -20,23 +21,28 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.calibration.findings import Calibration
-from quorumlab.sim_core.methods.calibration.stored import stored_calibration
+from quorumlab.sim_core.methods.conclusion import findings_of, reading_method
+from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.models.network.sources import Source, top_sources
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import WITH_RESULT
-from quorumlab.sim_core.text.messages import expect_known
+from quorumlab.sim_core.text.escaping import for_file
+from quorumlab.sim_core.text.messages import expect_known, shown
+from quorumlab.tasks.report.notebook import notebook_view
 
 if TYPE_CHECKING:
+    import altair as alt
     import pandas as pd
 
 
 @dataclass(frozen=True)
 class Results:
-    """Results of an experiment, as tables."""
+    """The answer and the tables of an experiment. A notebook shows the answer with its picture."""
 
     name: str
     state: str
@@ -51,12 +57,65 @@ class Results:
     points: pd.DataFrame = field(repr=False)
     """A row per point and metric: n, mean, 95 % interval, standard deviation."""
     _results: ExperimentResults = field(repr=False)
-    _calibration: Calibration | None = field(default=None, repr=False)
+    _conclude: Callable[[], Findings] = field(repr=False)
+    """Analyses the runs at its first call, which a reader of tables never makes."""
+
+    @property
+    def answer(self) -> str:
+        """What the experiment has found: the question, then a line for each finding."""
+        answer = self._conclude().answer
+        return "\n".join([answer.heading, *answer.texts])
 
     @property
     def warnings(self) -> list[str]:
         """What speaks against trusting the results."""
-        return [*self._results.warnings, *(self._calibration.warnings if self._calibration else ())]
+        return list(map(str, self._conclude().warnings))
+
+    def plot(self, name: str | None = None) -> alt.TopLevelMixin:
+        """Return a chart of the report as an Altair chart, which you can change, combine and save.
+
+        Args:
+            name: That of its file in `plots/`, such as `"intervals"`; by default the chart of the answer.
+
+        Raises:
+            UserError: there is no such chart. The message lists those that there are.
+        """
+        from quorumlab.sim_core.charts.theme import without_row_limit
+
+        names = []
+        for each, chart in self._charts():
+            if name in (None, each):
+                return without_row_limit(chart)
+            names.append(each)
+        if not names:
+            raise UserError(f"{self.name} has no results to draw. Its state is {self.state}")
+        raise UserError(f"{self.name} has no chart {shown(name)}. Choose from {', '.join(names)}")
+
+    def _charts(self) -> Iterator[tuple[str, alt.TopLevelMixin]]:
+        for _, charts in self._conclude().charts(lambda _: [self.steps]):
+            yield from ((for_file(name, charts), chart) for name, chart in charts.items())
+
+    def _repr_html_(self) -> str:
+        """Return the answer, its picture, the warnings and the main table."""
+        from quorumlab.sim_core.charts.theme import render_chart
+
+        lead = next((render_chart(*each).svg for each in self._charts()), None)
+        return notebook_view(self.name, self._results.records, self._conclude(), lead)
+
+    @property
+    def trials(self) -> pd.DataFrame:
+        """Of a search: a row for each trial, with its settings, its means, and whether it is the best."""
+        import pandas as pd
+
+        return pd.DataFrame(self._analysis("optimisation", "a search").rows()).set_index("label")
+
+    @property
+    def sensitivity(self) -> pd.DataFrame:
+        """Of a Saltelli or Morris design: a row for each metric and factor, with 95 % intervals."""
+        import pandas as pd
+
+        kind = "a finished experiment with design=saltelli or design=morris"
+        return pd.DataFrame(self._analysis("sensitivity", kind).rows())
 
     @property
     def posterior(self) -> pd.DataFrame:
@@ -80,9 +139,13 @@ class Results:
         return pd.DataFrame(self._fit().predictions)
 
     def _fit(self) -> Calibration:
-        if self._calibration is None:
-            raise UserError(f"{self.name} is not a finished calibration")
-        return self._calibration
+        fit: Calibration = self._analysis("calibration", "a finished calibration")
+        return fit
+
+    def _analysis(self, name: str, kind: str) -> Any:
+        if (found := self._conclude().analyses.get(name)) is None:
+            raise UserError(f"{self.name} is not {kind}")
+        return found
 
     def compare(
         self,
@@ -149,7 +212,7 @@ class Results:
         percentiles: Sequence[float] = (),
     ) -> Report:
         """Return the comparison as an object with its sentences. The arguments are those of `compare`."""
-        expect_no_calibration(self.name, self.config)
+        expect_sample(self.name, self.config)
         question = Question.of(self.config)
         if smallest_effect is not None:
             question = replace(question, smallest=SmallestEffect(smallest_effect))
@@ -273,7 +336,17 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
         config = readable_config(experiment)
         found = collect_results(ledger, name, metrics=metrics)
         expect_named(ledger, found.records, metrics)
-        is_fitted = config.calibrate.is_set and experiment.state == "finished"
+        method = reading_method(config)
+
+        @cache
+        def conclude() -> Findings:
+            try:
+                return findings_of(method, History(ledger, experiment, found))
+            finally:
+                ledger.dispose()  # it connects again if series are read
+
+        if not method.is_sample:  # its tables come from series, which may be deleted later
+            conclude()
         points = [
             {"label": label, "metric": metric, **asdict(interval)}
             for label, intervals in zip(found.labels, found.points, strict=True)
@@ -288,7 +361,7 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
             found.steps,  # read while the ledger is open
             pd.DataFrame(points),
             found,
-            stored_calibration(ledger, experiment, config, found.records) if is_fitted else None,
+            conclude,
         )
 
 

@@ -16,8 +16,10 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.history.generated_names import with_name
 from quorumlab.tasks.history.nights import (
     Night,
     Status,
@@ -62,7 +64,7 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
 def _run_night(study: str, *, accept: bool) -> Night | None:
     """Return the verdict; None for a search or a calibration, whose runs follow from results."""
     config, points = compose_for_worker([f"+study={quoted(study)}"])
-    if config.optimise.factors or config.calibrate.is_set:
+    if method_of(config).explores:
         run_composed(config, points)
         return None
     config = _dated(config, points)
@@ -89,9 +91,7 @@ def _dated(config: ExperimentConfig, points: list[Point]) -> ExperimentConfig:
         key = plan_experiment(config, points).key
         with opened(config.workspace) as (workspace, ledger):
             name = name_for_tonight(workspace, ledger, title, key)
-    return config.model_copy(
-        update={"experiment": config.experiment.model_copy(update={"name": name})}
-    )
+    return with_name(config, name)
 
 
 def check_deployment_parameters(parameters: dict[str, Any]) -> None:

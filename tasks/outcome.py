@@ -4,21 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.results import Execution, ExperimentResults
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.writer import QueueCounts
-from quorumlab.sim_core.methods.calibration.findings import Calibration
-from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.tasks.monitoring.utilisation import BatchExecution, Utilisation, summarised
-
-if TYPE_CHECKING:  # it imports pandas
-    from quorumlab.sim_core.methods.sensitivity.stored import Sensitivity
-
-ON_LAST_VALUES = "The name of a series stands for its last value"
-"""A model's warning that is not true of a calibration, whose data say which values count."""
 
 
 @dataclass(frozen=True)
@@ -61,30 +54,36 @@ class Outcome:
     state: str
     """`finished`, or `failed` if a run has no valid result."""
     counts: dict[str, int]
-    findings: ExperimentResults
+    results: ExperimentResults
+    conclusion: Findings
+    """Until the stage `compare`, it has only the warnings of the runs."""
     validation: dict[str, Any] | None
     environment: dict[str, Any]
     wall_seconds: float
     effort: SimulationEffort = field(default_factory=SimulationEffort)
     n_checkpoints: int = 0
     """Checkpoints that the workspace keeps of its runs."""
-    comparison: Report | None = None
-    """Comparison with the baseline; None for a single point or without `output.tables`."""
-    optimisation: Optimisation | None = None
-    """Result of the search, if the experiment is an optimisation."""
-    calibration: Calibration | None = None
-    """The fit, if the experiment is a calibration whose runs have all ended."""
-    sensitivity: Sensitivity | None = None
-    """If the design is `saltelli` or `morris`, all runs have finished, and `output.tables` is set."""
-    answer: Answer | None = None
-    """What any of these says, in words."""
     publication: Publication | None = None
     """None unless the results are in MLflow."""
 
     @property
     def warnings(self) -> list[str]:
         """What speaks against trusting the results."""
-        if self.calibration is None:
-            return self.findings.warnings
-        of_runs = (text for text in self.findings.warnings if not text.startswith(ON_LAST_VALUES))
-        return [*of_runs, *self.calibration.warnings]
+        return list(map(str, self.conclusion.warnings))
+
+    @property
+    def answer(self) -> Answer | None:
+        """What the study says, in words; None if it was not analysed."""
+        answer = self.conclusion.answer
+        return answer if answer.statements or answer.notes else None
+
+    @property
+    def comparison(self) -> Report | None:
+        """The comparison with the baseline, if there is one."""
+        return self.conclusion.comparison
+
+    # The fields of 0.3.0, which flows of users may read.
+    findings = property(lambda self: self.results)
+    calibration = property(lambda self: self.conclusion.analyses.get("calibration"))
+    optimisation = property(lambda self: self.conclusion.analyses.get("optimisation"))
+    sensitivity = property(lambda self: self.conclusion.analyses.get("sensitivity"))

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_interface.capabilities import Preparation, Sizing
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 
@@ -23,7 +24,7 @@ def plan_experiment(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
     Raises:
         UserError: a point or a data file cannot be used, or the runs do not fit into memory or time.
     """
-    plan = plan_runs(config, points)
+    plan = first_plan(config, points)
     for spec in {run.spec.point: run.spec for run in plan.runs}.values():
         _refuse_certain_timeout(spec)
     limit = config.limits.max_estimated_mb

@@ -24,8 +24,8 @@ def publish(
     if session.config.tracking.kind == "off":
         made.note()
         return outcome
-    ended = [r for r in outcome.findings.records if r.state in ENDED]
-    is_running = any(r.state == State.RUNNING for r in outcome.findings.records)
+    ended = [r for r in outcome.results.records if r.state in ENDED]
+    is_running = any(r.state == State.RUNNING for r in outcome.results.records)
     if not ended or is_running or outcome.state not in ENDED:
         return outcome  # another command is extending it or repeating a run, and will publish
     if not again and made.are_current() and all(r.published for r in ended):

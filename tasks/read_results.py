@@ -5,8 +5,12 @@ from __future__ import annotations
 from typing import Any
 
 from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_points import NOT_COMPARED
 from quorumlab.sim_core.ledger.extensions import forget_earlier
 from quorumlab.sim_core.ledger.validation import ValidationReport
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.session import Session
@@ -25,11 +29,10 @@ def read_results(
     """
     ledger, experiment = session.ledger, session.experiment()
     executions = effort.executions if effort else {}
-    findings = collect_results(
-        ledger, session.name, executions, with_series=not session.config.calibrate.is_set
-    )
-    states = [record.state for record in findings.records]
-    finished = {r.run_id for r in findings.records if r.state == State.FINISHED}
+    method = method_of(session.config)
+    results = collect_results(ledger, session.name, executions, with_series=method.is_sample)
+    states = [record.state for record in results.records]
+    finished = {r.run_id for r in results.records if r.state == State.FINISHED}
     counts = {
         "planned": len(states),
         "finished": len(finished),
@@ -38,17 +41,15 @@ def read_results(
         "quarantined": states.count(State.QUARANTINED),
     }
     is_valid = report is None or report.success or session.config.validation.mode != "strict"
-    fit = session.config.calibrate  # in which a run may fail, and count against its parameters
-    n_wanted = fit.runs if fit.is_set else len(states)
-    n_good = counts["finished"] + (counts["failed"] if fit.is_set else 0)
-    state = str(State.FINISHED if is_valid and n_good == n_wanted else State.FAILED)
+    n_good = counts["finished"] + (0 if method.is_sample else counts["failed"])
+    all_have_results = n_good + counts["quarantined"] == len(states) and (
+        experiment.state == State.FINISHED
+        or method.is_complete(History(ledger, experiment, results))
+    )
+    is_finished = is_valid and all_have_results and not counts["quarantined"]
+    state = str(State.FINISHED if is_finished else State.FAILED)
     validation = report.to_json() if report else None
-    all_have_results = n_good + counts["quarantined"] == n_wanted
     ending: dict[str, Any] = {"state": state, "validation": validation}
-    if fit.is_set:
-        failed = [record.replicate for record in findings.records if record.state == State.FAILED]
-        points = [point | {"failed": failed} for point in experiment.points]
-        ending["points"] = findings.point_descriptions = points
     if effort is not None:
         ledger.set_experiment(session.name, **ending)
         forget_earlier(ledger, session.name)
@@ -62,7 +63,10 @@ def read_results(
         key=experiment.key,
         state=state,
         counts=counts,
-        findings=findings,
+        results=results,
+        conclusion=Findings(
+            NOT_COMPARED, method.warnings_of_runs(results), is_sample=method.is_sample
+        ),
         validation=validation,
         environment=experiment.environment,
         wall_seconds=round(session.elapsed(), 3),

@@ -3,24 +3,24 @@
 from __future__ import annotations
 
 import time
-from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from functools import partial
 from itertools import count
 from typing import Any
 
 from quorumlab.sim_core.ledger.deletion import delete_experiment
 from quorumlab.sim_core.ledger.extensions import earlier_experiment, go_back, keep_earlier
-from quorumlab.sim_core.ledger.growth import check_growth, experiment_to_continue, has_results
-from quorumlab.sim_core.ledger.row_checks import stored_points
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.metrics.meanings import as_json
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
-from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.history.deleted_files import remove_files
+from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
 
@@ -41,16 +41,15 @@ def register(session: Session, plan: Plan) -> Plan:
     if existing is not None and existing.key != session.experiment().key:
         go_back(ledger, plan.name)
         session.note(f"{plan.name} goes back to what it was before its unfinished extension")
+    is_same = existing and existing.key == plan.key and not method_of(config).chooses_points
     began = existing.created_at if existing else None  # it identifies failed runs in MLflow too
-    if existing is not None and existing.key != plan.key and not has_results(ledger, existing):
+    if existing is not None and not is_same and not has_results(ledger, existing):
         delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))
         existing = None
     if existing is not None:
-        if config.optimise.factors and len(existing.points) > len(plan.points):
-            plan = plan_runs(config, stored_points(existing)[1])  # chosen since they were read
-        check_growth(existing, plan, config)
-        if config.experiment.until is not None or config.optimise.factors:
-            plan = plan_runs(config, plan.points, _replicates_so_far(session, plan))
+        growth = Growth(ledger, existing, plan, config)
+        growth.check()
+        plan = growth.plan
         _keep_result(session, existing, plan)
         if config.validation.mode != "strict":
             ledger.quarantine(plan.name, {})
@@ -83,31 +82,23 @@ def _keep_result(session: Session, existing: Experiment, plan: Plan) -> None:
         keep_earlier(ledger, plan.name)
 
 
-def _replicates_so_far(session: Session, plan: Plan) -> list[int]:
-    """Return how many replicates each point has in the ledger, at least those asked for."""
-    rows = session.ledger.runs_of(plan.name)
-    registered = Counter(row.point for row in rows)
-    n_replicates = {row.run_key: registered[row.point] for row in rows}
-    first = [run.spec.run_key for run in plan.runs if run.spec.replicate == 0]
-    return [
-        max(session.config.experiment.first_replicates, n_replicates.get(key, 0)) for key in first
-    ]
-
-
 def write_plan(
     session: Session,
     plan: Plan,
     existing: Experiment | None,
     began: float | None = None,
-    proposals: Sequence[Mapping[str, Any]] = (),
+    memory: Mapping[str, Any] | None = None,
 ) -> None:
     """Write an experiment and its runs to the ledger.
 
-    `began` is the start of one that it replaces. `proposals` are those of a calibration.
+    `began` is the start of one that it replaces. `memory` is that of a `Round`.
     """
     now, config = time.time(), session.config
-    proposals = proposals or (existing.points[0].get("proposals", ()) if existing else ())
-    rounds = {"proposals": list(proposals)} if proposals else {}
+    points = [
+        {"label": point.label, "settings": point.settings, "values": values}
+        for point, values in zip(plan.points, plan.values, strict=True)
+    ]
+    points[0] |= {**(memory_of(existing) if existing else {}), **(memory or {})}
     has_grown = existing is not None and existing.key != plan.key
     experiment = Experiment(
         name=plan.name,
@@ -115,10 +106,7 @@ def write_plan(
         revision=(existing.revision + has_grown) if existing else 1,
         state=State.RUNNING,
         config=config.model_dump(mode="json"),
-        points=[
-            {"label": point.label, "settings": point.settings, "values": values, **rounds}
-            for point, values in zip(plan.points, plan.values, strict=True)
-        ],
+        points=points,
         environment=describe_environment() | {"model_version": load_model(config.model).version()},
         metrics=as_json(metrics_of(load_model(config.model), config)),
         created_at=existing.created_at if existing else began or now,

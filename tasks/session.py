@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
@@ -19,7 +19,6 @@ from quorumlab.sim_core.ledger.experiment_locks import Presence, present
 from quorumlab.sim_core.ledger.operations import Operations
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.search.trials import Aim, Trial
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.monitoring.logs import Log, LogTarget, open_log
@@ -47,9 +46,6 @@ class ProgressListener:
     def reused(self, run_key: str) -> None:
         """Another command has finished a run."""
         self.ended(run_key, None)
-
-    def tried(self, aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float) -> None:
-        """Trials of an optimisation have ended; the others take about so many seconds."""
 
     def note(self, text: str) -> None:
         """Something is worth knowing, and nothing is wrong."""

@@ -12,6 +12,7 @@ from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.config.metrics import named_metrics
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan
@@ -26,7 +27,7 @@ from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor, worth_starting
 from quorumlab.tasks.execution.orchestrator import Orchestrator
-from quorumlab.tasks.execution.rounds import PointSearch, expect_no_misspelt_metric, rounds
+from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.simulate_batch import BatchContext
 from quorumlab.tasks.monitoring.profilers import with_profiler
@@ -45,18 +46,19 @@ def simulate(
     session: Session,
     plan: Plan,
     orchestrator: Orchestrator | None = None,
-    search: PointSearch | None = None,
+    search: object = None,
 ) -> SimulationEffort:
     """Execute the runs of a registered plan that have no result, and return what was done.
 
-    Runs are executed in rounds: with `experiment.until`, results ask for more replicates of a point, a
-    `search` chooses further points, and a calibration further values. Without missing runs, no executor starts.
+    Runs are executed in the rounds that the study's method asks for. Without missing runs, no executor
+    starts. `search` is ignored: the configuration says whether it is one.
 
     Raises:
         Interrupted: another command has taken this one for dead, or the experiment was deleted.
         ServiceLost: Ray has ended.
         ServiceUnavailable: the executor does not start.
     """
+    del search
     dispatcher: _Dispatcher | None = None
     executed: list[int] = []  # runs of each round
     is_checked = False
@@ -66,7 +68,7 @@ def simulate(
             delivering(session.workspace.folder, session.warn, session.listener.note)
         )
         deliver_pending(session.ledger, session.name, delivery, is_last=False)
-        for current in rounds(session, plan, search, lambda: sum(executed)):
+        for current in rounds(session, plan, lambda: sum(executed)):
             rows = session.ledger.runs_of(
                 session.name, begun_only=True, replicates=current.replicates
             )
@@ -80,8 +82,8 @@ def simulate(
                     stack.callback(stages.close)
                     dispatcher = _Dispatcher(session, executor, stages, delivery)
                 # A search expects some points to fail, and a second command is meant to try all.
-                is_search = search is not None or current.n_in_all is not None
-                may_give_up = not is_search and all(row.state == State.PLANNED for row in rows)
+                explores = method_of(session.config).explores
+                may_give_up = not explores and all(row.state == State.PLANNED for row in rows)
                 what = f"simulating {len(missing)} more runs" if executed else "simulating"
                 with session.stage("simulate", current.stage or what):
                     dispatcher.execute(

@@ -8,7 +8,7 @@ from dataclasses import asdict, dataclass, fields, replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.frames import StepsOf, steps_in_parts
 from quorumlab.sim_core.analysis.records import RunRecord
@@ -18,17 +18,13 @@ from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.machine.fault_points import fault_point
-from quorumlab.sim_core.methods.search.report import document
-from quorumlab.sim_core.methods.until.stopping import stops_of
-from quorumlab.sim_core.text.escaping import csv_lines, for_json, yaml_text
+from quorumlab.sim_core.text.escaping import for_json, yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.json_files import read_json, write_json
-from quorumlab.tasks.report.origin import origin_of
-from quorumlab.tasks.report.page import APPENDIX, ReportData, write_report
+from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_paper
-from quorumlab.tasks.report.subject import sections_of, subject_of
 from quorumlab.tasks.session import Session
 
 if TYPE_CHECKING:  # it is slow to import
@@ -49,8 +45,7 @@ HIDDEN = {
     "further_steps",
     "attempt",
 }
-OPTIMISATION, RECORD, STEPS = "optimisation.json", "made.json", "steps.parquet"
-CALIBRATION, POSTERIOR = "calibration.json", "posterior.csv"
+PAGE, RECORD, STEPS = "report.html", "made.json", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
 MIN_SAMPLES_OF_CURVE = 3
 
@@ -68,35 +63,44 @@ def write_results(
         ResultFolder(session.folder).recording(session.warn),
     ):
         fault_point("write.begin")
-        config, points = session.config.model_dump(mode="json"), outcome.findings.point_descriptions
+        config, points = session.config.model_dump(mode="json"), outcome.results.point_descriptions
         runs = [  # the ledger head covers the steps
             [r.run_id, r.state, r.horizon, r.ledger_head, r.ledger_rows, r.metrics, r.error]
-            for r in outcome.findings.records
+            for r in outcome.results.records
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
-        made = GeneratedFiles(session.folder, _hash(origin))
+        words = [outcome.answer and outcome.answer.texts, outcome.warnings]
+        made = GeneratedFiles(session.folder, _hash([origin, words]))
         are_current = made.are_current()
         write_summary(session, outcome)
+        _write_documents(session.folder, outcome.conclusion.documents)
         _write_details(session, outcome, report)
         if are_current:
             return made
         return replace(made, new=tuple(make_files(session, outcome)))
 
 
+def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
+    """Write the files of the findings. With one that is withdrawn go the pictures of that result."""
+    keep_first_optimisation(folder)
+    for name, content in documents.items():
+        if isinstance(content, str):
+            write_whole(folder / name, content)
+        elif content is not None:
+            write_json(folder / name, content)
+    withdrawn = [folder / name for name, content in documents.items() if content is None]
+    if any(path.exists() for path in withdrawn):
+        for path in ResultFolder(folder).own_files():
+            if path in withdrawn or path.relative_to(folder).parts[0] in ("plots", "paper", PAGE):
+                path.unlink(missing_ok=True)
+
+
 def _write_details(session: Session, outcome: Outcome, report: ValidationReport | None) -> None:
-    """Write what is known of the execution, the optimisation and the validation."""
+    """Write what is known of the execution and the validation."""
     if session.config.output.tables and outcome.effort.batches:
         write_whole(session.folder / "timeline.json", trace(outcome.effort.batches))
         if len(samples := read_resources(session.folder)):
             write_whole(session.folder / "resources.parquet", samples.to_parquet(index=False))
-    if outcome.optimisation is not None:
-        keep_first_optimisation(session.folder / OPTIMISATION)
-        write_json(session.folder / OPTIMISATION, document(outcome.optimisation, outcome.name))
-    if (fit := outcome.calibration) is not None:
-        write_whole(session.folder / POSTERIOR, "".join(csv_lines(fit.posterior)))
-        write_json(session.folder / CALIBRATION, {"experiment": outcome.name, **fit.to_json()})
-    if outcome.sensitivity is not None:
-        write_json(session.folder / "sensitivity.json", outcome.sensitivity.to_json())
     if report is not None:
         write_json(session.folder / "validation.json", report.to_json())
         write_whole(session.folder / "validation.html", render_html(report, outcome.name))
@@ -107,13 +111,6 @@ def _hash(origin: object) -> str:
         return content_hash(origin)
     except ValueError:  # an infinite metric is too rare to look for one in every run first
         return content_hash(for_json(origin))
-
-
-def report_page(session: Session, outcome: Outcome) -> Path | None:
-    """Return the page that compares the points; None for one plain point, or without `output.tables`."""
-    has_answer = len(outcome.findings.labels) > 1 or outcome.comparison or outcome.calibration
-    is_made = session.config.output.tables and has_answer
-    return session.folder / "report.html" if is_made else None
 
 
 def steps_source(session: Session) -> StepsOf:
@@ -128,19 +125,20 @@ def steps_source(session: Session) -> StepsOf:
 
 def make_files(session: Session, outcome: Outcome) -> list[Path]:
     """Write the tables, charts and report, and return their paths."""
-    config, counts = session.config, outcome.counts
+    config = session.config
     files = _write_tables(session, outcome) if config.output.tables else []
-    page = report_page(session, outcome)
-    if page is None and not config.output.plots:
+    if not config.output.tables and not config.output.plots:
         return files
-    sizes = counts["finished"], counts["planned"]
-    origin = origin_of(session.experiment(), config, session.workspace.folder, sizes)
-    subject = subject_of(outcome, config, origin, steps_source(session))
+    subject = report_data(
+        session.experiment(), config, session.workspace.folder, outcome.results, outcome.conclusion
+    )
+    (origin,) = subject.origins
     made_by = f"quorumlab experiment {outcome.name} ({origin.date}), model {origin.model}"
-    pictures = _pictures(session, outcome, subject) if config.output.plots else {}
+    pictures = _pictures(session, outcome) if config.output.plots else {}
     for picture in chain.from_iterable(pictures.values()):
         files += picture.save(session.folder / "plots", made_by)
-    if page is not None:
+    if config.output.tables:
+        page = session.folder / PAGE
         write_report(subject, pictures, page)
         files += [page, *write_paper(subject, made_by, session.folder / "paper")]
     return files
@@ -150,16 +148,16 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
 
     runs, steps = session.folder / "runs.parquet", session.folder / STEPS
-    write_whole(runs, outcome.findings.runs.to_parquet(index=False))
-    write_steps(steps, partial(steps_in_parts, session.ledger, outcome.findings.records))
+    write_whole(runs, outcome.results.runs.to_parquet(index=False))
+    write_steps(steps, partial(steps_in_parts, session.ledger, outcome.results.records))
     return [runs, steps]
 
 
-def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[str, list[Picture]]:
+def _pictures(session: Session, outcome: Outcome) -> dict[str, list[Picture]]:
     from quorumlab.sim_core.charts import gallery
 
     def sections() -> Iterator[gallery.Section]:
-        yield from sections_of(outcome, session.config, subject)
+        yield from outcome.conclusion.charts(steps_source(session))
         if (
             outcome.effort.executions
             and len(history := read_resources(session.folder)) >= MIN_SAMPLES_OF_CURVE
@@ -170,14 +168,11 @@ def _pictures(session: Session, outcome: Outcome, subject: ReportData) -> dict[s
 
 
 def write_summary(session: Session, outcome: Outcome) -> None:
-    """Write config.yaml, summary.json and, where points were compared, comparison.json."""
-    config, findings, comparison = session.config, outcome.findings, outcome.comparison
+    """Write config.yaml and summary.json."""
+    config, results, comparison = session.config, outcome.results, outcome.comparison
     operations = session.ledger.operations.figures() if config.monitoring.enabled else {}
     utilisation = outcome.effort.utilisation
-    mlflow_runs = {record.label: record.mlflow_run_id for record in findings.records}
-    stops = stops_of(
-        findings.records, findings.labels, config.experiment.until, config.experiment.replicates
-    )
+    mlflow_runs = {record.label: record.mlflow_run_id for record in results.records}
     points = [
         {
             "label": label,
@@ -185,10 +180,11 @@ def write_summary(session: Session, outcome: Outcome) -> None:
             "n": max((found.n for found in intervals.values()), default=0),
             "mlflow_run_id": mlflow_runs.get(label),
             "metrics": {name: vars(found) for name, found in intervals.items()},
-            "until": asdict(stops[label]) if label in stops else None,
+            "until": None,
+            **outcome.conclusion.of_points.get(label, {}),
         }
         for label, point, intervals in zip(
-            findings.labels, findings.point_descriptions, findings.points, strict=True
+            results.labels, results.point_descriptions, results.points, strict=True
         )
     ]
     summary = {
@@ -205,22 +201,19 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "operations": {name: asdict(found) for name, found in operations.items()},
         "warnings": outcome.warnings,
         "issues": session.telemetry.issues,
-        "runs": [{name: getattr(record, name) for name in SHOWN} for record in findings.records],
+        "runs": [{name: getattr(record, name) for name in SHOWN} for record in results.records],
         "points": points,
         "comparisons": comparison.rows() if comparison else [],
         "best": comparison.best if comparison else {},
         "answer": outcome.answer and [outcome.answer.heading, *outcome.answer.texts],
     }
-    settings = {point["label"]: point["settings"] for point in findings.point_descriptions}
+    settings = {point["label"]: point["settings"] for point in results.point_descriptions}
     values = config.model_dump(
-        mode="json", exclude={key: {"content"} for key in ("uncertainty", "calibrate")}
+        mode="json", exclude={key: {"content", "warnings"} for key in ("uncertainty", "calibrate")}
     )
     resolved = {**values, "points": settings}
     write_whole(session.folder / "config.yaml", yaml_text(resolved))
     write_json(session.folder / "summary.json", summary)
-    if comparison is not None:
-        compared = {"experiments": [outcome.name], **comparison.to_json()}
-        write_json(session.folder / "comparison.json", compared)
 
 
 def add_mlflow_runs(folder: Path, runs: Mapping[str, str]) -> None:

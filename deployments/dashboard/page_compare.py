@@ -1,7 +1,8 @@
-"""Points of experiments compared with a baseline: the page of `quorumlab compare --html`."""
+"""The report of an experiment, or the page of `quorumlab compare --html` for another question."""
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
@@ -11,8 +12,13 @@ from rich.console import Console
 from quorumlab.dashboard.components import choose_experiment, query, workspace
 from quorumlab.dashboard.queries import experiments, point_labels
 from quorumlab.flows.commands.compare import compare_experiments
+from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.methods.conclusion import stored_findings
+from quorumlab.tasks.report.page import report_data, report_page
 
 MAX_RUNS = 20_000
 """`quorumlab compare` has no such limit."""
@@ -32,16 +38,21 @@ def show() -> None:
         return
     labels = query(labels_of, tuple(names))
     left, right = st.columns(2)
-    baseline = left.selectbox("Baseline", labels or (), key="baseline")
+    baseline = left.selectbox(
+        "Baseline", labels or (), index=None, key="baseline", placeholder="as in the experiment"
+    )
     metric = right.text_input(
         "Metric", key="metric", placeholder="the main ones, or NAME:lower, NAME:higher"
     )
     with st.spinner("Comparing points"):
-        page = query(compare, tuple(names), baseline, metric.strip())
+        if len(names) == 1 and not baseline and not metric.strip():
+            page = query(own_report, names[0])
+        else:
+            page = query(compare, tuple(names), baseline, metric.strip())
     if page is not None:
         file = f"{'_'.join(names)}.html"
         st.download_button("Download this page", page, file, on_click="ignore")
-        st.iframe(page, height=HEIGHT, alt=f"Comparison with {baseline}")
+        st.iframe(page, height=HEIGHT, alt=f"Results of {', '.join(names)}")
 
 
 def labels_of(ledger: Ledger, names: tuple[str, ...]) -> list[str]:
@@ -50,15 +61,36 @@ def labels_of(ledger: Ledger, names: tuple[str, ...]) -> list[str]:
     return [p + label for name, p in prefixes.items() for label in point_labels(ledger, name)]
 
 
-def compare(ledger: Ledger, names: tuple[str, ...], baseline: str, metric: str = "") -> str:
+def _expect_few_runs(ledger: Ledger, names: tuple[str, ...]) -> None:
+    n_runs = sum(len(ledger.runs_of(name)) for name in names)
+    if n_runs > MAX_RUNS:
+        raise UserError(
+            f"{n_runs:,} runs are too many for a page. Use quorumlab compare, or open report.html."
+        )
+
+
+def own_report(ledger: Ledger, name: str) -> str:
+    """Return the report of a study of any kind, from the runs that the ledger has now.
+
+    Raises:
+        UserError: there are too many runs.
+    """
+    from quorumlab.sim_core.charts.gallery import render  # slow
+
+    _expect_few_runs(ledger, (name,))
+    experiment = find_experiment(ledger, name)
+    found, results = stored_findings(ledger, experiment)
+    subject = report_data(experiment, readable_config(experiment), ledger.workspace, results, found)
+    return report_page(subject, render(found.charts(partial(steps_in_parts, ledger))))
+
+
+def compare(ledger: Ledger, names: tuple[str, ...], baseline: str | None, metric: str = "") -> str:
     """Return a page that ranks the points of experiments, and compares them with a baseline.
 
     Raises:
         UserError: there are too many runs, or the versions of the model differ.
     """
-    n_runs = sum(len(ledger.runs_of(name)) for name in names)
-    if n_runs > MAX_RUNS:
-        raise UserError(f"{n_runs:,} runs are too many for a page. Use quorumlab compare.")
+    _expect_few_runs(ledger, names)
     with TemporaryDirectory() as folder:
         page = Path(folder) / "comparison.html"
         compare_experiments(

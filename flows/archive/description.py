@@ -22,7 +22,7 @@ from quorumlab.flows.archive.container import (
 from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import answer_in_markdown
+from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.report.origin import Origin
 
 RESULTS = f"{PROJECT}/{WORKSPACE}/experiments"
@@ -62,8 +62,7 @@ def _readme(folder: Path, name: str, manifest: Manifest, study: Study) -> str:
             f"## {for_markdown(origin.experiment)}",
             f"{origin.finished:,} runs of {for_markdown(origin.model)}, from {origin.date}.",
             "\n".join(f"    {line}" for line in origin.command.splitlines()),
-            answer_in_markdown(outcome.answer, "**{}**") if outcome.answer else "",
-            *(f"**Warning:** {for_markdown(text)}" for text in outcome.warnings),
+            findings_in_markdown(outcome.conclusion, "**{}**"),
         ]
         place = f"{RESULTS}/{origin.experiment}"
         has_report = (folder / place / "report.html").exists()

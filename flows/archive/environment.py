@@ -12,7 +12,6 @@ from importlib.metadata import version as installed_version
 from pathlib import Path
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.ledger.growth import DECISIVE_PACKAGES
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.external.cluster import RELEASE
 from quorumlab.sim_core.models.external.frozen import executable_of
@@ -21,6 +20,7 @@ from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.sim_core.versions.store import VersionStore, hold, version_of
 from quorumlab.sim_core.versions.version import Version, library_differences
+from quorumlab.tasks.history.growth import DECISIVE_PACKAGES
 
 PYTHON = ".venv/bin/python"
 PIN = re.compile(r"[A-Za-z0-9][\w.-]*==[\w.!+]+")

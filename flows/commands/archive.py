@@ -28,6 +28,7 @@ from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
@@ -35,7 +36,7 @@ from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.written import note_own_files
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.report.origin import Origin, origin_of
-from quorumlab.tasks.write_results import POSTERIOR, RECORD
+from quorumlab.tasks.write_results import RECORD
 
 
 def archive_experiments(
@@ -133,10 +134,14 @@ def _reported(workspace: Path, name: str) -> tuple[Origin, Outcome]:
 def _other_posteriors(
     experiments: Sequence[Experiment], study: Sequence[tuple[Origin, Outcome]]
 ) -> Iterator[str]:
-    fits = {outcome.name: outcome.calibration for _, outcome in study}
+    fits = {
+        outcome.name: outcome.conclusion.draws
+        for _, outcome in study
+        if not outcome.conclusion.is_sample
+    }
     for experiment in experiments:
         name, drawn = _calibration_of(experiment), readable_config(experiment).uncertainty.columns()
-        if (fit := fits.get(name or "")) is not None and fit.posterior != drawn:
+        if fits.get(name or "", drawn) != drawn:
             yield (
                 f"{experiment.name} drew from an earlier state of the calibration {name}. The archive "
                 "has those draws, and the calibration as it is today"

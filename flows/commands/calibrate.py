@@ -6,13 +6,10 @@ from collections.abc import Sequence
 
 from rich.console import Console
 
-from quorumlab.flows.commands.run import launch_experiment
+from quorumlab.flows.commands.run import launch_and_print
 from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment
-from quorumlab.sim_core.folders.workspace import Workspace
-from quorumlab.sim_core.runs.plan import plan_runs
-from quorumlab.tasks.history.generated_names import named_apart
-from quorumlab.tasks.write_results import CALIBRATION
+from quorumlab.sim_core.methods.calibration.wording import CALIBRATION
 
 
 def calibrate(
@@ -32,14 +29,9 @@ def calibrate(
     """
     config, points = compose_experiment(overrides, config_name=config_name)
     expect_calibration(config)
-    console = Console(stderr=as_json, highlight=False)
     if dry_run:
         from quorumlab.flows.commands.dry_run import show_dry_run
 
-        show_dry_run(config, points, console)
-        return
-    launch_experiment(config, points, console=console)
-    if as_json:
-        workspace = Workspace(config.workspace.expanduser().absolute())
-        folder = workspace.experiment(plan_runs(named_apart(config, points), points).name)
-        Console().print_json((folder / CALIBRATION).read_text("utf-8"))
+        show_dry_run(config, points, Console(stderr=as_json, highlight=False))
+    else:
+        launch_and_print(config, CALIBRATION if as_json else None)

@@ -12,15 +12,17 @@ from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
-from quorumlab.flows.config.calibration import expect_no_calibration
 from quorumlab.flows.terminal.comparison import show_report
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, shared_units
+from quorumlab.sim_core.analysis.run_warnings import run_doubts
+from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import TradeOffConfig
-from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.metrics.meanings import merged
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
@@ -71,7 +73,7 @@ def compare_experiments(
     experiments = {name: find_experiment(ledger, name) for name in names}
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
     for name, config in configs.items():
-        expect_no_calibration(name, config)
+        expect_sample(name, config)
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
     asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
@@ -123,15 +125,30 @@ def compare_experiments(
     title = ", ".join(names)
     show_report(report, console, title=title, notes=notes)
     if html_file is not None:
-        from quorumlab.sim_core.charts.gallery import gallery
+        from quorumlab.sim_core.charts.gallery import render
         from quorumlab.tasks.report.page import ReportData, write_report
 
-        steps_of = partial(steps_in_parts, ledger)
-        subject = ReportData(title, origins, labels, records, report, steps_of, notes=notes)
-        pictures = gallery(subject.points, records, report, subject.steps_of, time)
-        write_report(subject, pictures, html_file)
+        page = findings_of_points(labels, records, report, time)
+        page = replace(page, warnings=run_doubts(records), footnotes=notes)
+        pictures = render(page.charts(partial(steps_in_parts, ledger)))
+        write_report(ReportData(title, origins, labels, records, page), pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": about, "notes": notes}
+
+
+def expect_sample(name: str, config: ExperimentConfig) -> None:
+    """Check that the runs of an experiment are a sample that can be compared.
+
+    Raises:
+        ConfigurationError: they are not.
+    """
+    from quorumlab.sim_core.methods.choice import method_of  # it needs `quorumlab[all]`
+
+    if not method_of(config).is_sample:
+        raise ConfigurationError(
+            f"{name} is a calibration, whose runs are a search and no sample. To see its result: "
+            f"quorumlab resume {name}. To compare scenarios under it, run them with uncertainty.table={name}"
+        )
 
 
 def expect_one_version(

@@ -18,7 +18,9 @@ from quorumlab.sim_core.analysis.tables.layouts import SEEDS, named
 from quorumlab.sim_core.analysis.tables.request import Request
 from quorumlab.sim_core.analysis.tables.runs import TableResults, results_of_table
 from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.read_table import read_tables
@@ -94,13 +96,14 @@ def _write_page(
 ) -> None:
     from quorumlab.tasks.report.page import ReportData, write_report
 
-    title = Path(source).name
-    subject = ReportData(title, [], table.labels, table.runs, report, lambda _: (), reading=notes)
+    warnings = [Doubt("table", text) for text in table.warnings]
+    found = replace(findings_of_points(table.labels, table.runs, report), warnings=warnings)
     try:
-        from quorumlab.sim_core.charts.gallery import gallery
+        from quorumlab.sim_core.charts.gallery import render
 
-        pictures = gallery(subject.points, table.runs, report, subject.steps_of)
+        pictures = render(found.charts(lambda _: ()))
     except ModuleNotFoundError:
         missing = "Charts need more packages: pip install 'quorumlab[all]'"
-        subject, pictures = replace(subject, notes=[missing]), {}
+        found, pictures = replace(found, footnotes=[missing]), {}
+    subject = ReportData(Path(source).name, [], table.labels, table.runs, found, reading=notes)
     write_report(subject, pictures, file)

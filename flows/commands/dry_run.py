@@ -22,10 +22,12 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.attempts import attempts_at
 from quorumlab.sim_core.ledger.choice import with_result
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point, plan_runs
+from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.history.generated_names import named_apart
@@ -42,8 +44,9 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
     """
     config = named_apart(config, points)
     plan, _ = check_before_start(config, points)
-    if plan.n_in_all is not None:  # the later runs of a calibration are not known yet
-        plan = plan_runs(config, points, draws=[plan.runs[0].spec.drawn or {}] * plan.n_in_all)
+    if plan.n_in_all is not None:  # the runs of later rounds are not known yet
+        draws = [plan.runs[0].spec.drawn or {}] * plan.n_in_all
+        plan = method_of(config).plan(Round(points, draws=draws))
     missing = _without_result(config, plan)
     runs: dict[int, list[RunSpec]] = defaultdict(list)
     for run in missing or plan.runs[:1]:
@@ -74,17 +77,12 @@ def _without_result(config: ExperimentConfig, plan: Plan) -> list[PlannedRun]:
 
 
 def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Note]:
-    rule, n_runs = config.experiment.until, len(plan.runs)
-    more = f" at first, at most {rule.maximum} replicates of a point" if rule else ""
+    n_runs = len(plan.runs)
     yield Note("experiment", plan.name)
     yield Note("points", f"{len(plan.labels)}: {listed(plan.labels)}")
-    yield Note("runs", f"{n_runs} of {config.simulation.steps} steps{more}")
+    yield from method_of(config).plan_notes(n_runs)
     for key, factor in config.uncertainty.factors.items():
         yield Note("uncertain", f"{key}: {factor_in_words(factor)}")
-    for key, factor in config.calibrate.factors.items():
-        yield Note("prior", f"{key}: {factor_in_words(factor)}")
-    if config.calibrate.is_set:
-        yield Note("data", config.calibrate.observed().reading)
     for key, values in config.uncertainty.columns().items():
         yield Note("uncertain", f"{key}: {column_in_words(values)} of {config.uncertainty.table}")
     if advice := shared_seed_advice(config.model_dump(mode="json")):

@@ -13,6 +13,7 @@ from quorumlab.flows.config.metric_overrides import quote_expressions
 from quorumlab.flows.config.overrides import refuse_hostile
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shown
 
@@ -58,7 +59,8 @@ def extended(
         ConfigurationError: a value is invalid, or would not extend the experiment.
     """
     values = config.model_dump(mode="json")
-    values["experiment"]["keep_old"] = False  # it would start over instead of refusing
+    # Points that were chosen on smaller runs must be chosen anew. Any other conflict is refused.
+    values["experiment"]["keep_old"] = method_of(config).chooses_points
     for key, value in keys.items():
         _set(values, key, value)
     grown = config.with_settings(values)

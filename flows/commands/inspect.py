@@ -33,7 +33,7 @@ from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import once_in_full
-from quorumlab.tasks.report.origin import code_of, date_of, source_of
+from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
 
 HEADINGS = (
     "experiment",
@@ -66,7 +66,7 @@ def show_experiments(folder: Path, console: Console) -> None:
                 state_of(ledger, experiment),
                 len(experiment.points),
                 len(rows),
-                sum(row.has_result for row in rows),
+                sum(row.is_finished for row in rows),
                 f"{done:,} of {sum(row.horizon for row in rows):,}",
             )
             commit = (source.commit or "-")[:7] + "+" * source.has_uncommitted_changes
@@ -81,7 +81,7 @@ def show_experiments(folder: Path, console: Console) -> None:
 def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspace) -> Iterator[str]:
     """Yield what an experiment is, how far it has come, and what it has found."""
     source, n = source_of(experiment, workspace.folder), len(experiment.points)
-    yield f"{date_of(experiment)}; {source.title}, {code_of(source, experiment.environment)}"
+    yield f"{date_of(experiment)}; {model_in_words(source, experiment.environment)}"
     states = Counter(row.state for row in rows)
     counts = ", ".join(f"{count:,} {state}" for state, count in sorted(states.items()))
     yield f"{n:,} point{'s' * (n > 1)}, {len(rows):,} runs: {counts}"

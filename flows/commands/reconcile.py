@@ -41,8 +41,9 @@ from quorumlab.sim_core.folders.workspace import existing_workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.model_registry import experiment_config
-from quorumlab.sim_core.runs.plan import Point, plan_runs
+from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.mlflow.client import tracking_address
 
@@ -126,7 +127,7 @@ def _experiment_of(parameters: dict[str, Any]) -> str | None:
     try:
         config = experiment_config(parameters["config"])
         points = [Point(**point) for point in parameters.get("points") or []]
-        return plan_runs(config, points).name
+        return first_plan(config, points).name
     except (QuorumlabError, ValueError, TypeError, LookupError):
         return None
 
@@ -267,7 +268,7 @@ def _publish(folder: Path, name: str, to: str | None, console: Console) -> None:
     output = config.output.model_copy(update={"tables": True, "plots": True})
     changes = {"tracking": tracking, "output": output}
     outcome = show_report(name, config.model_copy(update=changes), console)
-    is_running = any(row.state == State.RUNNING for row in outcome.findings.records)
+    is_running = any(row.state == State.RUNNING for row in outcome.results.records)
     if outcome.state not in ENDED or is_running:
         raise UserError(f"{name} is running again: publish it when it has ended")
     if outcome.publication is None:

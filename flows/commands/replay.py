@@ -25,6 +25,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_run
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
@@ -187,7 +188,7 @@ def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
     counts = [row.replicate + 1 if index == row.point else 0 for index in range(len(points))]
-    if config.calibrate.is_set:
+    if not method_of(config).is_sample:
         plan = plan_runs(*renewed(config, points), draws=[row.config[DRAWN]], first=row.replicate)
     else:
         plan = plan_runs(*renewed(config, points), counts)

@@ -23,7 +23,7 @@ from quorumlab.flows.environment import (
     quiet_prefect_console,
 )
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
-from quorumlab.flows.failed_extension import take_back
+from quorumlab.flows.failed_extension import ExtensionFailed, take_back
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.warm_up import warm_up
@@ -36,27 +36,25 @@ from quorumlab.sim_core.folders.workspace import (
     write_whole,
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.growth import (
-    check_growth,
-    experiment_to_continue,
-    has_results,
-    why_start_over,
-)
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
+from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.choice import first_plan, method_of
+from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model, stored_model
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.batch import Attachment, RunError
-from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.versions.sharing import shared_in_words
 from quorumlab.sim_core.versions.store import version_of
 from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
-from quorumlab.tasks.history.generated_names import generated_names, named_apart
+from quorumlab.tasks.history.generated_names import generated_names, named_apart, with_name
+from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 from quorumlab.tasks.mlflow.client import tracking_address
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
@@ -85,44 +83,86 @@ def launch_experiment(
         name = config.experiment.name or plan_experiment(config, points).name
         expect_finished(show_report(name, config, console))
         return
+    _, failure = launch_study(config, points, console)
+    if failure is not None:
+        raise failure
+
+
+def launch_study(
+    config: ExperimentConfig, points: Sequence[Point], console: Console | None = None
+) -> tuple[str, RunFailed | None]:
+    """Run a study of any kind. Return the name that its results have, and the error if runs failed.
+
+    Raises:
+        UserError: before anything is started or written.
+    """
     with tempfile.TemporaryDirectory(prefix="quorumlab-tables-") as tables:
         os.environ[TABLES_FOLDER] = tables  # workers inherit it
         model = load_model(config.model)
         config = named_apart(ProjectVersions.of(model).continued(config, points), points)
         plan, is_complete = check_before_start(config, points)
-        workspace = open_workspace(config.workspace).folder
-        config = config.model_copy(update={"workspace": workspace})
-        console = console or Console(highlight=False)
-        is_flow = config.orchestrator.kind == "prefect"
-        prepare_environment(workspace)  # before Prefect, Ray and MLflow are imported
-        needs_server = is_flow and not is_in_flow()
-        if needs_server:
-            begin_server(workspace)
-        terminal = Terminal(console)
-        if is_flow:
-            with console.status("starting Prefect"):
-                if needs_server:
-                    use_server(terminal.warn)
-                from quorumlab.flows.flow_run import run_as_flow
+        try:
+            _run(config, points, plan, console or Console(highlight=False), is_complete=is_complete)
+        except RunFailed as error:
+            return error.name if isinstance(error, ExtensionFailed) else plan.name, error
+    return plan.name, None
 
-                if needs_server:
-                    quiet_prefect_console()
-        with cleaning_afterwards(config, console), terminal.display:
-            token = LISTENER.set(terminal)
-            try:
+
+def _run(
+    config: ExperimentConfig,
+    points: Sequence[Point],
+    plan: Plan,
+    console: Console,
+    *,
+    is_complete: bool,
+) -> None:
+    workspace = open_workspace(config.workspace).folder
+    config = config.model_copy(update={"workspace": workspace})
+    is_flow = config.orchestrator.kind == "prefect"
+    prepare_environment(workspace)  # before Prefect, Ray and MLflow are imported
+    needs_server = is_flow and not is_in_flow()
+    if needs_server:
+        begin_server(workspace)
+    terminal = Terminal(console)
+    if is_flow:
+        with console.status("starting Prefect"):
+            if needs_server:
+                use_server(terminal.warn)
+            from quorumlab.flows.flow_run import run_as_flow
+
+            if needs_server:
+                quiet_prefect_console()
+    with cleaning_afterwards(config, console), terminal.display:
+        token = LISTENER.set(terminal)
+        try:
+            if not is_complete:
+                for note in load_model(config.model).notes_on(plan.examples[0]):
+                    if note.is_warning:
+                        terminal.warn(note.text)
+            if is_flow:
+                terminal.stage("starting Prefect")
                 if not is_complete:
-                    for note in model.notes_on(plan.examples[0]):
-                        if note.is_warning:
-                            terminal.warn(note.text)
-                if is_flow:
-                    terminal.stage("starting Prefect")
-                    if not is_complete:
-                        warm_up(config, plan)
-                    run_as_flow(config, points)
-                else:
-                    run_experiment(config, points)
-            finally:
-                LISTENER.reset(token)
+                    warm_up(config, plan)
+                run_as_flow(config, points)
+            else:
+                run_experiment(config, points)
+        finally:
+            LISTENER.reset(token)
+
+
+def launch_and_print(config: ExperimentConfig, document: str | None) -> None:
+    """Run a study that chooses its runs. With a `document`, print that file, and the rest to stderr.
+
+    Raises:
+        UserError: before anything is started or written.
+        RunFailed: a run failed or is invalid.
+    """
+    name, failure = launch_study(config, [], Console(stderr=bool(document), highlight=False))
+    folder = Workspace(config.workspace.expanduser().absolute()).experiment(name)
+    if document and (folder / document).is_file():
+        Console().print_json((folder / document).read_text("utf-8"))
+    if failure is not None:
+        raise failure
 
 
 def show_report(name: str, config: ExperimentConfig, console: Console | None = None) -> Outcome:
@@ -147,19 +187,12 @@ def resume_experiment(
         if sizes := take_back(ledger, name, keys):
             terminal.note(f"{name} goes back to what it was before its unfinished extension")
             keys = {key: value for key, value in keys.items() if key not in sizes}
-        stored, rows = find_experiment(ledger, name), ledger.runs_of(name)
-    config, warn = stored_config(workspace, name), terminal.warn
-    is_over = stored.state in ENDED or (
-        not _may_ask_for_more(config) and _are_own(stored, rows, config)
-    )
-    is_whole = all(row.has_result for row in rows)
-    if config.calibrate.is_set:  # failed runs are part of its result
-        is_whole = stored.state == State.FINISHED and all(
-            row.has_result or row.state == State.FAILED for row in rows
-        )
-        if change := change_of_data(config):
-            warn(change)
-    if not keys and is_over and is_whole:
+        stored, config = find_experiment(ledger, name), stored_config(workspace, name)
+        is_simulated = _is_simulated(ledger, stored, config)
+    warn = terminal.warn
+    if change := change_of_data(config):
+        warn(change)
+    if not keys and is_simulated:
         with opened(workspace) as (_, ledger), delivering(ledger.workspace, warn) as delivery:
             deliver_pending(ledger, name, delivery)
         expect_finished(show_report(name, config, console))
@@ -171,14 +204,19 @@ def resume_experiment(
             config = with_more_command(config, ["quorumlab", "resume", name, *more])
     if keys and name in generated_names(config, stored.key):
         # A name made from the settings stays with them, so that their command can be repeated.
-        section = config.experiment.model_copy(update={"name": None})
-        config = config.model_copy(update={"experiment": section})
-    launch_experiment(config, points, console=console)
+        config = with_name(config, None)
+    launch_experiment(config, [] if method_of(config).chooses_points else points, console=console)
 
 
-def _may_ask_for_more(config: ExperimentConfig) -> bool:
-    """Return whether an experiment's results decide on further runs."""
-    return bool(config.experiment.until or config.optimise.factors or config.calibrate.is_set)
+def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) -> bool:
+    """Return whether nothing is left to run."""
+    method, rows = method_of(config), ledger.runs_of(stored.name)
+    is_finished = stored.state == State.FINISHED  # failed runs are then part of its result
+    if not all(row.has_result or (is_finished and row.state == State.FAILED) for row in rows):
+        return False
+    if stored.state in ENDED:
+        return is_finished or method.is_complete(History(ledger, stored))
+    return not method.is_adaptive and _are_own(stored, rows, config)
 
 
 def _are_own(experiment: Experiment, rows: Sequence[RunRow], config: ExperimentConfig) -> bool:
@@ -206,16 +244,17 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
     if Workspace(config.workspace.expanduser().absolute()).has_ledger:
         with opened(config.workspace) as (_, ledger):
             existing = experiment_to_continue(ledger, plan, config)
-            if (
-                existing is not None
-                and has_results(ledger, existing)
-                and not why_start_over(ledger, existing, plan, config)
-            ):
-                check_growth(existing, plan, config)
+            if existing is not None and has_results(ledger, existing):
+                growth = Growth(ledger, existing, plan, config)
+                if growth.why_start_over():
+                    existing = None
+                else:
+                    growth.check()
+                    plan = growth.plan
             if (
                 existing is not None
                 and existing.key == plan.key
-                and (existing.state in ENDED or not _may_ask_for_more(config))
+                and (existing.state in ENDED or not method_of(config).is_adaptive)
             ):
                 finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
@@ -247,7 +286,7 @@ def profile_run(config: ExperimentConfig, points: Sequence[Point], console: Cons
         UserError: the configuration, a data file or the workspace cannot be used, or a profiler is missing.
         RunFailed: the run failed.
     """
-    plan = plan_runs(config, points)
+    plan = first_plan(config, points)
     refuse_what_does_not_fit(plan.configs[:1], 1, config.executor, config.limits.max_estimated_mb)
     workspace = open_workspace(config.workspace)
     folder = workspace.folder / "profiles" / f"{plan.name}-{datetime.now():%Y%m%d-%H%M%S}"  # noqa: DTZ005

@@ -67,16 +67,3 @@ def expect_calibration(config: ExperimentConfig) -> None:
             "name the data and the settings to fit, such as calibrate.data=observed.csv "
             "'calibrate.factors={parameters.beta: {low: 0.5, high: 4}}'"
         )
-
-
-def expect_no_calibration(name: str, config: ExperimentConfig) -> None:
-    """Check that the runs of an experiment are a sample that can be compared.
-
-    Raises:
-        ConfigurationError: they are those of a calibration.
-    """
-    if config.calibrate.is_set:
-        raise ConfigurationError(
-            f"{name} is a calibration, whose runs are a search and no sample. To see its result: "
-            f"quorumlab resume {name}. To compare scenarios under it, run them with uncertainty.table={name}"
-        )

@@ -14,7 +14,7 @@ from hydra.types import RunMode
 
 from quorumlab.flows.config.calibration import with_observations
 from quorumlab.flows.config.command_line import with_command
-from quorumlab.flows.config.design_points import Compose, changed_settings, design_points
+from quorumlab.flows.config.design_points import design_points
 from quorumlab.flows.config.hydra_config import (
     initialized,
     provide_plugins,
@@ -29,9 +29,11 @@ from quorumlab.flows.config.values import checked_points, in_point, load_values,
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_registry import experiment_config, load_model
-from quorumlab.sim_core.runs.plan import MAX_LABEL, Point, check_run_limit
+from quorumlab.sim_core.runs.plan import MAX_LABEL, Point
+from quorumlab.sim_core.runs.point_maker import Compose, changed_settings
 from quorumlab.sim_core.text.messages import expect_known, shortened
 
 
@@ -70,7 +72,7 @@ def compose_experiment(
             raise IsOptimisation(
                 "optimise.factors: quorumlab optimise chooses the points of an optimisation"
             )
-        check_run_limit(len(sweeps) * max(1, len(study)), config)
+        method_of(config).check_run_limit(len(sweeps) * max(1, len(study)))
         found = _points(config, config_name, common, sweeps, study)
         _warn_of_replaced(overrides, study)
         n_scenarios = len(found)
@@ -86,7 +88,23 @@ def compose_experiment(
         config = with_table_of_draws(config, [point.settings for point in found] or [{}])
         config = with_observations(config, found)
         _warn_of_drawn(config, overrides)
-        return with_command(config, typed, _flags(config_name, multirun=multirun)), found
+        flags = _flags(config_name, multirun=multirun and sweeps != [overrides])
+        return with_command(config, typed, flags), found
+
+
+def compose_study(
+    overrides: Sequence[str],
+    *,
+    multirun: bool = False,
+    points: Mapping[str, Sequence[str]] | None = None,
+) -> tuple[ExperimentConfig, list[Point]]:
+    """Do what `compose_experiment` does, but accept a search too."""
+    try:
+        return compose_experiment(overrides, multirun=multirun, points=points)
+    except IsOptimisation:
+        if points:
+            raise
+        return compose_optimisation(overrides), []
 
 
 def _as_point(label: str, overrides: Sequence[str]) -> str:
@@ -138,7 +156,7 @@ def _with_design(
     points: list[Point] = []
     for scenario, own in zip(scenarios, overrides, strict=True):
         rows = design_points(config.with_settings(scenario.settings), composing(own), config)
-        check_run_limit(len(rows) * len(scenarios), config)
+        method_of(config).check_run_limit(len(rows) * len(scenarios))
         names = (f"{row.label}_{scenario.label}" for row in rows)
         short = (
             n if len(n) <= MAX_LABEL else f"p{len(points) + k}" for k, n in enumerate(names, 1)

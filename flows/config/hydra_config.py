@@ -20,7 +20,6 @@ from hydra.errors import MissingConfigException
 from omegaconf import MISSING, OmegaConf
 from pydantic import BaseModel, ValidationError
 
-from quorumlab.flows.config.design_points import value_at
 from quorumlab.flows.config.hydra_errors import explained, owners_of
 from quorumlab.flows.config.interpolations import refuse_large_interpolations
 from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
@@ -31,6 +30,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
 from quorumlab.sim_core.model_registry import MODELS, load_model, model_names
 from quorumlab.sim_core.network.plugins import ENTRY_POINTS, load, offers
+from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.schema import copied
 from quorumlab.sim_core.text.messages import describe_validation, shown
 

@@ -120,5 +120,9 @@ def known_keys() -> list[str]:
         return keys
 
     internal = {"experiment": {"title"}, "optimise": {"choices"}}  # the command fills them in
-    internal |= {"uncertainty": {"content"}, "calibrate": {"content"}, "output": {"command"}}
+    internal |= {
+        "uncertainty": {"content", "warnings"},
+        "calibrate": {"content"},
+        "output": {"command"},
+    }
     return walk(experiment_config({}).model_dump(mode="json", exclude=internal), "")

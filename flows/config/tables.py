@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 import re
+import tempfile
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -14,12 +15,18 @@ from quorumlab.flows.config.search_path import groups
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import TableDesign
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
+from quorumlab.sim_core.methods.conclusion import inherited_warnings, stored_findings
 from quorumlab.sim_core.runs.draws import part_at
+from quorumlab.sim_core.runs.point_maker import KEEP
+from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.escaping import csv_lines
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 from quorumlab.tasks.read_table import read_table
-from quorumlab.tasks.write_results import POSTERIOR
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -32,8 +39,6 @@ NO_KEYS = re.compile(
     re.IGNORECASE,
 )
 """Columns that samplers and people add. They are left out, unless the model has such a key."""
-KEEP = object()
-"""Stands for an empty cell, which leaves the configuration's value."""
 
 
 def with_table_of_draws(
@@ -47,10 +52,8 @@ def with_table_of_draws(
     settings, place = config.uncertainty, "uncertainty.table"
     if settings.table is None:
         return config
-    cells, known = (
-        _read(_table_of_draws(settings.table, config.workspace), place),
-        _keys(config, points),
-    )
+    cells, warnings = _draws(settings.table, config.workspace, place)
+    known = _keys(config, points)
     names = [n for n in cells.names if _matches(n, known) or not NO_KEYS.fullmatch(n)]
     columns = {}
     for name, key in _keys_of(names, known, f"{place}={settings.table}").items():
@@ -66,19 +69,37 @@ def with_table_of_draws(
             f"uncertainty: {listed(both)} is both in factors and in {settings.table}. Remove one"
         )
     content = json.dumps(columns, separators=(",", ":"))
-    return config.with_settings({"uncertainty": settings.model_dump() | {"content": content}})
+    filled = {"content": content, "warnings": [each.to_json() for each in warnings]}
+    return config.with_settings({"uncertainty": settings.model_dump() | filled})
 
 
-def _table_of_draws(name: str, workspace: Path) -> Path:
+def _draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
+    """Return the draws of a file or a calibration, and the warnings of the calibration."""
     file = project_folder() / Path(name).expanduser()
-    folder = Workspace(workspace.expanduser().absolute()).experiment(name)
+    folder = Workspace(workspace.expanduser().absolute())
     if file.is_file():
-        return file
-    if "/" not in name and (folder / POSTERIOR).is_file():
-        return folder / POSTERIOR
-    raise ConfigurationError(
-        f"uncertainty.table: there is no file {file}, and no finished calibration {shown(name)} in the workspace"
-    )
+        owner = file.resolve().parent.name
+        is_posterior = file.resolve() == (folder.experiment(owner) / POSTERIOR).resolve()
+        fit = _fit_of(owner, folder) if is_posterior else None
+        return _read(file, place), inherited_warnings(fit, owner) if fit else []
+    if (fit := _fit_of(name, folder)) is None or fit.draws is None:
+        raise ConfigurationError(
+            f"{place}: there is no file {file}, and no finished calibration {shown(name)} in the workspace"
+        )
+    with tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary:
+        file = Path(
+            temporary, POSTERIOR
+        )  # read as any table, so that its values get the same types
+        file.write_text("".join(csv_lines(fit.draws)), "utf-8", newline="")
+        return _read(file, place), inherited_warnings(fit, name)
+
+
+def _fit_of(name: str, workspace: Workspace) -> Findings | None:
+    if not workspace.has_ledger:
+        return None
+    with opened(workspace.folder) as (_, ledger):
+        experiment = ledger.experiment(name)
+        return None if experiment is None else stored_findings(ledger, experiment)[0]
 
 
 def scenarios_of(

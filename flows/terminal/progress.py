@@ -8,11 +8,10 @@ import shutil
 import sys
 import threading
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.markup import escape
 from rich.progress import (
@@ -24,26 +23,15 @@ from rich.progress import (
     TimeElapsedColumn,
     TimeRemainingColumn,
 )
-from rich.table import Table
 from rich.text import Text
 
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
-from quorumlab.flows.terminal.calibration import show_calibration
-from quorumlab.flows.terminal.comparison import fits, show_answer, show_percentiles
-from quorumlab.flows.terminal.optimisation import progress_line, show_optimisation
-from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS, answer_of
-from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
-from quorumlab.sim_core.analysis.comparison.findings import ALPHA
-from quorumlab.sim_core.analysis.intervals import means_title
+from quorumlab.flows.terminal.findings import show_findings, show_warning
 from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.results import mean_cell
-from quorumlab.sim_core.config.design import SampledDesign, UntilConfig
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
-from quorumlab.sim_core.methods.search.trials import Aim, Trial
-from quorumlab.sim_core.methods.until.stopping import stops_of
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
@@ -52,10 +40,9 @@ from quorumlab.sim_core.text.messages import expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
-from quorumlab.tasks.write_results import POSTERIOR, report_page
+from quorumlab.tasks.write_results import PAGE
 
 MAX_BARS = 24
-MAX_ROWS = 24
 
 
 class Terminal(ProgressListener):
@@ -71,7 +58,7 @@ class Terminal(ProgressListener):
         self._n_runs = self._n_ended = 0
         self._done, self._total, self._tenth = 0, 1, 0
         self._known_errors = set[str]()
-        self._has_answered = self._is_calibration = False
+        self._has_answered = self._has_one_bar = False
         self.display = Progress(
             TextColumn("{task.description}", justify="left"),
             BarColumn(bar_width=20),
@@ -117,10 +104,10 @@ class Terminal(ProgressListener):
                     + (f" ({self._done:,} already done)" if self._done and not after else "")
                 )
             if plan.n_in_all is not None:
-                self._is_calibration = True
+                self._has_one_bar = True
                 bar = self.display.add_task("all rounds", total=self._total, completed=self._done)
                 self._bar_of = dict.fromkeys(steps, bar)
-            if self._done == self._total or self._is_calibration:
+            if self._done == self._total or self._has_one_bar:
                 return
             runs_of: dict[str, list[str]] = defaultdict(list)
             for run in plan.runs:
@@ -140,7 +127,7 @@ class Terminal(ProgressListener):
             if run_key in self._bar_of:
                 self.display.advance(self._bar_of[run_key], steps)
             tenth = 10 * self._done // self._total
-            is_shown = self.console.is_terminal or self._is_calibration  # by bars, or by rounds
+            is_shown = self.console.is_terminal or self._has_one_bar  # by bars, or by rounds
             if self._tenth < tenth < 10 and not is_shown:
                 self._tenth = tenth
                 ended = f"{self._n_ended} of {self._n_runs} runs"
@@ -150,7 +137,7 @@ class Terminal(ProgressListener):
         """Count a run, and show why it failed unless another one has failed alike."""
         with self._lock:
             self._n_ended += 1
-            if self._is_calibration and self._known_errors:  # its result tells of all
+            if self._has_one_bar and self._known_errors:  # its result tells of all
                 return
             if error and (first_line := error.partition("\n")[0]) not in self._known_errors:
                 self._known_errors.add(first_line)
@@ -161,39 +148,19 @@ class Terminal(ProgressListener):
         self.committed(run_key, self._steps_left[run_key])
         self.ended(run_key, None)
 
-    def tried(self, aim: Aim, trials: Sequence[Trial], wanted: int, seconds: float) -> None:
-        """Show how many trials have ended, and the best of them."""
-        self.console.print(progress_line(aim, trials, wanted, seconds), highlight=False)
-
     def note(self, text: str) -> None:
         """Show a note."""
         self.console.print(text, markup=False, emoji=False)
 
     def warn(self, text: str) -> None:
         """Show a warning."""
-        lines = Text("\n").join(map(for_terminal, text.split("\n")))
-        self.console.print("[yellow]warning:[/]", lines)
+        show_warning(text, self.console)
 
     def compared(self, outcome: Outcome) -> None:
         """Show the results and the answer, with what speaks against them."""
-        self._has_answered, console = True, self.console
-        if outcome.optimisation is not None:
-            show_optimisation(outcome.optimisation, console)
-        elif outcome.calibration is not None:
-            show_calibration(outcome.calibration, console)
-        elif outcome.sensitivity is None and not self._is_calibration:
-            for table in results_tables(outcome, console):
-                console.print(table)
-        for text in outcome.warnings:
-            self.warn(text)
-        if outcome.comparison is not None and outcome.counts["finished"]:
-            show_percentiles(outcome.comparison, console)
-            show_answer(answer_of(outcome.comparison), console)
-        elif outcome.answer and not (
-            outcome.optimisation or outcome.calibration or outcome.comparison
-        ):
-            show_answer(outcome.answer, console)
-        console.print()
+        self._has_answered = True
+        show_findings(outcome.conclusion, self.console)
+        self.console.print()
 
     def finished(self, outcome: Outcome, session: Session) -> None:
         """Show where the results are, and what to do next."""
@@ -206,19 +173,15 @@ class Terminal(ProgressListener):
             self.console.print(line, highlight=False)
         places = _places(outcome, session)
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
-        if outcome.calibration is not None:
-            use = escape(f"uncertainty.table={outcome.name}")
-            self.console.print(f"next: run your scenarios with [bold]{use}[/]", highlight=False)
-        is_drawn = outcome.optimisation or isinstance(session.config.design, SampledDesign)
-        has_points = not is_drawn and len(outcome.findings.labels) > 1
-        if (outcome.comparison or has_points) and outcome.counts["finished"]:
-            command = escape(_command(session, "compare", outcome.name))
-            self.console.print(f"next: [bold]{command}[/]", highlight=False, soft_wrap=True)
+        for step in outcome.conclusion.next_steps:
+            command = f" {_command(session, *step.command)}" if step.command else ""
+            text = Text.assemble(for_terminal(step.text), for_terminal(command, "bold"))
+            self.console.print(text, soft_wrap=True)
 
 
 def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:
     """Yield a warning for each metric that the user has described and no run has reported."""
-    reported = metric_names(outcome.findings.records)
+    reported = metric_names(outcome.results.records)
     described = getattr(session.config, "metrics", None)
     if reported and isinstance(described, dict):
         for name in described:
@@ -230,71 +193,9 @@ def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:
                     yield str(error)
 
 
-def _stopping(outcome: Outcome, until: UntilConfig, batch: int) -> list[str]:
-    """Say what `experiment.until` has reached."""
-    stops = stops_of(outcome.findings.records, outcome.findings.labels, until, batch)
-    open_ = [label for label, stop in stops.items() if not stop.reached]
-    counts = [stop.replicates for stop in stops.values()]
-    if until.best is not None:
-        span = " to ".join(map(str, sorted({min(counts), max(counts)})))
-        return [f"the selection in experiment.until ran {span} replicates of each point"]
-    found = f"{len(stops) - len(open_)} of {len(stops)} points reached the precision in experiment.until"
-    lines = [f"{found}; not {', '.join(open_[:5])}" if open_ else found]
-    if any(0 in stops[label].half_widths.values() for label in open_):
-        lines.append("a metric that is the same in all replicates counts as precise from 72 on")
-    few = [s.replicates for s in stops.values() if s.reached and s.replicates <= FEW_RUNS]
-    if few and outcome.comparison is None:  # otherwise the answer says so
-        lines.append(f"caution: {unseen_outcome(min(few), ALPHA)}")
-    return lines
-
-
-def results_tables(outcome: Outcome, console: Console) -> list[Table]:
-    """Return means with 95 % intervals: a column per point if they fit, else a row per point.
-
-    Metrics that do not fit next to each other are in further tables.
-    """
-    findings = outcome.findings
-    metrics, heading = findings.main_metrics, findings.meanings.heading
-    if not metrics:
-        return []
-    points = {
-        f"{label} (n={max((found.n for found in point.values()), default=0)})": point
-        for label, point in zip(findings.labels[:MAX_ROWS], findings.points, strict=False)
-    }
-    title = means_title(findings.points)
-    if len(findings.labels) > MAX_ROWS:
-        title += f" (the first {MAX_ROWS} of {len(findings.labels)} points)"
-    rows = [
-        [heading(metric), *(mean_cell(p, metric) for p in points.values())] for metric in metrics
-    ]
-    table = _table(title, ["metric", *points], rows)
-    if fits(table, console):
-        return [table]
-    tables: list[Table] = []
-    while metrics:
-        for n in range(len(metrics), 0, -1):
-            rows = [[x, *(mean_cell(p, m) for m in metrics[:n])] for x, p in points.items()]
-            table = _table("" if tables else title, ["point", *map(heading, metrics[:n])], rows)
-            if fits(table, console):
-                break
-        tables.append(table)
-        metrics = metrics[n:]
-    return tables
-
-
-def _table(title: str, headings: Sequence[str], rows: Sequence[Sequence[str]]) -> Table:
-    table = Table(title=title or None, title_justify="left", box=SIMPLE_HEAD, pad_edge=False)
-    table.add_column(headings[0], no_wrap=True)
-    for heading in headings[1:]:
-        table.add_column(for_terminal(heading), justify="right", overflow="fold")
-    for row in rows:
-        table.add_row(*map(for_terminal, row))
-    return table
-
-
 def _notes(outcome: Outcome, session: Session) -> list[str]:
     """Return summary lines about run states, validation and worker utilisation."""
-    counts, records = outcome.counts, outcome.findings.records
+    counts, records = outcome.counts, outcome.results.records
     validity = "ledger not validated"
     if outcome.validation is not None:
         validity = "ledger valid" if outcome.validation["success"] else "[red]ledger NOT valid[/]"
@@ -303,21 +204,16 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
     seconds = f"{outcome.wall_seconds:.0f} s without start-up"
     lines = [f"{finished} ({counts['reused']} reused){states}; {validity}; {seconds}"]
     lines.append(escape(_what_happened(outcome, session)))
-    if outcome.calibration is not None:
+    lines += map(escape, outcome.conclusion.remarks)
+    if not outcome.conclusion.is_sample:
         return lines
-    if n_more := len(outcome.findings.meanings.beyond_limit(metric_names(records))):
+    if n_more := len(outcome.results.meanings.beyond_limit(metric_names(records))):
         more = _counted(n_more, "more metric")
         lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
     if shared := sum(record.steps_shared for record in records):
         simulated = sum(record.steps_executed for record in records)
         lines.append(
             f"{simulated:,} steps simulated, {shared:,} shared with runs of the same history"
-        )
-    if (until := session.config.experiment.until) is not None:
-        lines += map(escape, _stopping(outcome, until, session.config.experiment.replicates))
-    if session.config.design.kind in ("saltelli", "morris", "one_at_a_time"):
-        lines.append(
-            f"which factors matter: {escape(_command(session, 'sensitivity', outcome.name))}"
         )
     if (utilisation := outcome.effort.utilisation) and utilisation.advice != LITTLE:
         lines.append(f"[dim]{utilisation}[/]")
@@ -336,9 +232,8 @@ def _what_happened(outcome: Outcome, session: Session) -> str:
     if outcome.validation is not None:
         parts.append(f"{_counted(outcome.validation['expectations'], 'expectation')} checked")
     if outcome.publication is not None:  # the experiment has a run of its own
-        parts.append(
-            _counted(1 if outcome.calibration else len(outcome.publication.runs) + 1, "MLflow run")
-        )
+        n_points = len(outcome.publication.runs) if outcome.conclusion.is_sample else 0
+        parts.append(_counted(n_points + 1, "MLflow run"))
     elif session.config.tracking.kind != "off":
         parts.append("not in MLflow")
     return "; ".join(parts)
@@ -352,15 +247,10 @@ def _places(outcome: Outcome, session: Session) -> str:
     """Return the paths of the results, and links to the services or the command to start them."""
     workspace = session.workspace.folder
     lines = [f"results      {_short(session.folder)}"]
-    if (page := report_page(session, outcome)) is not None:
-        lines.append(f"report       {_short(page)}")
-    if outcome.calibration is not None:
-        lines.append(f"posterior    {_short(session.folder / POSTERIOR)}")
-    if page is not None:
-        lines.append(f"for a paper  {_short(session.folder / 'paper')}")
-    name = "fit.png" if outcome.calibration else "intervals.png"
-    if (plot := session.folder / "plots" / name).exists():
-        lines.append(f"plot         {_short(plot)}")
+    files = {"report": PAGE, "for a paper": "paper"} if session.config.output.tables else {}
+    for title, name in {**files, **outcome.conclusion.main_files}.items():
+        if (session.folder / name).exists():
+            lines.append(f"{title:<12} {_short(session.folder / name)}")
     pages: dict[str, str | None] = {}
     if session.config.tracking.kind != "off":
         is_local = session.config.tracking.kind == "mlflow_local"

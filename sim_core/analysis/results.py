@@ -19,9 +19,10 @@ from quorumlab.sim_core.analysis.intervals import (
     shown_metrics,
 )
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
-from quorumlab.sim_core.analysis.run_warnings import are_copies, run_warnings
+from quorumlab.sim_core.analysis.run_warnings import are_copies, run_doubts, run_warnings
 from quorumlab.sim_core.analysis.stored_runs import Execution, run_records, shared_units
 from quorumlab.sim_core.analysis.units import Units
+from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -81,6 +82,11 @@ class ExperimentResults:
     def warnings(self) -> list[str]:
         """What the model's runs say against trusting the results."""
         return run_warnings(self.records)
+
+    @cached_property
+    def doubts(self) -> list[Doubt]:
+        """P."""
+        return run_doubts(self.records)
 
     @property
     def labels(self) -> list[str]:

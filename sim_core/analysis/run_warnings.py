@@ -14,6 +14,7 @@ from quorumlab.sim_core.model_interface.capabilities import SeedCheck
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.doubts import Doubt
 
 
 def run_warnings(records: Sequence[RunRecord]) -> list[str]:
@@ -106,3 +107,8 @@ def are_copies(records: Sequence[RunRecord]) -> bool:
     points = {record.label: record.metrics for record in finished}
     values = (v for own in points.values() for name, v in own.items() if name not in RESOURCES)
     return len(finished) > len(points) and not are_events(values)
+
+
+def run_doubts(records: Sequence[RunRecord]) -> list[Doubt]:
+    """P."""
+    return [Doubt("x", t) for t in run_warnings(records)]

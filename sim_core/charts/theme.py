@@ -184,9 +184,7 @@ class Picture:
 
 def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     """Return a chart as a picture; its title and subtitle become the description."""
-    alt.data_transformers.register(TRANSFORMER, _as_rows)
-    with alt.data_transformers.enable(TRANSFORMER):
-        spec = chart.to_dict(validate=False)
+    spec = _specification(chart)
     title = spec["title"]
     description = f"{title['text']}: {', '.join(title.get('subtitle', []))}"
     text = json.dumps(spec, ensure_ascii=False).encode(errors="replace").decode()
@@ -194,6 +192,22 @@ def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     kind = "chart wide" if isinstance(chart, alt.FacetChart | alt.ConcatChart) else "chart"
     head = f'class="{kind}" role="img" aria-label="{escape(description)}"'
     return Picture(name, as_svg(text, CONFIG).replace('class="marks"', head, 1))
+
+
+def without_row_limit(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
+    """Return a chart that Altair shows however large it is. It limits data frames, but not plain rows."""
+    try:
+        chart.to_dict(validate=False)
+    except alt.MaxRowsError:
+        plain = {k: v for k, v in _specification(chart).items() if k not in ("$schema", "config")}
+        return alt.Chart.from_dict(plain, validate=False)
+    return chart
+
+
+def _specification(chart: alt.TopLevelMixin) -> dict[str, Any]:
+    alt.data_transformers.register(TRANSFORMER, _as_rows)
+    with alt.data_transformers.enable(TRANSFORMER):
+        return chart.to_dict(validate=False)
 
 
 def _as_rows(table: Any) -> dict[str, Any]:

@@ -132,6 +132,8 @@ MOVED = {
     "quorumlab.sim_core.analysis.calibration": [],
     "quorumlab.sim_core.analysis.optimisation": [],
     "quorumlab.tasks.charts": [],
+    "quorumlab.sim_core.runs.priors": ["sim_core.methods.calibration.priors"],
+    "quorumlab.sim_core.ledger.growth": ["tasks.history.growth"],
 }
 """Each old module, and the modules below `quorumlab` that have its names now."""
 MOVED_MEMBERS = {

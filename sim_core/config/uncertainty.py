@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import json
+import operator
 from typing import Any
 
-from pydantic import Field, model_validator
+from pydantic import Field, TypeAdapter, field_validator, model_validator
 
 from quorumlab.sim_core.config.factors import OptionalFactors
 from quorumlab.sim_core.schema import Frozen, dump_for_key
+from quorumlab.sim_core.text.doubts import Doubt
 
 MAX_TABLE_CHARACTERS = 50_000_000
 
@@ -27,6 +29,15 @@ class UncertaintyConfig(Frozen):
         "", max_length=MAX_TABLE_CHARACTERS, repr=False, json_schema_extra={"readOnly": True}
     )
     """The values of the table by key, as JSON. Filled in automatically."""
+    warnings: tuple[dict[str, Any], ...] = Field(
+        (), repr=False, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
+    )
+    """The warnings of the calibration, as they were when it was drawn from. Filled in automatically."""
+
+    @field_validator("warnings")
+    @classmethod
+    def _are_doubts(cls, warnings: tuple[dict[str, Any], ...]) -> tuple[dict[str, Any], ...]:
+        return tuple(TypeAdapter(Doubt).validate_python(each).to_json() for each in warnings)
 
     @model_validator(mode="after")
     def _check_seeds(self) -> UncertaintyConfig:
@@ -47,4 +58,4 @@ class UncertaintyConfig(Frozen):
 
     def identity(self) -> dict[str, Any]:
         """Return what decides the draws. The name of the table does not."""
-        return dump_for_key(self, exclude={"table"})
+        return dump_for_key(self, exclude={"table", "warnings"})

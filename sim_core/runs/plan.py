@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import math
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import repeat
 from typing import Annotated, Any
@@ -19,17 +19,14 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import canonical_json, content_hash
-from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.model_interface.capabilities import (
     Checkpointing,
     PointNames,
     Sizing,
-    metrics_of,
 )
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
-from quorumlab.sim_core.runs.priors import first_draw
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.schema import Frozen, ModelSettings, dump_for_key
 from quorumlab.sim_core.text.messages import expect_known
@@ -77,20 +74,20 @@ class Plan:
     runs: tuple[PlannedRun, ...]
     points: tuple[Point, ...] = ()
     n_in_all: int | None = None
-    """Set if the runs are one round of a calibration: the runs of all its rounds."""
+    """Set if the runs are only those of one round: the runs of all rounds."""
     stage: str | None = None
     """What to call that round."""
 
     @property
     def replicates(self) -> range | None:
-        """Those of a round of a calibration."""
+        """Those of its round, if it has only these."""
         if self.n_in_all is None:
             return None
         return range(self.runs[0].spec.replicate, self.runs[-1].spec.replicate + 1)
 
     @property
     def steps_outside(self) -> tuple[int, int]:
-        """The steps of a calibration's rounds before and after this one."""
+        """The steps of the rounds before and after this one."""
         if (own := self.replicates) is None or self.n_in_all is None:
             return 0, 0
         steps = self.runs[0].spec.steps
@@ -114,15 +111,16 @@ def plan_runs(
     counts: Sequence[int] | None = None,
     draws: Sequence[Drawn] | None = None,
     first: int = 0,
+    rule: Mapping[str, Any] | None = None,
 ) -> Plan:
     """Return the plan of an experiment; without points, the base is the only one.
 
-    `counts` gives the replicates per point if `experiment.until` has added some. `draws` has the values of
-    a round of a calibration, whose replicates begin at `first`. Without them, it plans its first run.
+    `counts`, `draws` and `first` are those of a method's `Round`. `rule` stands for the replicates in
+    the experiment's key. To plan a study of any kind, use `first_plan`.
 
     Raises:
-        ConfigurationError: a point is invalid, two points are the same, there are too many, or the
-            baseline is not one of them.
+        ConfigurationError: a point is invalid, two points are the same, or the baseline
+            is not one of them.
         DataError: a data file is missing.
     """
     points = points or [Point(label="base")]
@@ -132,11 +130,6 @@ def plan_runs(
     expect_metrics(config, "comparison.cost", config.comparison.cost)
     if (tradeoff := config.comparison.tradeoff) is not None:
         expect_metrics(config, "comparison.tradeoff", [tradeoff.cost, tradeoff.effect])
-    if section.until is not None:
-        expect_metrics(config, "experiment.until.metrics", section.until.metrics)
-        if section.until.best is not None:
-            _check_selection(config, section.until.best, len(points))
-    check_run_limit(len(points), config)
     labels = tuple(point.label for point in points)
     if config.comparison.baseline is not None:
         baseline = current_label(config.comparison.baseline, labels)
@@ -147,12 +140,9 @@ def plan_runs(
                 f"point {point.label}: workspace is the same for the whole experiment. Leave it out"
             )
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
-    rule = dump_for_key(section, include={"until", "replicates"})
-    counts = counts or [section.first_replicates * config.uncertainty.seeds] * len(configs)
-    if config.calibrate.is_set:
-        draws = draws or [first_draw(config, configs, labels)]
-        rule = {"calibrate": config.calibrate.identity(), "runs": config.calibrate.runs}
-        counts = [len(draws)]
+    rule = dict(rule or dump_for_key(section, include={"until", "replicates"}))
+    n_usual = len(draws) if draws else section.first_replicates * config.uncertainty.seeds
+    counts = counts or [n_usual] * len(configs)
     if config.uncertainty.is_set:
         _check_uncertainty(config)
         rule["uncertainty"] = config.uncertainty.identity()
@@ -173,7 +163,6 @@ def plan_runs(
         ),
         runs=_planned_runs(config, configs, labels, counts, draws or (), first),
         points=tuple(points),
-        n_in_all=config.calibrate.runs if config.calibrate.is_set else None,
     )
 
 
@@ -224,43 +213,10 @@ def _has_seed_per_point(config: ExperimentConfig) -> bool:
 
 
 def _check_uncertainty(config: ExperimentConfig) -> None:
-    settings, until = config.uncertainty, config.experiment.until
+    settings = config.uncertainty
     if settings.table and not settings.content:
         raise ConfigurationError(
             "uncertainty.table: a table is read by quorumlab run and forms only"
-        )
-    if until is not None and (until.best or settings.seeds > 1):
-        raise ConfigurationError(
-            "experiment.until: with uncertain inputs, it takes only a target width, and "
-            "uncertainty.seeds=1. The chance of being best needs every draw at every point"
-        )
-    if config.optimise.factors and settings.seeds > 1:
-        raise ConfigurationError("uncertainty.seeds: a search takes one run per draw. Leave it out")
-
-
-def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None:
-    """Check that there is a choice, and that it is clear which values are better."""
-    key = "experiment.until.best"
-    expect_metrics(config, key, [best])
-    declared = metrics_of(load_model(config.model), config)
-    ((name, better),) = directed([best]).items()
-    meaning = Meanings(declared, has_cost=bool(config.comparison.cost)).of(name)
-    if (better or meaning.better) == Direction.NEITHER:
-        raise ConfigurationError(f'{key}: say which is better, "{name}:higher" or "{name}:lower"')
-    if n_points < 2:
-        raise ConfigurationError(f"{key}: there is only one point. Sweep a parameter with -m")
-
-
-def check_run_limit(n_points: int, config: ExperimentConfig) -> None:
-    """Check the maximum possible number of runs against `limits.max_runs`."""
-    until, limit = config.experiment.until, config.limits.max_runs
-    replicates = until.maximum if until else config.experiment.replicates * config.uncertainty.seeds
-    replicates = config.calibrate.runs if config.calibrate.is_set else replicates
-    if n_points * replicates > limit:
-        most = " at most (experiment.until.maximum)" if until else ""
-        raise ConfigurationError(
-            f"{n_points} points x {replicates} replicates{most} are {n_points * replicates} runs, "
-            f"more than limits.max_runs={limit}"
         )
 
 

@@ -1,33 +1,25 @@
-"""Runs that results ask for: more replicates, the next points of a search, or a further round."""
+"""The one loop of every study: execute a round, check its runs, and ask the method for the next."""
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from typing import Protocol
+from collections.abc import Callable, Iterator
+from itertools import count
 
 from quorumlab.sim_core.analysis.records import metric_names
-from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.series import expect_named
 from quorumlab.sim_core.config.metrics import named_metrics
-from quorumlab.sim_core.methods.search.trials import Trial, aim_of
-from quorumlab.sim_core.methods.until.stopping import counts_so_far
-from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.errors import ConfigurationError, RunFailed
+from quorumlab.sim_core.ledger.deletion import release_runs
+from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import similar_names
 from quorumlab.tasks.register import write_plan
 from quorumlab.tasks.session import Session
-
-
-class PointSearch(Protocol):
-    """Chooses the points of an optimisation."""
-
-    def trials_of(self, results: ExperimentResults) -> tuple[list[Point], list[Trial]]:
-        """Return the points so far and their trials."""
-
-    def next_plan(
-        self, points: Sequence[Point], trials: Sequence[Trial], n_replicates: Mapping[str, int]
-    ) -> Plan:
-        """Return the plan with the next runs added, if there are any."""
+from quorumlab.tasks.validation.between_rounds import quarantine_failing, steering_checks
 
 
 def expect_no_misspelt_metric(session: Session) -> None:
@@ -47,57 +39,59 @@ def expect_no_misspelt_metric(session: Session) -> None:
         expect_named(session.ledger, records, doubtful, key)
 
 
-def rounds(
-    session: Session, plan: Plan, search: PointSearch | None, n_executed: Callable[[], int]
-) -> Iterator[Plan]:
-    """Yield registered plans. Each must be executed before the next is asked for."""
-    if session.config.calibrate.is_set:
-        from quorumlab.tasks.execution.calibration_rounds import calibration_rounds  # slow
-
-        yield from calibration_rounds(session, plan)
-        return
-    current: Plan | None = plan
-    while current is not None:
-        yield current
-        current = next_round(session, current, search, n_executed())
-
-
-def next_round(
-    session: Session, plan: Plan, search: PointSearch | None, n_executed: int
-) -> Plan | None:
-    """Register the runs that results ask for, and return the grown plan; None if there are none.
+def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Iterator[Plan]:
+    """Yield registered plans. Each must be executed before the next is asked for.
 
     Raises:
         ConfigurationError: the settings name a metric that no run has; the runs are kept.
         OwnershipLost: the experiment was deleted meanwhile.
+        QuorumlabError: the method cannot go on.
     """
-    ledger, config = session.ledger, session.config
-    named = named_metrics(config.model_dump(mode="json"))
-    if not any(named.values()):
+    config, method = session.config, method_of(session.config)
+    if note := method.opening_note():
+        session.listener.note(note)
+    for number in count(1):
+        yield plan
+        if method.is_adaptive and (number == 1 or steering_checks(config)):
+            quarantine_failing(session.ledger, session.name, config)
+        so_far = History(session.ledger, session.experiment())
+        if method.is_sample:
+            _expect_named_metrics(session, so_far)
+        if (progress := method.progress(so_far)) is not None:
+            text, n_left = progress
+            seconds = session.elapsed() / n_executed() * n_left if n_executed() else 0
+            session.listener.note(f"• {text}{_time_left(seconds)}")
+        if (following := next_round(session, method, so_far)) is None:
+            return
+        plan = following
+
+
+def next_round(session: Session, method: Method, so_far: History) -> Plan | None:
+    """Register the runs that the method asks for, and return their plan; None if there are none."""
+    ledger, name = session.ledger, session.name
+    try:
+        asked = method.next_round(so_far)
+    except (ConfigurationError, RunFailed):  # to resume it would not help
+        ledger.set_experiment(name, was=State.RUNNING, state=State.FAILED)
+        raise
+    if asked is None or not so_far.lacks(asked):
         return None
-    experiment, results = (
-        session.experiment(),
-        collect_results(ledger, plan.name, with_series=False),
-    )
-    for key, metrics in named.items():  # only results show which metrics a user's model has
-        expect_named(ledger, results.records, metrics, key)
-    n_replicates = Counter(planned.point for planned in plan.runs)
-    if (until := config.experiment.until) is not None:
-        wanted = counts_so_far(
-            results.records, len(plan.configs), until, config.experiment.replicates
-        )
-        counts = [max(n, n_replicates[point]) for point, n in enumerate(wanted)]
-        more = plan_runs(config, plan.points, counts)
-    elif search is not None:
-        points, trials = search.trials_of(results)
-        labelled = {plan.labels[point]: n for point, n in n_replicates.items()}
-        more = search.next_plan(points, trials, labelled)
-        left = max(0, config.optimise.trials - len(trials)) * config.experiment.replicates
-        seconds = session.elapsed() / max(1, n_executed) * left
-        session.listener.tried(aim_of(config), trials, config.optimise.trials, seconds)
-    else:
-        return None
-    if len(more.runs) == len(plan.runs):
-        return None
-    write_plan(session, more, experiment)
-    return more
+    plan = method.plan(asked)
+    if plan.replicates is not None:
+        wanted = {run.spec.run_key for run in plan.runs}
+        rows = ledger.runs_of(name, replicates=plan.replicates)
+        release_runs(ledger, name, [row.id for row in rows if row.run_key not in wanted])
+    write_plan(session, plan, session.experiment(), memory=asked.memory)
+    return plan
+
+
+def _expect_named_metrics(session: Session, so_far: History) -> None:
+    """Only results show which metrics a user's model has."""
+    for key, metrics in named_metrics(session.config.model_dump(mode="json")).items():
+        if metrics:
+            expect_named(session.ledger, so_far.records, metrics, key)
+
+
+def _time_left(seconds: float) -> str:
+    left = f"{seconds:.0f} s" if seconds < 90 else f"{seconds / 60:.0f} min"
+    return f"; about {left} left" if seconds else ""

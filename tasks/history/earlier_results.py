@@ -8,6 +8,7 @@ from quorumlab.sim_core.analysis.regression import compare_versions
 from quorumlab.sim_core.analysis.results import collect_results, shared_units
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 
@@ -17,13 +18,13 @@ MAX_SENTENCES = 12
 def compare_with_old(session: Session, outcome: Outcome, old: str) -> None:
     """Tell how each point's results differ from those of the experiment that had this name."""
     old_config = readable_config(find_experiment(session.ledger, old))
-    if session.config.calibrate.is_set or old_config.calibrate.is_set:
+    if method_of(session.config).explores or method_of(old_config).explores:
         session.listener.note(
-            f"not compared with {old}, because a calibration's runs are a search and no sample. "
+            f"not compared with {old}, because the runs of a search or a calibration are no sample. "
             f"To see its result: quorumlab resume {old}"
         )
         return
-    after, asked = outcome.findings.records, Question.of(session.config)
+    after, asked = outcome.results.records, Question.of(session.config)
     units, named = shared_units(session.ledger, [session.name, old]), meanings_of(after).named
     before = collect_results(session.ledger, old, metrics=named, units=units).records
     found = compare_versions(before, after, asked)

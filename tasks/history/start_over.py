@@ -7,11 +7,11 @@ from dataclasses import dataclass
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.folders.workspace import open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.engine import open_engine
-from quorumlab.sim_core.ledger.growth import experiment_to_continue, has_results, why_start_over
 from quorumlab.sim_core.ledger.keep_old import keep_old
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 
 
 @dataclass(frozen=True)
@@ -40,7 +40,7 @@ def rename_if_outdated(config: ExperimentConfig, plan: Plan) -> RenamedExperimen
         existing = experiment_to_continue(ledger, plan, config)
         if existing is None or not has_results(ledger, existing):
             return None
-        reason = why_start_over(ledger, existing, plan, config)
+        reason = Growth(ledger, existing, plan, config).why_start_over()
         return RenamedExperiment(keep_old(ledger, workspace, plan.name), reason) if reason else None
     finally:
         ledger.dispose()

@@ -18,7 +18,6 @@ from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.calibration.findings import short
 from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_registry import stored_model
@@ -35,14 +34,13 @@ from quorumlab.tasks.mlflow.curves import (
     system_metrics,
 )
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import answer_in_markdown
+from quorumlab.tasks.report.markdown import findings_in_markdown
 
 FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
 MAX_POINTS = 1_000
 """Points with a run of their own. All are in the experiment's tables."""
 OWN = "parameters."
-MAX_SENTENCES = 20
 RANGES = {"_range_low": "range_low", "_range_high": "range_high"}
 MAX_NOTE = 4_000
 """Characters of a description, which leaves users some room in it."""
@@ -69,7 +67,7 @@ class Content:
     lacks_runs: bool = False
     """Whether it has replicates that have not ended, which `records` leaves out."""
     accepts_failures: bool = False
-    """Whether it is a finished calibration, of whose result failed runs are a part."""
+    """Whether failed runs are a part of its result."""
 
     @property
     def subject(self) -> str:
@@ -88,7 +86,7 @@ class Content:
     def is_finished(self) -> bool:
         """Whether all its replicates have a valid result, or need none."""
         if self.accepts_failures:
-            return True
+            return not self.lacks_runs
         return not self.lacks_runs and all(r.state == State.FINISHED for r in self.records)
 
     @cached_property
@@ -115,20 +113,33 @@ def contents_of(
     replicates: bool,
 ) -> list[Content]:
     """Return the points that have ended, their replicates if asked for, and the experiment."""
-    findings, folder = outcome.findings, workspace.experiment(experiment.name)
+    results, folder = outcome.results, workspace.experiment(experiment.name)
     ended: dict[int, list[RunRecord]] = {}
-    for record in findings.records:
+    for record in results.records:
         if record.state in ENDED:
             ended.setdefault(record.point_index, []).append(record)
-    incomplete = {r.point_index for r in findings.records if r.state not in ENDED}
+    incomplete = {r.point_index for r in results.records if r.state not in ENDED}
     params = _params({index: records[0] for index, records in ended.items()})
     shown = list(ended.items())[:MAX_POINTS]
     source_of = _sources(experiment, workspace.folder)
-    if experiment.config.get("calibrate", {}).get("factors"):
-        origin = _origin(experiment, source_of({}))
-        return [_calibration(outcome, params[0], origin, folder)]
-    keys, tables = metric_keys(findings), _Tables(findings)
-    rows = MAX_ROWS if len(findings.labels) <= FEW_POINTS else FEWER_ROWS
+    found = outcome.conclusion
+    whole = partial(
+        Content,
+        name=experiment.name,
+        kind="experiment",
+        records=results.records,
+        metrics=found.metrics,
+        curves=lambda: [*_round_curves(outcome), *system_metrics(folder)],
+        folder=folder,
+        note=_within_limit(describe_experiment(outcome)),
+        lacks_runs=outcome.state != State.FINISHED,
+        accepts_failures=not found.is_sample,
+    )
+    if not found.is_sample:  # its points have no means
+        fitted = dict.fromkeys(_drawn(results.records[0]), "fitted")
+        return [whole(params=params[0] | fitted, tags=_origin(experiment, source_of({})))]
+    keys, tables = metric_keys(results), _Tables(results)
+    rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
     of_points = _Curves(steps_of, [records for _, records in shown], rows)
     points = [
         Content(
@@ -136,7 +147,7 @@ def contents_of(
             kind="point",
             records=records,
             params=params[index],
-            metrics=flat_intervals(findings.points[index], keys),
+            metrics=flat_intervals(results.points[index], keys),
             tags=_origin(experiment, source_of(experiment.points[index]["settings"])),
             curves=partial(of_points.values, number),
             texts=partial(tables.texts, records[0].label),
@@ -148,55 +159,17 @@ def contents_of(
     runs = [(point, record) for point in points if replicates for record in point.records]
     of_runs = _Curves(steps_of, [[record] for _, record in runs], rows)
     nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
-    whole = Content(
-        name=experiment.name,
-        kind="experiment",
-        records=findings.records,
-        params=_common(params.values()),
-        metrics={},
-        tags=_common(point.tags for point in points),
-        curves=partial(system_metrics, folder),
-        folder=folder,
-        note=_within_limit(describe_experiment(outcome)),
-    )
-    return [*points, *nested, whole]
+    tags = _common(point.tags for point in points)
+    return [*points, *nested, whole(params=_common(params.values()), tags=tags)]
 
 
-def _calibration(
-    outcome: Outcome, params: Mapping[str, str], tags: Mapping[str, str], folder: Path
-) -> Content:
-    """Return the one run of a calibration: its estimates, and a curve over its rounds."""
-    fit, records = outcome.calibration, outcome.findings.records
-    estimates = {short(each.key): each for each in fit.estimates} if fit else {}
-    keys = mlflow_keys(estimates, list(BOUNDS))
-    metrics = {
-        f"{keys[name]}{ending}": value
-        for name, each in estimates.items()
-        for ending, value in zip(("", *BOUNDS), (each.mean, each.low, each.high), strict=True)
-        if value is not None
-    }
-    curves: list[Value] = []
-    for each in fit.rounds if fit else ():
-        figures = {"runs": each.n_runs, "failed": each.n_failed, "median_error": each.median_error}
-        figures |= {f"median/{keys[short(k)]}": values[1] for k, values in each.quartiles.items()}
-        curves += [
-            (f"round/{name}", value, _start_ms(records) + each.number, each.number)
-            for name, value in figures.items()
-            if value is not None
-        ]
-    return Content(
-        name=outcome.name,
-        kind="experiment",
-        records=records,
-        params={key: "fitted" if value == "drawn" else value for key, value in params.items()},
-        metrics=metrics | ({"round/effective_draws": fit.effective_draws} if fit else {}),
-        tags=tags,
-        curves=lambda: [*curves, *system_metrics(folder)],
-        lacks_runs=fit is None,
-        accepts_failures=fit is not None,
-        folder=folder,
-        note=_within_limit(describe_experiment(outcome)),
-    )
+def _round_curves(outcome: Outcome) -> list[Value]:
+    start = _start_ms(outcome.results.records)
+    return [
+        (f"round/{name}", value, start + number, number)
+        for number, metrics in enumerate(outcome.conclusion.metrics_by_round, 1)
+        for name, value in metrics.items()
+    ]
 
 
 def _replicate(
@@ -275,11 +248,9 @@ def _origin(experiment: Experiment, source: Source) -> dict[str, str]:
     return {key: str(value) for key, value in tags.items() if value}
 
 
-def metric_keys(findings: ExperimentResults) -> dict[str, str]:
+def metric_keys(results: ExperimentResults) -> dict[str, str]:
     """Return MLflow's key of each metric, the main ones first."""
-    return mlflow_keys(
-        [*findings.main_metrics, *metric_names(findings.records)], [*BOUNDS, *RANGES]
-    )
+    return mlflow_keys([*results.main_metrics, *metric_names(results.records)], [*BOUNDS, *RANGES])
 
 
 def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -> dict[str, float]:
@@ -300,11 +271,11 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
 class _Tables:
     """The rows of runs.parquet by point, made when they are first needed."""
 
-    findings: ExperimentResults
+    results: ExperimentResults
 
     @cached_property
     def _lines(self) -> dict[str, list[str]]:
-        table = self.findings.runs
+        table = self.results.runs
         columns = {str(name): table[name].tolist() for name in table}
         head, *lines = csv_lines(columns)
         by_label: dict[str, list[str]] = defaultdict(lambda: [head])
@@ -342,16 +313,14 @@ def _within_limit(note: str) -> str:
 
 
 def describe_experiment(outcome: Outcome) -> str:
-    """Return a text for the experiment's run, in Markdown: how it ended, and what distinguishes its points."""
+    """Return a text for the experiment's run, in Markdown: its answer, and how it ended."""
     counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
     verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
     text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
-    if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.findings.records):
+    if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.results.records):
         text += " In curves, runs that stopped early keep their final value."
-    for warning in outcome.warnings[:MAX_SENTENCES]:
-        text += f"\n\n**Warning:** {for_markdown(warning)}"
-    if outcome.answer is not None:
-        text += f"\n\n{answer_in_markdown(outcome.answer, '**{}**')}"
+    parts = [text, findings_in_markdown(outcome.conclusion, "**{}**")]
     if comparison is not None:
-        text += f"\n\nAll comparisons{', adjusted after Holm' * bool(comparison.n_tests)}: `comparison.json`"
-    return text
+        adjusted = ", adjusted after Holm" * bool(comparison.n_tests)
+        parts.append(f"All comparisons{adjusted}: `comparison.json`")
+    return "\n\n".join(filter(None, parts))

@@ -89,10 +89,10 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         ConfigurationError: the address of the MLflow server is missing.
         ServiceUnavailable: MLflow does not answer, or refuses. Publish again to continue.
     """
-    tracking, workspace, findings = (
+    tracking, workspace, results = (
         session.config.tracking,
         session.workspace.folder,
-        outcome.findings,
+        outcome.results,
     )
     experiment = find_experiment(session.ledger, outcome.name)
     contents = contents_of(
@@ -103,9 +103,9 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         replicates=tracking.replicates,
     )
     points = [content for content in contents if content.kind == "point"]
-    if len(points) == MAX_POINTS < len(findings.labels):
+    if len(points) == MAX_POINTS < len(results.labels):
         session.listener.note(
-            f"MLflow gets the first {MAX_POINTS:,} of {len(findings.labels):,} points. "
+            f"MLflow gets the first {MAX_POINTS:,} of {len(results.labels):,} points. "
             "All are in summary.json"
         )
     problems: list[str] = []
@@ -115,8 +115,8 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         group = find_group(client, group_of(client, experiment, owner), workspace)
         ours = owner.runs(client, group)
         owner.claim(client, ours)
-        keys = metric_keys(findings)
-        shown = [keys[m] for m in findings.main_metrics]
+        keys = metric_keys(results)
+        shown = [keys[m] for m in results.main_metrics]
         if points:
             save_view(client, group, experiment.name, points, shown, owner)
         optional = partial(optional_files, client, tracking, problems=problems)
@@ -133,13 +133,13 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
             if len(ids) % PROGRESS_EVERY == 0:
                 session.listener.stage(f"publishing to MLflow: {len(ids):,} of {len(contents):,}")
         settings = {key for content in contents for key in content.params}
-        earlier = {r.mlflow_run_id: r.label for r in findings.records if r.mlflow_run_id}
+        earlier = {r.mlflow_run_id: r.label for r in results.records if r.mlflow_run_id}
         for old, successor in _successors(found, contents, ids, earlier):
             _retire(target, old, successor, settings)
     if problems:
         session.warn(problems[0])
-    if session.config.calibrate.is_set:  # its point has no run of its own
-        return {findings.labels[0]: ids[contents[0].subject]}
+    if not outcome.conclusion.is_sample:  # its points have no runs of their own
+        return dict.fromkeys(results.labels, ids[contents[0].subject])
     return {point.name: ids[point.subject] for point in points}
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextvars
 import logging
 import threading
+from collections.abc import Sequence
 from typing import Any
 
 import httpx
@@ -17,13 +18,14 @@ from prefect.artifacts import (
 
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, probability
-from quorumlab.sim_core.analysis.intervals import mean_cell, means_title
-from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import PrefectUnseen
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import answer_in_markdown
+from quorumlab.tasks.report.markdown import findings_in_markdown
 
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
@@ -75,40 +77,41 @@ class ProgressArtifact:
 
 def show_outcome(outcome: Outcome, log: Log = LOG) -> None:
     """Show the answer in the flow run's log, which its page opens with, and create the artifacts."""
-    if outcome.calibration is None:
-        show_results(outcome.name, outcome.findings, outcome.comparison)
+    name, warnings = outcome.name, outcome.warnings[:MAX_SENTENCES]
+    _show_tables(name, outcome.conclusion)
+    _show_problems(name, warnings, outcome.results.records)
     if (answer := outcome.answer) is not None:
-        warnings = outcome.warnings[:MAX_SENTENCES]
         lines = [*(f"- {text}" for text in answer.texts), *(f"Warning: {t}" for t in warnings)]
         log.info("%s", "\n".join([answer.heading, *lines]))
-        text = "\n\n".join(
-            [answer_in_markdown(answer), *[_as_list("Warnings", warnings)] * bool(warnings)]
-        )
+        text = findings_in_markdown(outcome.conclusion)
         first = for_markdown(next(iter(answer.texts), "the answer"))
-        create_markdown_artifact(text, key="best", description=f"{outcome.name}: {first}")
+        create_markdown_artifact(text, key="best", description=f"{name}: {first}")
 
 
-def show_results(name: str, findings: ExperimentResults, comparison: Report | None = None) -> None:
-    """Create tables of means and verdicts, and lists of warnings and lost runs."""
-    create_table_artifact(
-        _as_markdown(result_rows(findings)),
-        key="results",
-        description=f"{name}: {means_title(findings.points)}",
-    )
-    if comparison is not None and comparison.comparisons:
+def _show_tables(name: str, found: Findings) -> None:
+    for number, table in enumerate(found.overview, 1):
+        create_table_artifact(
+            _as_markdown(table_rows(table)),
+            key="results" if number == 1 else f"results-{number}",
+            description=f"{name}: {for_markdown(table.title)}",
+        )
+    if (comparison := found.comparison) is not None and comparison.comparisons:
         create_table_artifact(
             _as_markdown(verdict_rows(comparison)),
             key="verdicts",
             description=f"{name}: points compared with {for_markdown(comparison.baseline)}",
         )
-    if warnings := findings.warnings:
-        text = _as_list("Warnings", warnings[:MAX_SENTENCES])
+
+
+def _show_problems(name: str, warnings: list[str], records: Sequence[RunRecord]) -> None:
+    if warnings:
+        text = _as_list("Warnings", warnings)
         create_markdown_artifact(
             text, key="warnings", description=f"{name}: doubts about the results"
         )
     lines = [
         f"- `{r.run_id[:12]}` ({for_markdown(r.label)}, replicate {r.replicate}): **{r.state}**, {for_markdown(r.error or '')}"
-        for r in findings.records
+        for r in records
         if r.state != "finished"
     ]
     if lines:
@@ -125,20 +128,15 @@ def _as_markdown(rows: list[dict[str, str]]) -> list[dict[str, str]]:
     return [{heading: for_markdown(cell) for heading, cell in row.items()} for row in rows]
 
 
-def result_rows(findings: ExperimentResults) -> list[dict[str, Any]]:
-    """Return a row per metric and a column per point, or the transpose for many points.
-
-    Prefect's page has room for about five columns of figures.
-    """
-    metrics = findings.main_metrics
-    points = {}
-    for label, intervals in zip(findings.labels, findings.points, strict=True):
-        n = max((found.n for found in intervals.values()), default=0)
-        points[f"{label} (n={n})"] = {m: mean_cell(intervals, m) for m in metrics}
-    if len(points) > MAX_COLUMNS:
-        first = "point (n)" if "point" in metrics else "point"
-        return [{first: point} | cells for point, cells in points.items()]
-    return [{"metric": m} | {point: cells[m] for point, cells in points.items()} for m in metrics]
+def table_rows(table: ReportTable) -> list[dict[str, str]]:
+    """Return a table's cells by heading. Prefect's page has room for about five columns of figures."""
+    if table.columns_are and len(table.rows) <= MAX_COLUMNS:
+        table = table.turned()
+    heads = [  # each must be another key
+        f"{head} ({n + 1})" if (n := table.heads[:place].count(head)) else head
+        for place, head in enumerate(table.heads)
+    ]
+    return [dict(zip(heads, [row.name, *row.cells], strict=True)) for row in table.rows]
 
 
 def verdict_rows(comparison: Report) -> list[dict[str, str]]:

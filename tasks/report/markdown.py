@@ -1,15 +1,31 @@
-"""An answer as Markdown, for Prefect and MLflow."""
+"""Findings as Markdown, for Prefect, MLflow and archives."""
 
 from __future__ import annotations
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, answer_of
-from quorumlab.sim_core.analysis.comparison.findings import Report
+from collections.abc import Iterable
+
+from quorumlab.sim_core.analysis.comparison.answer import Statement
+from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.text.escaping import for_markdown
 
+MAX_WARNINGS = 20
 
-def answer_in_markdown(found: Report | Answer, title: str = "# {}") -> str:
-    """Return a heading in the format `title`, a list of statements, and a paragraph for each note."""
-    answer = found if isinstance(found, Answer) else answer_of(found)
-    statements = "\n".join(f"- {for_markdown(text)}" for text in answer.texts)
-    heading = title.format(for_markdown(answer.heading))
-    return "\n\n".join([heading, statements, *map(for_markdown, answer.notes)])
+
+def findings_in_markdown(found: Findings, title: str = "# {}") -> str:
+    """Return the answer below a heading in the format `title`.
+
+    The warnings follow its headline, so a page that shows only the beginning has both.
+    """
+    answer = found.answer
+    parts = [
+        title.format(for_markdown(answer.heading)) if answer.statements else "",
+        _as_list(found.headline),
+        *(f"**Warning:** {for_markdown(str(each))}" for each in found.warnings[:MAX_WARNINGS]),
+        _as_list(each for each in answer.statements if each not in found.headline),
+        *map(for_markdown, answer.notes),
+    ]
+    return "\n\n".join(filter(None, parts))
+
+
+def _as_list(statements: Iterable[Statement]) -> str:
+    return "\n".join(f"- {for_markdown(statement.text)}" for statement in statements)

@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.findings.prose import values_as_text
 from quorumlab.sim_core.ledger.row_checks import how_it_runs
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
-from quorumlab.sim_core.text.messages import shortened
-
-MAX_VALUE = 80
 
 
 class Origin(NamedTuple):
@@ -35,21 +32,25 @@ class Origin(NamedTuple):
     command: str = ""
     fixed: Mapping[str, str] = {}
     """The parameters that are the same in all runs."""
-    varied: Sequence[Mapping[str, str]] = ()
-    """The others, for each point."""
 
     @property
     def model(self) -> str:
         """The model, with the commit or the version of its code."""
         if self.source is None:
             return ""
-        return f"{self.source.title}, {code_of(self.source, self.environment)}"
+        return model_in_words(self.source, self.environment)
 
 
 def source_of(experiment: Experiment, workspace: Path) -> Source:
     """Return the code that an experiment's first point ran."""
     model = Provenance.of(stored_model(experiment.config["model"]))
     return model.source_of(workspace, experiment.first_point)
+
+
+def model_in_words(source: Source, environment: Mapping[str, Any]) -> str:
+    """Return a model with the state of its code."""
+    remark = " (not in git)" if source.version and not source.commit else ""
+    return f"{source.title}, {code_of(source, environment)}{remark}"
 
 
 def code_of(source: Source, environment: Mapping[str, Any]) -> str:
@@ -60,7 +61,7 @@ def code_of(source: Source, environment: Mapping[str, Any]) -> str:
             + " with uncommitted changes" * source.has_uncommitted_changes
         )
     if source.version:
-        return f"files {source.version[:12]} (not in git)"
+        return f"files {source.version[:12]}"
     return f"version {str(environment.get('model_version', 'unknown'))[:12]}"
 
 
@@ -88,7 +89,6 @@ def origin_of(
         date_of(experiment),
         config.output.command,
         _fixed(experiment, config),
-        [_in_words(point.get("values", {})) for point in experiment.points],
     )
 
 
@@ -103,19 +103,10 @@ def _fixed(experiment: Experiment, config: ExperimentConfig) -> dict[str, str]:
         *config.uncertainty.columns(),
         *config.calibrate.factors,
     }
-    return _in_words(
+    return values_as_text(
         {
             key: v
             for key, v in settings.items()
             if key not in varying and key != "model" and (v is not None or own is not None)
         }
     )
-
-
-def _in_words(settings: Mapping[str, Any]) -> dict[str, str]:
-    return {
-        key.removeprefix("parameters."): shortened(
-            v if isinstance(v, str) else json.dumps(v), MAX_VALUE
-        )
-        for key, v in settings.items()
-    }

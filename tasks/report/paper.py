@@ -6,11 +6,12 @@ from collections.abc import Iterator
 from itertools import chain, product
 from pathlib import Path
 
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.sim_core.text.latex import for_latex
 from quorumlab.tasks.report.methods import Methods
-from quorumlab.tasks.report.page import ReportData, ReportTable, Row
+from quorumlab.tasks.report.page import ReportData
 
 TABLES_PER_PAGE = 10
 """LaTeX can hold back only a few floating tables."""
@@ -22,9 +23,14 @@ def write_paper(subject: ReportData, origin: str, folder: Path) -> list[Path]:
     """Write `tables` and `methods` in both formats, and return the files. Each begins with its `origin`."""
     latex = [
         table_in_latex(table) + "\n\\clearpage" * (number % TABLES_PER_PAGE == 0)
-        for number, table in enumerate(chain.from_iterable(map(in_parts, subject.tables)), 1)
+        for number, table in enumerate(
+            chain.from_iterable(map(in_parts, subject.findings.tables)), 1
+        )
     ]
-    texts = {"tables.md": list(map(table_in_markdown, subject.tables)), "tables.tex": latex}
+    texts = {
+        "tables.md": list(map(table_in_markdown, subject.findings.tables)),
+        "tables.tex": latex,
+    }
     if subject.methods is not None:
         texts["methods.md"] = _methods_in_markdown(subject.methods)
         texts["methods.tex"] = _methods_in_latex(subject.methods)
@@ -47,12 +53,8 @@ def in_parts(table: ReportTable) -> Iterator[ReportTable]:
             groups.append([])
         groups[-1].append(place)
     for number, (group, top) in enumerate(product(groups, range(0, len(table.rows), PAGE_HEIGHT))):
-        rows = table.rows[top : top + PAGE_HEIGHT]
-        yield table._replace(
-            heads=[table.heads[0], *(table.heads[k + 1] for k in group)],
-            rows=[Row(row.name, [row.cells[k] for k in group]) for row in rows],
-            note="continued" if number else table.note,
-        )
+        rows, note = table.rows[top : top + PAGE_HEIGHT], "continued" if number else table.note
+        yield table._replace(rows=rows, note=note).columns(group)
 
 
 def _caption(table: ReportTable) -> str:

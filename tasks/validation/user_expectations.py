@@ -54,9 +54,11 @@ def own_expectations(expectations: Sequence[OwnExpectation]) -> list[Any]:
 
 
 def check_results(
-    runs: Sequence[Run], expectations: Sequence[OwnExpectation]
+    runs: Sequence[Run], expectations: Sequence[OwnExpectation], *, are_all: bool = True
 ) -> tuple[Failure, ...]:
     """Return the runs whose metrics fail the user's expectations.
+
+    Unless these `are_all` runs, a metric that none has may still come, and its checks are left for then.
 
     Raises:
         ConfigurationError: see `own_expectations`.
@@ -80,10 +82,10 @@ def check_results(
         )
     for outcome in outcomes.results:
         name = outcome.expectation_config.meta["name"]
-        if not outcome.result:
+        if not outcome.result and are_all:
             known = ", ".join(table.columns[1:])
             raise ValidationFailed(f"{name}: no such metric. Available: {known}")
-        if outcome.success:
+        if outcome.success or not outcome.result:
             continue
         broken = outcome.result.get("unexpected_index_list")
         if not broken:  # the type of a column of numbers is checked for all rows at once

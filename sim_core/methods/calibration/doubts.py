@@ -1,4 +1,4 @@
-"""Reasons not to trust a calibration. Each is a sentence with advice."""
+"""Reasons not to trust a calibration."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from quorumlab.sim_core.methods.calibration.fit import Fit, values_of
 from quorumlab.sim_core.methods.calibration.noise import NoiseModel
 from quorumlab.sim_core.methods.calibration.sampler import FEWEST_DRAWS, Posterior
 from quorumlab.sim_core.methods.calibration.weights import Array, Indices
+from quorumlab.sim_core.text.doubts import Doubt
 
 RARE = 0.002
 """A pattern that the fit itself produces less often is taken for a misfit."""
@@ -42,7 +43,7 @@ def _groups(metrics: Sequence[str]) -> list[Indices]:
     return [*many, np.concatenate(few)] if few else many
 
 
-def misfits(fit: Fit, predicted: Array) -> Iterator[str]:
+def misfits(fit: Fit, predicted: Array) -> Iterator[Doubt]:
     """Yield where the data do not look like `predicted`, which has a row for each imagined data set."""
     data, advice = fit.data.observations, "Check the model, its fixed parameters and the priors"
     both = np.vstack([fit.observed, predicted])
@@ -76,10 +77,10 @@ def misfits(fit: Fit, predicted: Array) -> Iterator[str]:
             how = f"{names[0]} stays above or below it for longer than chance explains"
         else:
             continue
-        yield f"the fit misses the data: {how}. {advice}"
+        yield Doubt("misfit", f"the fit misses the data: {how}", tuple(names), advice)
 
 
-def narrow_noise(fit: Fit, noise: NoiseModel, rng: np.random.Generator) -> Iterator[str]:
+def narrow_noise(fit: Fit, noise: NoiseModel, rng: np.random.Generator) -> Iterator[Doubt]:
     """Yield where the data scatter more around the fitted runs than the noise model allows."""
     posterior, data = fit.posterior, fit.data.observations
     points = posterior.draws[:2_000]
@@ -96,33 +97,41 @@ def narrow_noise(fit: Fit, noise: NoiseModel, rng: np.random.Generator) -> Itera
         if times > 1.25 and np.mean((imagined[:, places] ** 2).mean(axis=1) >= scatter) < RARE:
             names = list(dict.fromkeys(data[place].metric for place in places))
             kind = kinds[names[0]]
-            yield (
+            yield Doubt(
+                "narrow-noise",
                 f"the noise model is too narrow, and so are the intervals: {some(names)} scatters "
-                f"{times:,.1f} times as much as {kind} noise allows. Use {MORE_SPREAD[kind]}"
+                f"{times:,.1f} times as much as {kind} noise allows",
+                tuple(names),
+                f"Use {MORE_SPREAD[kind]}",
             )
 
 
-def few_draws(fit: Fit) -> Iterator[str]:
+def few_draws(fit: Fit) -> Iterator[Doubt]:
     """Yield a doubt if the runs were too few for the data."""
     posterior, more = fit.posterior, f"To continue, set calibrate.runs={2 * fit.settings.runs}"
     if posterior.effective_draws < 0.9 * FEWEST_DRAWS:
-        yield f"the posterior rests on few effective draws ({posterior.effective_draws:.0f}). {more}"
+        text = f"the posterior rests on few effective draws ({posterior.effective_draws:.0f})"
+        yield Doubt("few-draws", text, advice=more)
     elif posterior.power < 1:
-        yield (
+        yield Doubt(
+            "tempered",
             "too few effective draws came near the data, so the data could not be used in full, and the "
-            f"intervals are probably too wide. {more}. For a random model, also try calibrate.noise=none"
+            "intervals are probably too wide",
+            advice=f"{more}. For a random model, also try calibrate.noise=none",
         )
 
 
-def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iterator[str]:
+def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iterator[Doubt]:
     """Yield doubts about single parameters and pairs."""
     draws = posterior.draws
     keys, spread = list(priors), draws.std(axis=0)
     peaked = [key for k, key in enumerate(keys) if _has_peaks(priors[key], draws[:, k])]
     if peaked:
-        yield (
-            f"the posterior of {some(list(map(short, peaked)))} has separate peaks, so a mean says little. "
-            "Look at the picture, and narrow the prior if you can rule a peak out"
+        yield Doubt(
+            "separate-peaks",
+            f"the posterior of {some(list(map(short, peaked)))} has separate peaks, so a mean says little",
+            tuple(map(short, peaked)),
+            "Look at the picture, and narrow the prior if you can rule a peak out",
         )
     is_ordered = [
         not isinstance(prior, list) and key not in peaked for key, prior in priors.items()
@@ -134,9 +143,12 @@ def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iter
         is_open = min(spread[a], spread[b]) > 0.25
         if is_open and abs(correlation) >= 0.9 and len(paired) < 2 * MAX_DOUBTS_OF_A_KIND:
             paired |= {a, b}
-            yield (
+            yield Doubt(
+                "correlated",
                 f"{short(keys[a])} and {short(keys[b])} only matter together (correlation "
-                f"{correlation:.2f}). Do not read their intervals one by one. Fix one, or add other data"
+                f"{correlation:.2f})",
+                (short(keys[a]), short(keys[b])),
+                "Do not read their intervals one by one. Fix one, or add other data",
             )
     open_ = []
     for place, (key, prior) in enumerate(priors.items()):
@@ -146,9 +158,11 @@ def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iter
         elif is_ordered[place] and place not in paired:
             yield from _at_edge(key, prior, own)
     if open_ and posterior.power == 1:
-        yield (
-            f"the data say little about {some(open_)}: the posterior is much like the prior. "
-            "Choose that prior with care, or add other data"
+        yield Doubt(
+            "like-prior",
+            f"the data say little about {some(open_)}: the posterior is much like the prior",
+            tuple(open_),
+            "Choose that prior with care, or add other data",
         )
 
 
@@ -171,7 +185,7 @@ def _is_like(prior: Factor, scores: Array) -> bool:
     return bool(scores.std() > LITTLE_LEARNT and abs(scores.mean()) < 0.5 and not has_gaps)
 
 
-def _at_edge(key: str, prior: Factor, scores: Array) -> Iterator[str]:
+def _at_edge(key: str, prior: Factor, scores: Array) -> Iterator[Doubt]:
     side, end = (1, "high") if np.median(scores) > 0 else (-1, "low")
     nearest, median = np.quantile(ndtr(-side * scores), [0.025, 0.5])
     bound = getattr(prior, end, None)
@@ -182,14 +196,18 @@ def _at_edge(key: str, prior: Factor, scores: Array) -> Iterator[str]:
     else:
         is_at_bound = bound is not None and median < 0.3 and nearest <= 0.15 * median
     if is_at_bound:
-        yield (
-            f"{short(key)} lies at the edge of its prior ({end}: {bound:g}). "
-            "Widen the prior, unless values beyond it are impossible"
+        yield Doubt(
+            "at-bound",
+            f"{short(key)} lies at the edge of its prior ({end}: {bound:g})",
+            (short(key),),
+            "Widen the prior, unless values beyond it are impossible",
         )
     elif bound is None and median < 0.005:
-        yield (
-            f"{short(key)} lies at the edge of its prior, among the {end}est 0.5 % of its values. "
-            "Prior and data disagree: check both"
+        yield Doubt(
+            "in-tail",
+            f"{short(key)} lies at the edge of its prior, among the {end}est 0.5 % of its values",
+            (short(key),),
+            "Prior and data disagree: check both",
         )
 
 

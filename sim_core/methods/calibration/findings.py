@@ -8,6 +8,7 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.formatting import digits_of, percent, plain, some
 from quorumlab.sim_core.config.factors import Factor
+from quorumlab.sim_core.text.doubts import Doubt
 
 HEADS = ("parameter", "mean", "95 % interval", "prior's 95 % range")
 
@@ -97,12 +98,17 @@ class Calibration:
     estimates: tuple[Estimate, ...]
     predictions: tuple[Prediction, ...]
     rounds: tuple[RoundProgress, ...]
-    warnings: tuple[str, ...]
+    doubts: tuple[Doubt, ...]
     priors: Mapping[str, Factor] = field(repr=False)
     draws: Mapping[str, Sequence[Any]] = field(repr=False)
     """Equally weighted values of each parameter and fitted spread."""
     n_failed: int = 0
     """Runs that raised an error, or gave no finite value for an observation."""
+
+    @property
+    def warnings(self) -> tuple[str, ...]:
+        """The doubts as sentences."""
+        return tuple(map(str, self.doubts))
 
     @property
     def posterior(self) -> dict[str, Sequence[Any]]:
@@ -155,5 +161,7 @@ class Calibration:
     def to_json(self) -> dict[str, Any]:
         """Return the content of `calibration.json`."""
         lists = ("estimates", "predictions", "rounds")
-        plain_parts = {k: v for k, v in vars(self).items() if k not in (*lists, "priors", "draws")}
+        hidden = (*lists, "priors", "draws", "doubts")
+        plain_parts = {k: v for k, v in vars(self).items() if k not in hidden}
+        plain_parts["warnings"] = self.warnings
         return plain_parts | {name: list(map(asdict, getattr(self, name))) for name in lists}

@@ -36,7 +36,7 @@ def _series(data: Sequence[Observation]) -> list[Indices]:
 
 
 @dataclass(frozen=True)
-class Round:
+class Batch:
     """Runs that are executed together."""
 
     replicates: range
@@ -90,7 +90,7 @@ class Fit:
         """What repeats the rounds so far on any machine, as JSON."""
         return [proposal.to_json() for proposal in self.sampler.proposals]
 
-    def ask(self) -> Round:
+    def ask(self) -> Batch:
         """Return the next round."""
         with threadpool_limits(1):  # sums then do not depend on the number of processors
             is_fresh = self.sampler.is_done
@@ -100,7 +100,7 @@ class Fit:
             values_of(self.settings.factors, self._asked),
         )
         draws = [dict(zip(values, row, strict=True)) for row in zip(*values.values(), strict=True)]
-        return Round(range(first, first + len(draws)), draws)
+        return Batch(range(first, first + len(draws)), draws)
 
     def tell(self, simulated: Array) -> None:
         """Take the values of the round that was asked for."""

@@ -20,6 +20,7 @@ from quorumlab.sim_core.methods.calibration.findings import (
 )
 from quorumlab.sim_core.methods.calibration.fit import Fit, values_of
 from quorumlab.sim_core.methods.calibration.weights import Array, Flags, have_values
+from quorumlab.sim_core.text.doubts import Doubt
 
 IMAGINED = 2_000
 """Data sets that noise makes of the fresh runs."""
@@ -66,7 +67,7 @@ def calibration_of(
         ),
         predictions=tuple(_predictions(fit, predicted)) if len(predicted) else (),
         rounds=tuple(_rounds(fit, has_failed)),
-        warnings=tuple(warnings),
+        doubts=tuple(warnings),
         priors=fit.priors,
         draws=values,
         n_failed=int(has_failed.sum()),
@@ -115,7 +116,7 @@ def _rounds(fit: Fit, has_failed: Flags) -> list[RoundProgress]:
     return found
 
 
-def _failures(fit: Fit, has_failed: Flags, errors: Sequence[str]) -> list[str]:
+def _failures(fit: Fit, has_failed: Flags, errors: Sequence[str]) -> list[Doubt]:
     if not has_failed.any():
         return []
     medians = np.zeros((1, len(fit.priors)))  # where the trial ran
@@ -127,4 +128,4 @@ def _failures(fit: Fit, has_failed: Flags, errors: Sequence[str]) -> list[str]:
     )
     reason = f". The first: {errors[0]}" if errors else ""
     count = f"{has_failed.sum():,} of {len(has_failed):,} runs failed"
-    return [f"{count}, and count against their parameters. {where}{reason}"]
+    return [Doubt("failed-runs", f"{count}, and count against their parameters. {where}{reason}")]

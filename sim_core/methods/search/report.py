@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import asdict, dataclass, replace
+from operator import attrgetter
 from typing import Any
 
+from quorumlab.sim_core.analysis.chance import uses_no_randomness
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.comparison.report import compare
-from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, SmallestEffect, Verdict
+from quorumlab.sim_core.analysis.comparison.verdicts import EXPLAINED, Verdict
 from quorumlab.sim_core.analysis.intervals import Interval, in_words, interval, is_binary_metric
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.config import ExperimentConfig
@@ -20,6 +22,7 @@ from quorumlab.sim_core.methods.search.trials import (
     best_so_far,
     best_trial,
 )
+from quorumlab.sim_core.metrics.names import under_own_names
 
 MIN_FRESH = 5
 """Minimum number of fresh replicates. Fewer cannot show a difference."""
@@ -50,6 +53,21 @@ class Optimisation:
         """Trials without a result."""
         return [trial for trial in self.trials if trial.value is None]
 
+    def rows(self) -> list[dict[str, Any]]:
+        """Return a row for each trial. Its means are those of the replicates that the search used."""
+        taken = ("label", "is_feasible", "is_best", "error", *self.keys)
+        return [
+            {
+                "label": trial.label,
+                **dict(zip(self.keys, trial.row, strict=True)),
+                **under_own_names({name: each.mean for name, each in trial.means.items()}, taken),
+                "is_feasible": trial.is_feasible,
+                "is_best": trial == self.best,
+                "error": trial.reason,
+            }
+            for trial in self.trials
+        ]
+
 
 def optimisation_of(
     config: ExperimentConfig, trials: Sequence[Trial], records: Sequence[RunRecord]
@@ -76,9 +94,14 @@ def optimisation_of(
     }
     comparison = None
     if len(fresh) == 2:
-        metric, smallest = f"{aim.metric}:{aim.better}", config.comparison.smallest_effect
-        question = Question(
-            metrics=(metric,), alpha=config.comparison.alpha, smallest=SmallestEffect(smallest)
+        question = replace(  # the means are tested, since the search has optimised them
+            Question.of(config),
+            metrics=(f"{aim.metric}:{aim.better}",),
+            baseline=None,
+            over_draws=False,
+            percentiles=(),
+            tradeoff=None,
+            is_deterministic=config.comparison.deterministic or uses_no_randomness(records),
         )
         comparison = compare([r for r in fresh_runs if r.label in fresh], list(fresh), question)
     return Optimisation(
@@ -134,11 +157,11 @@ def document(found: Optimisation, name: str) -> dict[str, Any]:
     }
 
 
-def verdict(found: Optimisation) -> list[str]:
-    """Return the conclusion, followed by warnings about violated constraints."""
+def verdict(found: Optimisation, name: Callable[[Trial], str] = attrgetter("label")) -> list[str]:
+    """Return the conclusion, then the violated constraints. `name` introduces the winner."""
     if found.best is None:
-        return [_describe_no_best(found)]
-    lines = [_describe_best(found, found.best)]
+        return [_describe_no_best(found, name)]
+    lines = [_describe_best(found, found.best, name(found.best))]
     if found.start is not None and (violations := _violations(found.aim, found.start.means)):
         lines.append(f"The start violates {violations}.")
     if violations := _violations(found.aim, found.fresh.get(found.best.label, {})):
@@ -152,7 +175,7 @@ def _violations(aim: Aim, means: Mapping[str, Interval]) -> str:
     return ", ".join(f"{c} (it is {m:.4g})" for c, m in found if m is not None and c.excess(m) > 0)
 
 
-def _describe_no_best(found: Optimisation) -> str:
+def _describe_no_best(found: Optimisation, name: Callable[[Trial], str]) -> str:
     n = f"{len(found.trials)} trials"
     with_result = [t for t in found.trials if t.value is not None]
     if not with_result:
@@ -164,15 +187,15 @@ def _describe_no_best(found: Optimisation) -> str:
         f"{constraint.metric} {plain(nearest.means[constraint.metric].mean)}"
         for constraint in found.aim.constraints
     )
-    return f"None of {n} meets {names}. The nearest is {nearest.label} ({values})."
+    return f"None of {n} meets {names}. The nearest is {name(nearest)} ({values})."
 
 
-def _describe_best(found: Optimisation, trial: Trial) -> str:
+def _describe_best(found: Optimisation, trial: Trial, name: str) -> str:
     metric = found.aim.metric
     n = f"{len(found.trials)} trials"
     if found.start is not None and trial.label == found.start.label:
         return f"Nothing better than the start was found in {n}: {_describe_value(found, trial, metric)}."
-    headline = f"{trial.label} is the best of {n}"
+    headline = f"{name} is the best of {n}"
     if found.comparison is None:
         return f"{headline}: {_describe_value(found, trial, metric)}."
     (comparison,) = found.comparison.comparisons

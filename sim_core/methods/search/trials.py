@@ -133,10 +133,10 @@ def trial_of(
 ) -> Trial:
     """Evaluate a point on its first `replicates` runs. Later runs are reserved for confirmation."""
     runs = [r for r in records if r.replicate < replicates]
-    results = [r.metrics for r in runs if r.metrics]  # includes runs quarantined later
+    results = [r.metrics for r in runs if r.state == "finished"]
     reason = None
     if len(results) < replicates:
-        error = next((f": {r.error}" for r in runs if not r.metrics and r.error), "")
+        error = next((f": {r.error}" for r in runs if r.state != "finished" and r.error), "")
         reason = f"{replicates - len(results)} of {replicates} runs without a result{error}"
     for metric in aim.metrics:
         missing = sum(metrics.get(metric) is None for metrics in results)

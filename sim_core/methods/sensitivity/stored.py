@@ -58,6 +58,24 @@ class Sensitivity:
     left_out: Mapping[str, str]
     """Metrics that cannot be analysed, with the reason."""
 
+    def rows(self) -> list[dict[str, Any]]:
+        """Return a row for each metric and factor, the most important factor first."""
+        rows = []
+        for metric, (_, factors) in self.metrics.items():
+            for factor, figures in by_importance(factors):
+                row: dict[str, Any] = {"metric": metric, "factor": factor}
+                for name, each in figures.items():
+                    if isinstance(each, Estimate):
+                        row |= {
+                            name: each.value,
+                            f"{name}_low": each.low,
+                            f"{name}_high": each.high,
+                        }
+                    else:
+                        row[name] = each
+                rows.append(row)
+        return rows
+
     def to_json(self) -> dict[str, Any]:
         """Return the analysis as JSON-compatible values."""
         return {

@@ -76,7 +76,7 @@ def counts_so_far(
         return _selection(records, n_points, race).counts
     known: list[dict[int, Metrics]] = [{} for _ in range(n_points)]
     for record in records:
-        if record.metrics:
+        if record.state == "finished":
             known[record.point_index][record.replicate] = record.metrics
     return [_count_so_far(summaries, until, batch) for summaries in known]
 

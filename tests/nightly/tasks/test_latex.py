@@ -6,9 +6,12 @@ import subprocess
 
 import pytest
 
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_points import NOT_COMPARED
+from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.sim_core.text.latex import ACCENTS, SIGNS
 from quorumlab.tasks.report.methods import Methods
-from quorumlab.tasks.report.page import ReportData, ReportTable, Row
+from quorumlab.tasks.report.page import ReportData
 from quorumlab.tasks.report.paper import write_paper
 from quorumlab.tasks.report.references import REFERENCES
 
@@ -26,7 +29,7 @@ TEXTS = [
 def test_paper_compiles(tmp_path):
     tables = [ReportTable(text, (text, text), [Row(text, [text])] * 2) for text in TEXTS]
     methods = Methods(" ".join(TEXTS), [*REFERENCES.values(), "[x"])
-    subject = ReportData("t", [], [], [], None, lambda _: (), own_tables=tables, methods=methods)
+    subject = ReportData("t", [], [], [], Findings(NOT_COMPARED, tables=tables), methods)
     write_paper(subject, "a\nb", tmp_path)
     main = r"\documentclass{article}\begin{document}\input{methods}\input{tables}\end{document}"
     (tmp_path / "main.tex").write_text(main)

@@ -10,13 +10,13 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from quorumlab.flows.commands.optimise import named, points_so_far
 from quorumlab.flows.commands.run import stored_experiment
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation
 from quorumlab.flows.experiment import run_experiment
 from quorumlab.flows.stored_plan import stored_plan
-from quorumlab.sim_core.errors import ConfigurationError, RunFailed
+from quorumlab.sim_core.errors import ConfigurationError, ExperimentConflict, RunFailed
 from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.methods.search.report import Optimisation
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.runs.plan import Point, plan_runs
@@ -48,7 +48,7 @@ class Watcher(OutcomeListener):
         self.executed: list[str] = []
         self._n_batches, self._after = 0, (after_batches, after_runs)
 
-    def tried(self, *_: Any) -> None:
+    def note(self, *_: Any) -> None:
         self._n_batches += 1
         if self._n_batches == self._after[0]:
             raise KeyboardInterrupt
@@ -63,7 +63,7 @@ class Watcher(OutcomeListener):
 def composed(folder: Path, *overrides: str) -> NetworkExperiment:
     """Return the configuration; an override replaces one of the same key."""
     argv = {w.partition("=")[0]: w for w in (*BASE, *overrides, f"workspace={folder}")}
-    return named(compose_optimisation(list(argv.values())))
+    return compose_optimisation(list(argv.values()))
 
 
 def execute(config: NetworkExperiment, points: Sequence[Point], watcher: Watcher) -> Outcome | None:
@@ -75,7 +75,7 @@ def execute(config: NetworkExperiment, points: Sequence[Point], watcher: Watcher
 
 def optimised(folder: Path, *overrides: str, watcher: Watcher | None = None) -> Optimisation:
     config = composed(folder, *overrides)
-    outcome = execute(config, points_so_far(config), watcher or Watcher())
+    outcome = execute(config, [], watcher or Watcher())
     assert outcome is not None
     assert outcome.optimisation is not None
     return outcome.optimisation
@@ -137,7 +137,7 @@ def test_interrupted_optimisation_ends_as_an_uninterrupted_one(
     whole: Whole, tmp_path: Path, interruption: dict[str, int], resumed_by: str
 ) -> None:
     config = composed(tmp_path)
-    first = points_so_far(config)
+    first = []
     stopped, resumed = Watcher(**interruption), Watcher()
     assert execute(config, first, stopped) is None
     again = (config, first) if resumed_by == "command" else stored_experiment(tmp_path, "best")
@@ -154,13 +154,13 @@ def test_more_trials_continue_and_other_settings_are_refused(tmp_path: Path) -> 
     more = optimised(tmp_path, "optimise.trials=5")
     assert [t.row for t in more.trials[:3]] == [t.row for t in few.trials]
     assert len(more.trials) == 5
-    with pytest.raises(ConfigurationError, match=r"optimise\.metric"):
+    with pytest.raises(ExperimentConflict, match=r"optimise\.metric"):
         optimised(tmp_path, "optimise.metric=bytes_sent")
 
 
 def test_default_name_depends_on_what_is_searched_and_not_on_the_number_of_trials() -> None:
     def name(*overrides: str) -> str | None:
-        return composed(Path("W"), "experiment.name=null", *overrides).experiment.name
+        return first_plan(composed(Path("W"), "experiment.name=null", *overrides), []).name
 
     assert name() == name("optimise.trials=99")
     assert len({name(), name("experiment.seed=2"), name("optimise.metric=f1")}) == 3
@@ -200,12 +200,12 @@ def test_best_point_keeps_the_constraints(tmp_path: Path) -> None:
 )
 def test_impossible_search_is_refused(override: str, named_key: str, tmp_path: Path) -> None:
     with pytest.raises(ConfigurationError, match=named_key):
-        points_so_far(composed(tmp_path, override))
+        first_plan(composed(tmp_path, override), [])
 
 
 def test_run_and_optimise_refuse_experiments_of_the_other(tmp_path: Path) -> None:
     with pytest.raises(ConfigurationError, match="quorumlab optimise"):
         compose_experiment([FACTORS, "optimise.metric=f1"])
     run_inline(tmp_path, SMALL, "experiment.name=best", "experiment.replicates=1")
-    with pytest.raises(ConfigurationError, match="not an optimisation"):
+    with pytest.raises(ExperimentConflict, match="it is a sweep"):
         optimised(tmp_path)

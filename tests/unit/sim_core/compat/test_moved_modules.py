@@ -14,13 +14,18 @@ RELEASED = {
     for name in file.read_text().split()
 }
 DELETED = {
+    "quorumlab.flows.terminal.calibration",
+    "quorumlab.flows.terminal.optimisation",
     "quorumlab.sim_core.ledger.dead_claims",
     "quorumlab.sim_core.ledger.lost_results",
     "quorumlab.sim_core.models.external.foreign_runs",
     "quorumlab.sim_core.models.external.repeat",
     "quorumlab.sim_core.models.external.worker.shapes",
     "quorumlab.tasks.early_validation",
+    "quorumlab.tasks.execution.calibration_rounds",
     "quorumlab.tasks.execution.serving",
+    "quorumlab.tasks.report.answers",
+    "quorumlab.tasks.report.subject",
     "quorumlab.tasks.side_process",
     "quorumlab.tasks.steps_table",
     "quorumlab.tasks.validation_process",

@@ -19,7 +19,7 @@ MINE = (*SMALL, "experiment.name=mine")
 
 def another_numpy(patch):
     patch.setattr(identity, "model_version", lambda: "another")
-    patch.setattr("quorumlab.sim_core.ledger.growth.version", lambda _: "9.9")
+    patch.setattr("quorumlab.tasks.history.growth.version", lambda _: "9.9")
     return f"numpy {identity.np.__version__} -> 9.9"
 
 

@@ -1,6 +1,6 @@
 """Tables for a paper fit its pages."""
 
-from quorumlab.tasks.report.page import ReportTable, Row
+from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.tasks.report.paper import in_parts
 
 

@@ -15,11 +15,11 @@ import pytest
 from PIL import Image
 from pypdf import PdfReader
 
-from quorumlab.sim_core.analysis.comparison.factors import point_results
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.results import RunRecord
-from quorumlab.sim_core.charts.gallery import Gallery, gallery, resource_curves
+from quorumlab.sim_core.charts.gallery import Gallery, render, resource_curves
 from quorumlab.sim_core.charts.theme import render_chart
+from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.tasks.report.page import Origin, ReportData, write_report
 from tests.support.statistics.run_records import NETWORK
 
@@ -80,11 +80,13 @@ def make_subject(points: Mapping[str, Mapping[str, Any]], title: str = "mine") -
     environment = {"python": "3.11.0", "git_commit": "0123", "packages": {}}
     origin = Origin(title, 1, ("f" * 64,), len(records), len(records), environment)
     report = compare(records, list(points), Question())
-    return ReportData(title, [origin], list(points), records, report, make_steps)
+    return ReportData(
+        title, [origin], list(points), records, findings_of_points(list(points), records, report)
+    )
 
 
 def pictures_of(subject: ReportData) -> Gallery:
-    return gallery(subject.points, subject.records, subject.report, subject.steps_of)
+    return render(subject.findings.charts(make_steps))
 
 
 @pytest.mark.parametrize(
@@ -129,7 +131,7 @@ def test_long_curves_are_thinned_out() -> None:
 def test_one_replicate_has_charts_without_intervals() -> None:
     records = [record for record in make_records(GRID) if record.replicate == 0]
     report = compare(records, list(GRID), Question())
-    found = gallery(point_results(list(GRID), records), records, report, make_steps)
+    found = render(findings_of_points(list(GRID), records, report).charts(make_steps))
     assert len(found) == 5
 
 

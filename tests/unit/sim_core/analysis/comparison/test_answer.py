@@ -17,8 +17,9 @@ from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.courses import course_of
 from quorumlab.sim_core.analysis.results import point_intervals
 from quorumlab.sim_core.analysis.selection import Race, select_best
+from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.tasks.prefect.artifacts import verdict_rows
-from quorumlab.tasks.report.markdown import answer_in_markdown
+from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.report.page import ReportData, write_report
 from tests.support.statistics.run_records import record, records
 
@@ -110,8 +111,9 @@ def test_every_output_has_the_same_sentences(seed, tmp_path):
     runs, labels, question, _ = random_experiment(seed)
     report, terminal = compare(runs, labels, question), io.StringIO()
     show_report(report, Console(file=terminal, width=2_000), title="t")
-    write_report(ReportData("t", [], labels, runs, report, lambda _: ()), {}, tmp_path / "page")
-    outputs = [terminal.getvalue(), (tmp_path / "page").read_text(), answer_in_markdown(report)]
+    found = findings_of_points(labels, runs, report)
+    write_report(ReportData("t", [], labels, runs, found), {}, tmp_path / "page")
+    outputs = [terminal.getvalue(), (tmp_path / "page").read_text(), findings_in_markdown(found)]
     for output in map(html.unescape, outputs):
         assert all(text in output.replace("\\", "") for text in answer_of(report).texts)
         assert output.count("can miss an outcome") <= 1

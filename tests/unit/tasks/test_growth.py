@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from quorumlab.sim_core.errors import ExperimentConflict
-from quorumlab.sim_core.ledger.growth import check_growth
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.network.model import NETWORK, NetworkExperiment
 from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.tasks.history.growth import Growth
 
 BASE: dict[str, Any] = {
     "simulation": {"nodes": 5, "steps": 10},
@@ -23,6 +23,10 @@ POINTS = (
 
 
 MORE = Point(label="c", settings={"churn": {"crash_rate": 0.1}})
+
+
+def check_growth(existing: Experiment, plan: Plan, config: NetworkExperiment) -> None:
+    Growth(None, existing, plan, config).check()  # that of a sweep reads no runs
 
 
 def planned(points: tuple[Point, ...], **changes: Any) -> tuple[Plan, NetworkExperiment]:

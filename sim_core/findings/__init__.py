@@ -1,0 +1,1 @@
+"""What a study has found, as one value that every output reads."""

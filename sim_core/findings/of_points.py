@@ -1,0 +1,154 @@
+"""The findings about points that stand side by side, in experiments or in another program's table."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
+from quorumlab.sim_core.analysis.comparison.explanations import (
+    PERCENTILE_HEADS,
+    RANKING_HEADS,
+    comparison_tables,
+    figures_of,
+    percentile_rows,
+    ranking_rows,
+    short_verdict,
+    size_of,
+)
+from quorumlab.sim_core.analysis.comparison.factors import factors_of_runs, point_results
+from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.formatting import plain
+from quorumlab.sim_core.analysis.comparison.ranking import Ranking
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, most_significant
+from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.intervals import Interval
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.findings.findings import Findings, Section
+from quorumlab.sim_core.findings.point_tables import (
+    NUMBERED,
+    are_numbered,
+    means_of,
+    settings_in_words,
+)
+from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+
+MAX_STATEMENTS = 12
+NOT_COMPARED = Answer("Results", (), ())
+MARKS = {
+    Verdict.BETTER: ("●", "good"),
+    Verdict.WORSE: ("✖", "bad"),
+    Verdict.HIGHER: ("▶", "other"),
+    Verdict.LOWER: ("◀", "other"),
+}
+"""Symbol and CSS class of each verdict. The symbols match the charts."""
+
+
+def findings_of_points(
+    labels: Sequence[str],
+    records: Sequence[RunRecord],
+    report: Report | None,
+    time: TimeConfig | None = None,
+    intervals: Sequence[Mapping[str, Interval]] = (),
+) -> Findings:
+    """Return the answer, tables and charts of points. Pass their `intervals` if these are known."""
+    points = point_results(labels, records, intervals)
+    answer, tables = NOT_COMPARED, [means_of(points, meanings_of(records))]
+    if report is not None:
+        answer = _with_settings(answer_of(report, MAX_STATEMENTS), labels, records)
+        tables += map(ranking_table, report.rankings)
+        tables += [*comparisons_of(report), *further_tables(report)]
+
+    def charts(steps_of: StepsOf) -> Iterator[Section]:
+        from quorumlab.sim_core.charts.gallery import sections  # slow
+
+        return sections(points, records, report, steps_of, time or TimeConfig())
+
+    return Findings(answer, tables=tables, charts=charts, comparison=report)
+
+
+def _with_settings(answer: Answer, labels: Sequence[str], records: Sequence[RunRecord]) -> Answer:
+    """Give a numbered point its settings in the first statement that names it."""
+    if not are_numbered(labels) or not (factors := factors_of_runs(labels, records)):
+        return answer
+    unnamed = {label: index for index, label in enumerate(labels) if NUMBERED.fullmatch(label)}
+
+    def explained(statement: Statement) -> Statement:
+        meant = "; ".join(
+            f"{label} has {settings_in_words(factors, unnamed.pop(label))}"
+            for label in statement.points
+            if label in unnamed
+        )
+        return statement._replace(claim=f"{statement.claim}. {meant}") if meant else statement
+
+    return replace(answer, statements=tuple(map(explained, answer.statements)))
+
+
+def ranking_table(ranking: Ranking) -> ReportTable:
+    """Return the table of a ranking."""
+    rows = [
+        Row(label, cells, "good" if standing.can_be_best else "")
+        for standing, (label, *cells) in zip(ranking.standings, ranking_rows(ranking), strict=True)
+    ]
+    few = f"the first {MAX_ROWS} of {len(rows):,} points; use --json for all"
+    title = f"Ranking by {ranking.metric}"
+    return ReportTable(title, RANKING_HEADS, rows[:MAX_ROWS], few if rows[MAX_ROWS:] else "")
+
+
+def comparisons_of(report: Report) -> list[ReportTable]:
+    """Return the comparison tables."""
+    tables, figures = [], figures_of(report)
+    for part in comparison_tables(report):
+        rows = [
+            Row(
+                getattr(c, part.first),
+                [size_of(c), *(figure(c) for figure in figures.values()), short_verdict(c)],
+                MARKS[c.verdict][1] if c.is_finding else "",
+            )
+            for c in most_significant(part.rows, MAX_ROWS)
+        ]
+        few = f"the {len(rows)} most significant of {len(part.rows)}; use --csv or --json for all"
+        tables.append(
+            ReportTable(
+                f"{part.subject} against {report.baseline}",
+                (part.first, "n", *figures, "verdict"),
+                rows,
+                few if len(rows) < len(part.rows) else "",
+            )
+        )
+    return tables
+
+
+def percentile_tables(report: Report) -> Iterator[ReportTable]:
+    """Yield the table of percentiles across runs, if any were asked for."""
+    if rows := percentile_rows(report):
+        few = (
+            f"the first {MAX_ROWS} of {len(rows):,}; use --json for all" if rows[MAX_ROWS:] else ""
+        )
+        cells = [Row(name, rest) for name, *rest in rows[:MAX_ROWS]]
+        yield ReportTable("Percentiles across runs", PERCENTILE_HEADS, cells, few)
+
+
+def further_tables(report: Report) -> Iterator[ReportTable]:
+    """Yield the tables of percentiles, and of a trade-off with prices."""
+    yield from percentile_tables(report)
+    if (found := report.tradeoff) is not None and found.is_priced:
+        cells = [
+            Row(
+                o.label,
+                [
+                    plain(found.means(o)[0]),
+                    f"{found.means(o)[1]:,.5g}",
+                    plain(o.cost_per_unit),
+                    f"dominated by {o.dominated_by}"
+                    if o.dominated_by
+                    else "on the frontier"
+                    if o.is_on_frontier
+                    else "best at no price",
+                ],
+            )
+            for o in found.options[:MAX_ROWS]
+        ]
+        heads = ("point", *found.metrics, "cost per unit", "verdict")
+        yield ReportTable("{} against {}".format(*found.metrics), heads, cells)

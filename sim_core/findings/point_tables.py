@@ -1,0 +1,80 @@
+"""Tables of points: their means and their settings."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+
+from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
+from quorumlab.sim_core.analysis.intervals import in_words, mean_cell, means_title, shown_metrics
+from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.metrics.meanings import Meanings
+
+MAX_FACTORS = 4
+NUMBERED = re.compile(r"\b[pt]\d+\b")
+"""The label of a point that a design or a search has made."""
+
+
+def are_numbered(labels: Sequence[str]) -> bool:
+    """Return whether labels say nothing about their points."""
+    return len(labels) > 1 and all(NUMBERED.fullmatch(label) for label in labels[1:])
+
+
+def settings_in_words(factors: Sequence[Factor], index: int) -> str:
+    """Return what sets a point apart from the others."""
+    return ", ".join(f"{f.name} {f.text(f.values[index])}" for f in factors[:MAX_FACTORS])
+
+
+def main_means(results: ExperimentResults) -> list[ReportTable]:
+    """Return the table of the main metrics at all points, if there are results."""
+    metrics = results.main_metrics
+    rows = [
+        Row(
+            f"{label} (n={max((found.n for found in point.values()), default=0)})",
+            [mean_cell(point, metric) for metric in metrics],
+        )
+        for label, point in zip(results.labels, results.points, strict=True)
+    ]
+    heads = ["point", *map(results.meanings.heading, metrics)]
+    table = ReportTable(means_title(results.points), heads, rows, columns_are="metric")
+    return [table] if metrics else []
+
+
+def means_of(points: Sequence[PointResult], meanings: Meanings) -> ReportTable:
+    """Return a table of means. Numbered points are shown by their settings."""
+    metrics = shown_metrics([point.intervals for point in points], meanings)
+    rows = [[in_words(p.intervals.get(metric)) for metric in metrics] for p in points[:MAX_ROWS]]
+    title, heads = means_title([p.intervals for p in points]), [*map(meanings.heading, metrics)]
+    table = _table_of_points(title, heads, rows, points, "runs.parquet")
+    if others := {name for point in points for name in point.intervals} - set(metrics):
+        more = f"see runs.parquet for {len(others):,} more metric{'s' * (len(others) > 1)}"
+        table = table._replace(note="; ".join(filter(None, [table.note, more])))
+    if not are_numbered([point.label for point in points]) or not (settings := settings_of(points)):
+        return table
+    pairs = zip(settings[0].rows, table.rows, strict=True)
+    named = [Row(own.cells[0], [*own.cells[1:], *means.cells]) for own, means in pairs]
+    return table._replace(heads=[*settings[0].heads[1:], *heads], rows=named)
+
+
+def settings_of(points: Sequence[PointResult]) -> list[ReportTable]:
+    """Return a table of the settings that differ between points."""
+    factors = factors_of(points)
+    if not factors:
+        return []
+    rows = [[f.text(f.values[index]) for f in factors] for index in range(len(points[:MAX_ROWS]))]
+    names = [factor.name for factor in factors]
+    return [_table_of_points("Settings of each point", names, rows, points, "config.yaml")]
+
+
+def _table_of_points(
+    title: str,
+    heads: Sequence[str],
+    cells: Sequence[Sequence[str]],
+    points: Sequence[PointResult],
+    file: str,
+) -> ReportTable:
+    """Return a table with a row for each of the first points; `file` has all of them."""
+    rows = [Row(point.label, row) for point, row in zip(points, cells, strict=False)]
+    few = f"the first {len(rows)} of {len(points):,} points; see {file} for all"
+    return ReportTable(title, ("point", *heads), rows, few if len(rows) < len(points) else "")

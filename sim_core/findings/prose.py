@@ -1,0 +1,74 @@
+"""Parts of the sentences with which a method describes itself."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.config.factors import Factor, Range
+from quorumlab.sim_core.text.messages import shortened
+
+MAX_NAMED, MAX_VALUE = 12, 80
+
+
+class Cited(NamedTuple):
+    """A sentence that cites a publication."""
+
+    text: str
+    source: str
+    """Its key in the list of references."""
+
+    def __str__(self) -> str:
+        return self.text
+
+
+Sentence = str | Cited
+
+
+def joined(parts: Iterable[str], separator: str = ", ") -> str:
+    """Return the first parts as a list with "and"."""
+    *first, last = (every := list(parts))[:MAX_NAMED] or [""]
+    if n_more := len(every[MAX_NAMED:]):
+        first, last = [*first, last], f"{n_more:,} more"
+    return f"{separator.join(first)} and {last}" if first else last
+
+
+def span_of(counts: Iterable[int], noun: str) -> str:
+    """Return the range of some counts, such as "5 to 20 runs"."""
+    low, *_, high = sorted([*counts] * 2)
+    return f"{low:,} to {high:,} {noun}s" if low < high else f"{low:,} {noun}{'s' * (low != 1)}"
+
+
+def _factor(factor: Factor, *, is_drawn: bool) -> str:
+    if isinstance(factor, list):
+        return f"{'one of ' * is_drawn}{', '.join(map(str, factor))}"
+    if isinstance(factor, Range):
+        kind = "whole numbers " if factor.integer else "uniform " * is_drawn
+        return f"{kind}from {factor.low:.10g} to {factor.high:.10g}{' on a log scale' * factor.log}"
+    numbers = factor.model_dump(exclude={"distribution", "integer"})
+    given = ", ".join(f"{key} {value:.10g}" for key, value in numbers.items())
+    return f"{factor.distribution} with {given}{', rounded' * factor.integer}"
+
+
+def factors_in_words(factors: Mapping[str, Factor], *, are_drawn: bool = True) -> str:
+    """Return factors with their values, and with their distributions if they are drawn."""
+    return joined(
+        f"{key.removeprefix('parameters.')} ({_factor(f, is_drawn=are_drawn)})"
+        for key, f in factors.items()
+    )
+
+
+def equations(values: Mapping[str, str]) -> str:
+    """Return values as "a = 1 and b = 2"."""
+    return joined(f"{key} = {value}" for key, value in values.items())
+
+
+def values_as_text(settings: Mapping[str, Any]) -> dict[str, str]:
+    """Return settings by their short names, with their values as short texts."""
+    return {
+        key.removeprefix("parameters."): shortened(
+            v if isinstance(v, str) else json.dumps(v), MAX_VALUE
+        )
+        for key, v in settings.items()
+    }

@@ -1,0 +1,91 @@
+"""The rounds of a calibration. Each is planned when the one before it has ended."""
+
+from __future__ import annotations
+
+from collections.abc import Generator, Sequence
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
+from quorumlab.sim_core.errors import ConfigurationError, RunFailed
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.methods.calibration.fit import Batch, Fit, lacks_randomness
+from quorumlab.sim_core.methods.calibration.stored import (
+    expect_observable,
+    simulated_values,
+    stored_fit,
+    why_failed,
+)
+from quorumlab.sim_core.methods.calibration.weights import have_values
+from quorumlab.sim_core.methods.history import History, Round
+from quorumlab.sim_core.runs.run_row import State
+
+NO_RANDOMNESS = (
+    "calibrate.noise: the model's values are not random, so without a noise model the posterior would "
+    "shrink to a point. Say how the data scatter, such as calibrate.noise=normal or negative_binomial"
+)
+
+
+def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, History, None]:
+    """Yield the rounds after the first run. Each is answered with the history that includes it.
+
+    Stored rounds are asked for again. A run that fails a check ends them, since there is no fit then.
+
+    Raises:
+        ConfigurationError: the data and the model do not go together.
+        RunFailed: every run of the first round has failed.
+    """
+    fit, ledger = stored_fit(so_far.experiment, config), so_far.ledger
+    data, records = fit.data.observations, so_far.records_of(range(1))
+    if _has_invalid(records):
+        return
+    is_checked = _check(config, ledger, fit, records)
+    while not fit.is_done:
+        asked, number = fit.ask(), len(fit.simulated) + 1
+        if number == 1 and (fit.noise is None or not is_checked):
+            few = Batch(asked.replicates[: N_TRIAL_RUNS - 1], asked.draws[: N_TRIAL_RUNS - 1])
+            so_far = yield _round(so_far, fit, few, f"trying it in {len(few.draws)} runs")
+            if _has_invalid(records := so_far.records_of(few.replicates)):
+                return
+            is_checked = is_checked or _check(config, ledger, fit, records)
+            if fit.noise is None and lacks_randomness(simulated_values(ledger, records, data)):
+                raise ConfigurationError(NO_RANDOMNESS)
+        what = "fresh runs to check the fit" if number == fit.n_rounds else "runs"
+        title = f"round {number} of {fit.n_rounds}: {len(asked.draws):,} {what}"
+        so_far = yield _round(so_far, fit, asked, title)
+        if _has_invalid(records := so_far.records_of(asked.replicates)):
+            return
+        is_checked = is_checked or _check(config, ledger, fit, records)
+        values = simulated_values(ledger, records, data)
+        if number == 1 and not have_values(values).any():
+            raise RunFailed(
+                f"all {len(values)} runs of the first round failed; first: "
+                f"{why_failed(records[0], values[0], fit)}. Check the model and calibrate.factors"
+            )
+        fit.tell(values)
+
+
+def _round(so_far: History, fit: Fit, asked: Batch, title: str) -> Round:
+    memory = {"proposals": fit.stored_proposals}
+    return Round(
+        so_far.points, draws=asked.draws, first=asked.replicates.start, title=title, memory=memory
+    )
+
+
+def _has_invalid(records: Sequence[RunRecord]) -> bool:
+    return any(record.state == State.QUARANTINED for record in records)
+
+
+def _check(
+    config: ExperimentConfig, ledger: Ledger, fit: Fit, records: Sequence[RunRecord]
+) -> bool:
+    """Check the data against runs. Return False if none of them has all values."""
+    finished = [record for record in records if record.state == State.FINISHED]
+    if not finished:
+        return False
+    expect_observable(ledger, finished, fit)
+    is_exact = any(record.details.get("uses_no_randomness") for record in finished)
+    if fit.noise is None and (is_exact or config.comparison.deterministic):
+        raise ConfigurationError(NO_RANDOMNESS)
+    values = simulated_values(ledger, finished, fit.data.observations)
+    return bool(have_values(values).any())

@@ -1,0 +1,51 @@
+"""Get the findings of an experiment. Every output, and every later experiment, gets them here."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.sim_core.text.doubts import Doubt
+
+UNFINISHED = "unfinished"
+
+
+def findings_of(method: Method, so_far: History) -> Findings:
+    """Return what a method concludes, with the warnings of the runs and of their inputs."""
+    found, name = method.conclude(so_far), so_far.name
+    warnings = [*method.warnings_of_runs(so_far.results), *found.warnings]
+    if so_far.experiment.state not in ENDED and all(w.code != UNFINISHED for w in warnings):
+        advice = f"Wait for its command, or continue it: quorumlab resume {name}"
+        message = "{subjects} has not ended, so its answer may change"
+        warnings.insert(0, Doubt(UNFINISHED, message, (name,), advice))
+    return replace(found, warnings=tuple(warnings), is_sample=method.is_sample)
+
+
+def stored_findings(ledger: Ledger, experiment: Experiment) -> tuple[Findings, ExperimentResults]:
+    """Return the findings and the results of an experiment in the ledger. The model is not needed."""
+    method = reading_method(readable_config(experiment))
+    results = collect_results(ledger, experiment.name, with_series=method.is_sample)
+    return findings_of(method, History(ledger, experiment, results)), results
+
+
+def inherited_warnings(found: Findings, name: str) -> list[Doubt]:
+    """Return the warnings of a calibration as those of an experiment that draws from it."""
+    warnings = list(found.warnings)
+    if found.draws is None:
+        warnings.append(Doubt("no-fit", "there is no valid fit any more", advice="Repeat it"))
+    return [replace(w, message=f"in the calibration {name}, {w.message}") for w in warnings]
+
+
+def reading_method(config: ExperimentConfig) -> Method:
+    """Return a method that gives its whole answer, even if `output.tables=false` has skipped it."""
+    output = config.output.model_copy(update={"tables": True})
+    return method_of(config.model_copy(update={"output": output}))

@@ -1,0 +1,101 @@
+"""What a method is told about the runs so far, and how it asks for more."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from functools import cached_property
+from typing import Any
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results
+from quorumlab.sim_core.analysis.stored_runs import run_records
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.runs.draws import Drawn
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.run_row import State
+
+OF_EVERY_POINT = ("label", "settings", "values")
+"""The fields of a stored point. Any others of the first point are the method's memory."""
+
+
+@dataclass(frozen=True)
+class Round:
+    """The runs that a method asks for. Those that have a result already are not repeated."""
+
+    points: Sequence[Point]
+    """All points, the earlier ones first."""
+    counts: Sequence[int] | None = None
+    """The replicates of each point in all. Defaults to those of the configuration."""
+    draws: Sequence[Drawn] | None = None
+    """In place of `counts`: the values of each run. They replace stored runs with other values."""
+    first: int = 0
+    """The replicate that gets the first of the `draws`."""
+    title: str | None = None
+    """What the progress display calls it."""
+    memory: Mapping[str, Any] = field(default_factory=dict)
+    """Values for JSON that are stored with the round, and come back as `History.memory`."""
+
+
+def memory_of(experiment: Experiment) -> dict[str, Any]:
+    """Return what the method of an experiment has stored with its rounds."""
+    return {key: part for key, part in experiment.points[0].items() if key not in OF_EVERY_POINT}
+
+
+class History:
+    """The runs of an experiment so far. A run that failed a check is among them, without its values."""
+
+    def __init__(
+        self, ledger: Ledger, experiment: Experiment, results: ExperimentResults | None = None
+    ) -> None:
+        """Without `results`, the runs are read when they are first needed."""
+        self.ledger, self.experiment, self._given = ledger, experiment, results
+        self.name, self.memory = experiment.name, memory_of(experiment)
+        self.labels: list[str] = [point["label"] for point in experiment.points]
+
+    @cached_property
+    def points(self) -> list[Point]:
+        """The points in their order."""
+        return [Point(label=p["label"], settings=p["settings"]) for p in self.experiment.points]
+
+    @cached_property
+    def results(self) -> ExperimentResults:
+        """The runs, and the means of each point."""
+        found = self._given or collect_results(self.ledger, self.name, with_series=False)
+        if all(record.state != State.QUARANTINED for record in found.records):
+            return found
+        records = list(map(_without_invalid_values, found.records))
+        return ExperimentResults(records, found.point_descriptions, self.ledger)
+
+    @property
+    def records(self) -> list[RunRecord]:
+        """The runs, by point and replicate."""
+        return self.results.records
+
+    @cached_property
+    def counts(self) -> list[int]:
+        """The number of each point's runs, with or without a result."""
+        counted = Counter(record.point_index for record in self.records)
+        return [counted[index] for index in range(len(self.labels))]
+
+    def records_of(self, replicates: range) -> list[RunRecord]:
+        """Return the runs of some replicates, without reading the others."""
+        values = [point["values"] for point in self.experiment.points]
+        found = run_records(
+            self.ledger, self.name, self.labels, values, with_series=False, replicates=replicates
+        )
+        return list(map(_without_invalid_values, found))
+
+    def lacks(self, asked: Round) -> bool:
+        """Return whether a round may add a run."""
+        if asked.draws is not None or len(asked.points) > len(self.labels):
+            return True
+        return any(n > had for n, had in zip(asked.counts or (), self.counts, strict=False))
+
+
+def _without_invalid_values(record: RunRecord) -> RunRecord:
+    if record.state != State.QUARANTINED:
+        return record
+    return replace(record, metrics=dict.fromkeys(record.metrics), courses={})

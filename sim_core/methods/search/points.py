@@ -1,0 +1,115 @@
+"""Choose the points of a search from its trials so far."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.factors import bounded
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.search.sampler import Space, derived_seed, propose
+from quorumlab.sim_core.methods.search.trials import Row, Trial, aim_of, trial_of
+from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.point_maker import PointMaker, value_at
+from quorumlab.sim_core.text.messages import expect_known
+
+PLACE = "optimise.factors"
+START = "start"
+
+
+class Search:
+    """The search space and goals of an optimisation."""
+
+    def __init__(self, config: ExperimentConfig, meanings: Meanings | None = None) -> None:
+        """Read goals and factors; see `aim_of`.
+
+        Raises:
+            ConfigurationError: a metric or a constraint is unknown.
+        """
+        self.config, settings = config, config.optimise
+        self.aim = aim_of(config, meanings)
+        self.space = Space({key: bounded(f) for key, f in settings.factors.items()})
+        self._maker = PointMaker(config, settings.factors, settings.choices, self._chosen, PLACE)
+
+    def row_of(self, settings: Mapping[str, Any]) -> Row:
+        """Return the values of the factors at a point; None for a missing key."""
+        values = {**self._maker.base, **settings}
+        return tuple(
+            values[key]["kind"] if key in self.config.optimise.choices else value_at(values, key)
+            for key in self.space.keys
+        )
+
+    def trials(self, points: Sequence[Point], records: Sequence[RunRecord]) -> list[Trial]:
+        """Return one trial for each point, in order."""
+        runs: dict[int, list[RunRecord]] = defaultdict(list)
+        for record in records:
+            runs[record.point_index].append(record)
+        return [
+            trial_of(
+                number=index + 1,
+                label=point.label,
+                row=self.row_of(point.settings),
+                records=runs[index],
+                aim=self.aim,
+                replicates=self.config.experiment.replicates,
+            )
+            for index, point in enumerate(points)
+        ]
+
+    def first_points(self) -> list[Point]:
+        """Return the starting points, and what fills the first batch.
+
+        Raises:
+            ConfigurationError: a starting point is outside the factors, or there is no valid point.
+        """
+        settings = self.config.optimise
+        points = [Point(label=START)] if settings.start is None else []
+        for number, given in enumerate((settings.start or ())[: settings.trials], 1):
+            label = f"t{number}" if points else START
+            points.append(self._maker.point(label, self._start_row(given)))
+        n_more = max(0, min(settings.batch, settings.trials) - len(points))
+        points += self.next_points(self.trials(points, []), n_more)
+        if not points:
+            raise ConfigurationError(f"{PLACE}: no combination of their values is valid")
+        return points
+
+    def _start_row(self, given: Mapping[str, Any]) -> Row:
+        """Return a starting point's values. Those that it leaves out are the configuration's."""
+        keys, choices = self.space.keys, self.config.optimise.choices
+        expect_known("factor", given, keys, "optimise.start")
+        named = {group: str(given[group]) for group in choices if group in given}
+        for group, name in named.items():
+            expect_known("choice", [name], list(choices[group]), "optimise.start")
+        defaults = self.row_of({group: choices[group][name] for group, name in named.items()})
+        row = tuple(map(given.get, keys, defaults))
+        if self.space.params(row) is None:
+            values = ", ".join(f"{key}={value}" for key, value in zip(keys, row, strict=True))
+            raise ConfigurationError(f"optimise.start: {values} lies outside {PLACE}")
+        return row
+
+    def next_points(self, trials: Sequence[Trial], n: int) -> list[Point]:
+        """Return the points to try after these trials; fewer than `n` where no more are left."""
+        sampler, seed = self.config.optimise.sampler, self.config.optimise.seed
+        if seed is None:  # each as in the release that brought it
+            root = self.config.experiment.seed
+            seed = root if sampler == "auto" else derived_seed(root)
+        rows = propose(self.space, self.aim, trials, n, seed, self.is_possible, sampler)
+        return [self._maker.point(f"t{n}", row) for n, row in enumerate(rows, len(trials) + 1)]
+
+    def is_possible(self, row: Row) -> bool:
+        """Return whether the values of a row go together, and are kept as they are."""
+        try:
+            point = self._maker.point("t0", row)
+            return self.space.params(self.row_of(point.settings)) is not None
+        except ConfigurationError:
+            return False
+
+    def _chosen(self, choices: list[str]) -> dict[str, Any]:
+        """Return the configuration with choices of groups, as the command has composed them."""
+        known = self.config.optimise.choices
+        pairs = (choice.split("=", 1) for choice in choices)
+        return self._maker.base | {group: known[group][name] for group, name in pairs}

@@ -1,0 +1,103 @@
+"""A search in sentences and tables."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
+from quorumlab.sim_core.analysis.comparison.factors import factors_of_runs
+from quorumlab.sim_core.analysis.comparison.formatting import plain
+from quorumlab.sim_core.analysis.intervals import in_words
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.findings.point_tables import settings_in_words
+from quorumlab.sim_core.findings.prose import Cited, Sentence, factors_in_words, joined
+from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.methods.search.report import Optimisation, verdict
+from quorumlab.sim_core.methods.search.trials import Aim, Trial, best_trial, gain_of
+from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
+
+MAX_ROWS, MAX_FAILED = 10, 5
+OPTIMISATION = "optimisation.json"
+
+
+def search_answer(found: Optimisation, so_far: History) -> Answer:
+    """Return the best trial with its settings, and the trials that failed."""
+    factors = factors_of_runs(so_far.labels, so_far.records)
+
+    def name(trial: Trial) -> str:
+        settings = settings_in_words(factors, trial.number - 1)
+        return f"{trial.label} ({settings})" if settings else trial.label
+
+    notes = [f"{trial.label} failed: {trial.reason}" for trial in found.failed[:MAX_FAILED]]
+    if n_more := len(found.failed[MAX_FAILED:]):
+        notes.append(f"and {n_more} more: {OPTIMISATION}")
+    return Answer(
+        f"Which settings {found.aim.verb} {found.aim.metric}?",
+        tuple(map(Statement, verdict(found, name))),
+        tuple(note.partition("\n")[0] for note in notes),
+    )
+
+
+def progress_line(aim: Aim, trials: Sequence[Trial], wanted: int) -> str:
+    """Return how many trials have ended, and the best of them."""
+    best = best_trial(trials, aim)
+    text = f"{len(trials)} of {max(wanted, len(trials))} trials"
+    if best is None:
+        text += ", none meets the constraints" if aim.constraints else ", none with a result"
+    else:
+        text += f", best {aim.metric} {plain(best.value)} ({best.label})"
+    failed = sum(trial.value is None for trial in trials)
+    return f"{text}, {failed} failed" if failed else text
+
+
+def on_search(found: Optimisation, so_far: History, config: ExperimentConfig) -> Iterator[Sentence]:
+    """Say how the trials were chosen, and how the best was confirmed."""
+    sampler, source = config.optimise.sampler.replace("auto", "tpe"), "Akiba et al. 2019"
+    yield Cited(
+        f"To {found.aim.verb} {found.aim.metric}, we tried {len(found.trials):,} settings of "
+        f"{factors_in_words(config.optimise.factors)}, chosen by Optuna's sampler {sampler} ({source}).",
+        source,
+    )
+    if found.aim.constraints:
+        yield f"The constraints were {joined(map(str, found.aim.constraints))}."
+    yield from on_replicates(so_far, config)
+    yield from on_uncertain_inputs(so_far, config)
+    if found.comparison is not None:
+        n = found.comparison.comparisons[0].found.n
+        yield f"The best setting was compared with the first on {n:,} further replicates, which the search had not used."
+
+
+def shown_trials(found: Optimisation) -> list[Trial]:
+    """Return the trials to list: the best, the starting point, then the runners-up."""
+    first = [t for t in (found.best, found.start) if t is not None]
+    first = first[:1] if found.best == found.start else first
+    rest = [t for t in found.trials if t.is_feasible and t not in first]
+    ordered = sorted(rest, key=lambda t: -gain_of(t, found.aim))
+    return [*first, *ordered[: max(0, MAX_ROWS - len(first))]]
+
+
+def best_trials(found: Optimisation) -> ReportTable:
+    """Return a table of the best trials with their settings and results."""
+    shown, heads, rows = shown_trials(found), ["trial", *short_keys(found.keys)], []
+    for metric in found.aim.metrics:
+        heads += [metric, "fresh"] if found.fresh else [metric]
+    for trial in shown:
+        cells = [f"{v:.4g}" if isinstance(v, float) else str(v) for v in trial.row]
+        for metric in found.aim.metrics:
+            cells.append(in_words(trial.means.get(metric)))
+            if found.fresh:
+                cells.append(in_words(found.fresh.get(trial.label, {}).get(metric)))
+        rows.append(Row(trial.label, cells, "good" if trial == found.best else ""))
+    few = f" ({len(shown)} of {len(found.trials)})" if len(shown) < len(found.trials) else ""
+    return ReportTable(f"trials{few}: mean ± 95 % confidence interval", heads, rows)
+
+
+def short_keys(keys: Sequence[str]) -> list[str]:
+    """Shorten keys to their last part, unless that is ambiguous.
+
+    >>> short_keys(["adversary.share", "voting.mode"]), short_keys(["a.share", "b.share"])
+    (['share', 'mode'], ['a.share', 'b.share'])
+    """
+    last = [key.rpartition(".")[2] for key in keys]
+    return last if len(set(last)) == len(last) else list(keys)

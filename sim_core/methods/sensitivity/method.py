@@ -1,0 +1,66 @@
+"""A sensitivity analysis: a sweep over a design that tells the effects of factors apart."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.records import metric_names
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.findings import Findings, NextStep, Section
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.methods.sweep.method import SweepMethod
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.doubts import Doubt
+
+SENSITIVITY = "sensitivity.json"
+
+
+class SensitivityMethod(SweepMethod):
+    """Runs the points of `design=saltelli` or `design=morris`."""
+
+    description = "it is a sensitivity analysis"
+
+    @classmethod
+    def applies_to(cls, config: ExperimentConfig) -> bool:
+        """Return whether the design is one of these."""
+        return config.design.kind in ("saltelli", "morris")
+
+    def conclude(self, so_far: History) -> Findings:
+        """Say which factors matter. While runs are missing, say only what a sweep would."""
+        sweep = super().conclude(so_far)
+        step = NextStep("which factors matter:", ("sensitivity", so_far.name))
+        sweep = replace(sweep, next_steps=[step])
+        if any(record.state != State.FINISHED for record in so_far.records):
+            return replace(sweep, documents={**sweep.documents, SENSITIVITY: None})
+        if not self.config.output.tables:
+            return sweep
+        from quorumlab.sim_core.methods.sensitivity import stored, wording  # they import pandas
+
+        known = metric_names(so_far.records)
+        metrics = [name for name in directed(self.config.comparison.metrics) if name in known]
+        try:
+            found = stored.sensitivity_of(so_far.experiment, so_far.results, metrics)
+        except UserError as error:  # its results stay readable
+            return replace(sweep, warnings=[Doubt("no-indices", str(error), (so_far.name,))])
+
+        def charts(steps_of: StepsOf) -> Iterator[Section]:
+            from quorumlab.sim_core.methods.sensitivity.charts import sensitivity_sections  # slow
+
+            yield from sensitivity_sections(found, so_far.results.meanings)
+            yield from sweep.charts(steps_of)
+
+        tables = list(wording.sensitivity_tables(found))
+        return replace(
+            sweep,
+            answer=wording.sensitivity_answer(found),
+            tables=tables,
+            short_tables=tables[: wording.MAX_METRICS],
+            charts=charts,
+            methods=[*sweep.methods, wording.on_sensitivity(found)],
+            documents={**sweep.documents, SENSITIVITY: found.to_json()},
+            analyses={"sensitivity": found},
+        )

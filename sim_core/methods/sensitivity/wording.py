@@ -1,0 +1,80 @@
+"""A sensitivity analysis in sentences and tables."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
+from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
+from quorumlab.sim_core.findings.prose import Cited, Sentence
+from quorumlab.sim_core.findings.tables import ReportTable, Row
+from quorumlab.sim_core.methods.sensitivity.stored import (
+    HEADINGS,
+    Sensitivity,
+    by_importance,
+    cells_of,
+    in_words,
+    main_figure,
+    withheld,
+)
+
+MAX_METRICS, MAX_FACTORS = 4, 4
+
+
+def sensitivity_answer(found: Sensitivity) -> Answer:
+    """Return the factors that each of the first metrics depends on most."""
+    statements, notes = [], []
+    for metric, (variance, factors) in list(found.metrics.items())[:MAX_METRICS]:
+        rows = by_importance(factors)
+        sizes = {key.removeprefix("parameters."): main_figure(row) for key, row in rows}
+        vague = {
+            f.factor.removeprefix("parameters.") for f in factors if getattr(f, "needs_samples", 0)
+        }
+        known = {n: size for n, size in sizes.items() if size.value is not None and n not in vague}
+        unknown = [name for name in sizes if name not in known]
+        is_share = found.design.kind == "saltelli"
+        parts = [
+            f"{name} ({percent(round(size.value or 0.0, 2)) if is_share else plain(size.value)})"
+            for name, size in list(known.items())[:MAX_FACTORS]
+        ]
+        claim, caution = (
+            f"the runs are too few to say how {metric} depends on {some(unknown or [''])}",
+            "",
+        )
+        if parts and unknown:
+            claim += f". It depends on {some(parts)}"
+        elif parts:
+            claim = f"{metric} depends most on {', then '.join(parts)}"
+            first, *rest = known.values()
+            if rest and (first.low or 0.0) <= (rest[0].high or 0.0):
+                caution = "the intervals of the first two overlap"
+        statements.append(Statement(claim, caution))
+        notes += [f"{metric}: {in_words(variance)}"] if parts else []
+        lacking = withheld(factors, found.experiment, found.design.samples)
+        notes += [f"{metric}: {text}" for text in lacking]
+    legend = (
+        "Percentages are shares of the variance that the parameters cause. They include interactions, "
+        "so they may add up to more than 100 %."
+        if found.design.kind == "saltelli"
+        else "Numbers are mean absolute effects over each factor's whole range."
+    )
+    notes += [f"{metric}: {reason}." for metric, reason in found.left_out.items()]
+    return Answer("Which factor matters?", tuple(statements), (legend, *notes))
+
+
+def sensitivity_tables(found: Sensitivity) -> Iterator[ReportTable]:
+    """Yield the figures of each factor, a table for each metric."""
+    for metric, (_, factors) in found.metrics.items():
+        figures = by_importance(factors)
+        rows = [Row(key.removeprefix("parameters."), cells_of(own)) for key, own in figures]
+        heads = ["factor", *(HEADINGS[field] for field in figures[0][1])]
+        yield ReportTable(f"Sensitivity of {metric}, with 95 % intervals", heads, rows)
+
+
+def on_sensitivity(found: Sensitivity) -> Sentence:
+    """Say which figures are reported."""
+    ending, source = "with 95 % bootstrap intervals", "Campolongo et al. 2007"
+    if found.design.kind == "morris":
+        return Cited(f"We report mean absolute elementary effects ({source}), {ending}.", source)
+    corrected = ", corrected for the noise between replicates" * (found.n_replicates > 1)
+    return f"We report first-order and total-order Sobol' indices{corrected}, {ending}."

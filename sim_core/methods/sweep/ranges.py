@@ -1,0 +1,44 @@
+"""The answer about points that are not compared one by one: how far their means range."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
+from quorumlab.sim_core.analysis.comparison.factors import factors_of_runs
+from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
+from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS, Inputs
+from quorumlab.sim_core.findings.point_tables import settings_in_words
+
+
+def ranges_of(results: ExperimentResults, metrics: Sequence[str]) -> Answer:
+    """Return the lowest and the highest mean of each metric, and the factor that it varies most with."""
+    note = "These are the means of single points, so the extremes owe something to chance."
+    statements = tuple(map(Statement, _ranges(results, metrics)))
+    return Answer("How do the results depend on the factors?", statements, (note,))
+
+
+def _ranges(results: ExperimentResults, metrics: Sequence[str]) -> Iterator[str]:
+    factors = factors_of_runs(results.labels, results.records)
+    for metric in metrics:
+        means = np.array([point[metric].mean for point in results.points], dtype=float)
+        known = np.flatnonzero(np.isfinite(means)).tolist()
+        if not known:
+            continue
+        name = f"{metric} at the last step" if metric in results.records[0].courses else metric
+        low, high = min(known, key=means.item), max(known, key=means.item)
+        if means[low] == means[high]:
+            yield f"{name} is {plain(means[low])} at every point"
+            continue
+        ends = (f"{plain(means[k])} ({settings_in_words(factors, k)})" for k in (low, high))
+        text = "{} ranges from {} to {}".format(name, *ends)
+        rows = [{factor.name: factor.values[index] for factor in factors} for index in known]
+        shares = Inputs(rows).shares(means[known]) if len(known) >= FEWEST_DRAWS else {}
+        for factor, share in [each for each in shares.items() if each[1] >= 0.2][:1]:
+            text += (
+                f". It varies most with {factor}, which explains about {percent(round(share, 1))}"
+            )
+        yield text

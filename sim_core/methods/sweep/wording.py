@@ -1,0 +1,108 @@
+"""The methods of a sweep, as a paper would say them."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.formatting import percent
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.design import SampledDesign
+from quorumlab.sim_core.config.factors import Distribution, bounded
+from quorumlab.sim_core.findings.prose import (
+    Cited,
+    Sentence,
+    equations,
+    factors_in_words,
+    joined,
+    span_of,
+    values_as_text,
+)
+from quorumlab.sim_core.methods.history import History
+
+SAMPLES = {
+    "random": ("at random", ""),
+    "latin_hypercube": ("by Latin hypercube sampling (McKay et al. 1979)", "McKay et al. 1979"),
+    "sobol": ("from a Sobol' sequence", ""),
+    "morris": ("along random trajectories (Morris 1991)", "Morris 1991"),
+    "saltelli": ("by the scheme of Saltelli et al. 2010", "Saltelli et al. 2010"),
+}
+"""How each design samples, and the publication that this cites."""
+
+
+def on_points(so_far: History, config: ExperimentConfig) -> Iterator[Sentence]:
+    """Say how the points were made."""
+    labels, design = so_far.labels, config.design
+    varied = (values_as_text(point.get("values", {})) for point in so_far.experiment.points)
+    if isinstance(design, SampledDesign):
+        is_cut = design.kind == "morris"
+        factors = {
+            k: bounded(f) if is_cut and isinstance(f, Distribution) else f
+            for k, f in design.factors.items()
+        }
+        how, source = SAMPLES[design.kind]
+        yield Cited(
+            f"We sampled {factors_in_words(factors)} {how}: {design.samples:,} samples, "
+            f"which gave {len(labels):,} distinct points.",
+            source,
+        )
+    elif design.kind == "one_at_a_time":
+        ends = {key: bounded(factor) for key, factor in design.factors.items()}
+        changed = factors_in_words(ends, are_drawn=False)
+        yield f"We changed one factor at a time, in {len(labels):,} points: {changed}."
+        yield f"The base point had {equations(next(varied))}."
+    elif len(labels) > 1:
+        named = joined(map(_scenario, labels, varied), "; " if "," in "".join(labels) else ", ")
+        yield f"We compared {len(labels):,} scenarios: {named}."
+
+
+def _scenario(label: str, values: Mapping[str, str]) -> str:
+    """Return a label, with the values that it does not show."""
+    is_shown = all(f"{key.rpartition('.')[2]}-{value}" in label for key, value in values.items())
+    return label if is_shown else f"{label} ({equations(values)})"
+
+
+def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]:
+    """Say how the points were compared."""
+    level, metrics = (
+        percent(1 - report.alpha),
+        joined(dict.fromkeys(c.metric for c in report.comparisons)),
+    )
+    if report.is_last_step:
+        yield "Outcomes were measured at the last step, unless another summary is named."
+    if report.uncertainty is not None and report.comparisons:
+        yield f"For {metrics}, we report the mean difference from {report.baseline}, the central {level} of the differences over the draws, and the shares of draws in which the difference was negative and positive."
+    elif report.n_tests:
+        tests = joined(
+            dict.fromkeys(
+                str(c.found.test)
+                for c in report.comparisons
+                if c.found.p is not None and c.found.test != "equal"
+            )
+        )
+        metrics = joined(
+            dict.fromkeys(c.metric for c in report.comparisons if c.found.p is not None)
+        )
+        yield Cited(
+            f"Differences from {report.baseline} in {metrics} were tested ({tests or 'paired t'} tests) at a family-wise "
+            f"level of {report.alpha:g}, with Holm's correction over {span_of([report.n_tests], 'test')} (Holm 1979). "
+            f"Intervals are at {level}, without correction.",
+            "Holm 1979",
+        )
+        if report.rankings and has_fixed_size:
+            yield Cited(
+                "Scenarios that could be the best were found by subset selection (Nelson et al. 2001).",
+                "Nelson et al. 2001",
+            )
+    if partial := dict.fromkeys(c.metric for c in report.comparisons if c.n_undefined):
+        whose = "its" if len(partial) == 1 else "their"
+        yield f"Runs without a finite value of {joined(partial)} were left out of {whose} comparisons."
+    if report.uncertainty is not None and report.uncertainty.influences:
+        yield Cited(
+            "The importance of each input was estimated by regression (Strong et al. 2014).",
+            "Strong et al. 2014",
+        )
+    if report.tradeoff is not None and report.tradeoff.is_priced:
+        yield "Incremental ratios of {} to {} were computed along the efficient frontier.".format(
+            *report.tradeoff.metrics
+        )

@@ -1,0 +1,54 @@
+"""Sentences for a paper that several methods share."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import PurePath
+
+from quorumlab.sim_core.analysis.chance import uses_no_randomness
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.findings.prose import factors_in_words, joined, span_of
+from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.text.doubts import Doubt
+
+
+def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
+    """Say how many replicates there were, and how they were seeded."""
+    records, is_one = so_far.records, len(so_far.labels) == 1
+    counts = span_of(Counter(record.point_index for record in records).values(), "replicate")
+    text = f"{'We made' if is_one else 'Each had'} {counts}"
+    if uses_no_randomness(records):
+        yield f"{text}. The model uses no random numbers."
+    elif any(
+        r.details.get("reproducible") is False or r.details.get("gets_no_seed") for r in records
+    ):
+        yield f"{text}. The model's random numbers were not controlled by a seed."
+    else:
+        is_shared = not is_one and len({record.seed for record in records}) == 1
+        shared = ", and replicates with the same number shared their seed (common random numbers)"
+        yield f"{text}. Their seeds were derived from the seed {config.experiment.seed}{shared * is_shared}."
+
+
+def on_uncertain_inputs(so_far: History, config: ExperimentConfig) -> Iterator[str]:
+    """Say what was drawn, and what speaks against the calibration that it comes from."""
+    settings = config.uncertainty
+    if not settings.is_set:
+        return
+    sources = [factors_in_words(settings.factors)] if settings.factors else []
+    if columns := settings.columns():
+        names = joined(key.removeprefix("parameters.") for key in columns)
+        n_rows = len(next(iter(columns.values())))
+        table = PurePath(str(settings.table))
+        source = table.name if table.suffix else f"the posterior of the calibration {table.name}"
+        sources.append(f"{names} (from {n_rows:,} rows in {source})")
+    n_draws = len({record.draw for record in so_far.records})
+    same = ", the same in every scenario" * (len(so_far.labels) > 1)
+    yield f"Uncertain inputs were {', and '.join(sources)}. We used {n_draws:,} draws{same}, with {span_of([settings.seeds], 'run')} for each."
+    yield from map(as_limitation, map(Doubt.from_json, settings.warnings))
+
+
+def as_limitation(doubt: Doubt) -> str:
+    """Return a warning for the reader of a paper, who has no use for its advice."""
+    return f"A limitation: {str(replace(doubt, advice='')).rstrip('.')}."

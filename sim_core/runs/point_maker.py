@@ -1,0 +1,161 @@
+"""Turn rows of values into validated points, without composing each one."""
+
+from __future__ import annotations
+
+import copy
+import itertools
+import math
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import cache
+from typing import Any
+
+from pydantic import ValidationError
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.config.factors import Factor, bounded
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.runs.draws import ABSENT, part_at
+from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.text.messages import describe_validation, did_you_mean, shown, similar_names
+
+KEEP = object()
+"""Stands for an empty cell, which leaves the configuration's value."""
+MAX_ENDS = 50
+"""Values of a factor that are checked alone. The others are checked with their points."""
+Compose = Callable[[list[str]], dict[str, Any]]
+"""From choices `GROUP=NAME` to a composed configuration as plain values."""
+
+
+class PointMaker:
+    """Makes points from rows: a value of each factor.
+
+    A factor that is a group of choices is composed once per combination of choices; all other
+    values are set on what is composed.
+    """
+
+    def __init__(
+        self,
+        config: ExperimentConfig,
+        factors: Mapping[str, Factor],
+        groups: Collection[str],
+        compose: Compose,
+        place: str,
+    ) -> None:
+        """Compose lazily. `groups` are keys of `factors`. `place` is the key of those, for messages."""
+        self.base = config.model_dump(mode="json")
+        self._factors, self._groups, self._place = factors, groups, place
+        self._compose = cache(lambda choices: compose(list(choices)))
+
+    def _choices(self, row: Sequence[Any]) -> tuple[str, ...]:
+        pairs = zip(self._factors, row, strict=True)
+        return tuple(
+            f"{key}={value}" for key, value in pairs if key in self._groups and value is not KEEP
+        )
+
+    def composed(self, row: Sequence[Any]) -> dict[str, Any]:
+        """Return the configuration with a row's choices; not to be changed."""
+        return self._compose(self._choices(row))
+
+    def check(self, rows: Sequence[Sequence[Any]]) -> None:
+        """Check the ends of each factor alone, so that a message can name it and the bound.
+
+        Raises:
+            ConfigurationError: a factor does not exist, or one of its values is not allowed.
+        """
+        keys = (key for key in self._factors if key not in self._groups)
+        ends = [(key, end) for key in keys for end in _ends(self._factors[key])[:MAX_ENDS]]
+        used = {
+            (self._choices(row), key)
+            for row in rows
+            for key, value in zip(self._factors, row, strict=True)
+            if value is not KEEP
+        }
+        combinations = dict.fromkeys(map(self._choices, rows))
+        for choices, (key, value) in itertools.product(combinations, ends):
+            if (choices, key) not in used:
+                continue
+            changed = copy.deepcopy(self._compose(choices))
+            _set(changed, key, value, self._place)
+            try:
+                load_model(changed["model"]).experiment.model_validate(changed)
+            except ValidationError as error:
+                found = error.errors()
+                if any(each["loc"] for each in found):  # else bounds do not fit together
+                    whole = any(each["type"] == "int_from_float" for each in found)
+                    advice = ". Add integer: true to its range" if whole else ""
+                    reason = describe_validation(error)
+                    raise ConfigurationError(f"{self._place}: {reason}{advice}") from error
+
+    def point(self, label: str, row: Sequence[Any]) -> Point:
+        """Return the point of a row.
+
+        Raises:
+            ConfigurationError: its values do not go together.
+        """
+        base = self.composed(row)
+        values = dict(base)
+        for key, value in zip(self._factors, row, strict=True):
+            if key in self._groups or value is KEEP:
+                continue
+            top = key.split(".")[0]
+            if values[top] is base[top]:
+                values[top] = copy.deepcopy(base[top])
+            _set(values, key, value, self._place)
+        try:
+            config = load_model(values["model"]).experiment.model_validate(values)
+        except ValidationError as error:
+            pairs = zip(self._factors, row, strict=True)
+            settings = ", ".join(f"{key}={value}" for key, value in pairs if value is not KEEP)
+            raise ConfigurationError(
+                f"point {label} ({settings}): {describe_validation(error)}"
+            ) from error
+        return Point(label=label, settings=changed_settings(self.base, config))
+
+
+def _ends(given: Factor) -> list[Any]:
+    if isinstance(factor := bounded(given), list):
+        return factor
+    if factor.integer:
+        return [int(factor.low), int(factor.high)]
+    # An integer key may accept both ends, so also try a value between them.
+    return [factor.low, factor.high, factor.low + (factor.high - factor.low) / math.pi]
+
+
+def _set(values: dict[str, Any], key: str, value: Any, source: str) -> None:
+    """Set a value by its key with dots."""
+    above, _, last = key.rpartition(".")
+    place = value_at(values, above) if above else values
+    if not isinstance(place, dict) or last not in place or isinstance(place[last], dict):
+        near = similar_names(last, place if isinstance(place, dict) else (), most=3)
+        hint = did_you_mean([f"{above}.{name}".lstrip(".") for name in near], "; ") or "."
+        raise ConfigurationError(
+            f"{source}: no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job"
+        )
+    place[last] = value
+
+
+def value_at(values: Mapping[str, Any], key: str) -> Any:
+    """Return the value at a dotted key, or None. Numbers index into lists.
+
+    >>> value_at({"a": {"b": [{"c": 1}, {"c": 2}]}}, "a.b.1.c"), value_at({"a": [1]}, "a.7")
+    (2, None)
+    """
+    found = part_at(values, key)
+    return None if found is ABSENT else found
+
+
+def changed_settings(base: Mapping[str, Any], other: ExperimentConfig) -> dict[str, Any]:
+    """Return the fields of a point that differ from the base, whole.
+
+    Raises:
+        ConfigurationError: one of them is not a setting of points.
+    """
+    theirs = other.model_dump(mode="json")
+    changed = {key: value for key, value in theirs.items() if value != base[key]}
+    if beyond := changed.keys() - other.settings.model_fields.keys():
+        raise ConfigurationError(
+            f"points may not differ in {', '.join(sorted(beyond))}: that never changes a result, or is "
+            "the same for the whole experiment"
+        )
+    return changed

@@ -1,0 +1,26 @@
+"""Findings as the output of a notebook's cell."""
+
+from __future__ import annotations
+
+import base64
+from collections.abc import Sequence
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.tasks.report.page import template
+
+MAX_ROWS = 12
+
+
+def notebook_view(name: str, records: Sequence[RunRecord], found: Findings, svg: str | None) -> str:
+    """Return HTML that takes the notebook's own style, and needs no script or internet."""
+    return template("notebook").render(
+        name=name,
+        n_runs=len(records),
+        n_finished=sum(record.state == State.FINISHED for record in records),
+        error=next((record.error.partition("\n")[0] for record in records if record.error), None),
+        found=found,
+        tables=[table.head(MAX_ROWS) for table in found.overview],
+        picture=svg and base64.b64encode(svg.encode()).decode(),
+    )
