@@ -43,7 +43,8 @@ from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
-from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name
+from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, stored_files
+from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.versions.copies import abandoned, remove, remove_abandoned
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 from quorumlab.sim_core.versions.store import VersionStore
@@ -76,7 +77,7 @@ def clean_workspace(folder: Path, console: Console, *, dry_run: bool = False) ->
     """
     with opened(folder) as (workspace, ledger):
         retention = newest_retention(ledger)
-        found = find_removals(workspace, ledger, retention)
+        found = find_removals(workspace, ledger, retention, partial(print_note, console))
         if not dry_run:
             for removal in found:
                 removal.remove()
@@ -133,6 +134,11 @@ def removals_table(removals: Sequence[Removal], heading: str) -> Table:
     return table
 
 
+def print_note(console: Console, text: str) -> None:
+    """Print a line that has names of files."""
+    console.print(for_terminal(text), soft_wrap=True)
+
+
 def _warn_of_size(
     workspace: Workspace, ledger: Ledger, retention: RetentionConfig, console: Console
 ) -> None:
@@ -147,7 +153,10 @@ def _warn_of_size(
 
 
 def find_removals(
-    workspace: Workspace, ledger: Ledger, retention: RetentionConfig
+    workspace: Workspace,
+    ledger: Ledger,
+    retention: RetentionConfig,
+    note: Callable[[str], None] = lambda _: None,
 ) -> list[Removal]:
     """Return everything that can be removed: files, rows, checkpoints, free space of the database."""
     folder = CheckpointFolder(workspace.checkpoints)
@@ -162,7 +171,7 @@ def find_removals(
     found = [
         _file_removal("checkpoints without a row in the ledger", garbage),
         Removal(finished, len(prunable), sum(checkpoint.n_bytes for checkpoint in prunable), drop),
-        _unused_attempts(workspace, ledger),
+        _unused_attempts(workspace, ledger, note),
         _file_removal("versions of models without an experiment", _unused_versions(ledger)),
         _file_removal("unfinished files", unfinished_files(workspace)),
         *_left_by_kills(workspace, ledger),
@@ -173,7 +182,7 @@ def find_removals(
     return [removal for removal in found if removal.n]
 
 
-def _unused_attempts(workspace: Workspace, ledger: Ledger) -> Removal:
+def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str], None]) -> Removal:
     """Return the attempts that no experiment points to, unless their outputs are still to be delivered."""
     pending = {run.partition("-")[0] for run in DeliveryRecord(workspace.folder).pending_runs()}
     found = [
@@ -182,10 +191,12 @@ def _unused_attempts(workspace: Workspace, ledger: Ledger) -> Removal:
     folders = RunFiles(workspace.folder).folders_of((a.run_key, a.attempt) for a in found)
 
     def delete() -> None:
-        for name in delete_unused(ledger, found, partial(remove_files, workspace.folder)):
+        for name in delete_unused(
+            ledger, found, partial(remove_files, workspace.folder, note=note)
+        ):
             CheckpointFolder(workspace.checkpoints).remove(name)
 
-    n_bytes = sum(map(bytes_below, folders))
+    n_bytes = sum(_bytes_of(path) for folder in folders for path in stored_files(folder))
     return Removal("attempts that no experiment uses", len(found), n_bytes, delete)
 
 

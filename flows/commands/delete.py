@@ -12,7 +12,7 @@ from pydantic import ValidationError
 from rich.console import Console
 from rich.markup import escape
 
-from quorumlab.flows.commands.clean import Removal, database_removals, removals_table
+from quorumlab.flows.commands.clean import Removal, database_removals, print_note, removals_table
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import ConfigurationError, ServiceUnavailable, UserError
@@ -109,7 +109,8 @@ def _delete(
         _delete_from_mlflow(workspace, ledger, experiment, console)
     ResultFolder(workspace.experiment(name)).remove()
     checkpoints = CheckpointFolder(workspace.checkpoints)
-    for file in delete_experiment(ledger, name, partial(remove_files, workspace.folder)):
+    remove = partial(remove_files, workspace.folder, note=partial(print_note, console))
+    for file in delete_experiment(ledger, name, remove):
         checkpoints.remove(file)
     for removal in database_removals(ledger):
         removal.remove()

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
+import hashlib
+import os
+import re
 import shutil
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from itertools import count
 from pathlib import Path
 
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.folders.workspace import write_whole
-from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.hashing import content_hash, sha256_of_file
 from quorumlab.sim_core.runs.simulate import Segment
 
 PRINTED = "printed.txt"
@@ -18,6 +22,8 @@ PART_BYTES = 4 * 2**20
 """Several parts must fit into the smallest object store of Ray."""
 ARRIVING = ".arriving"
 """End of the name of a folder with parts of large files."""
+RECORD = ".stored"
+"""Has a line for each file that a run has stored in a folder, from before the file appears."""
 Sender = tuple[int, int]
 """Attempt and epoch of the claim with which a worker began a run."""
 
@@ -81,10 +87,14 @@ class RunFiles:
         for name in (*segment.files, *segment.large_files):
             if Path(name).is_absolute() or ".." in Path(name).parts:
                 raise FileWriteError(place=name, reason="it is outside the run's folder")
-        shutil.rmtree(folder, ignore_errors=True)
-        for name, content in segment.files.items():
-            write_whole(folder / name, content)
         try:
+            hashes = {
+                name: hashlib.sha256(each).hexdigest() for name, each in segment.files.items()
+            }
+            hashes |= {n: sha256_of_file(arriving / content_hash(n)) for n in segment.large_files}
+            _make_room(folder, hashes)
+            for name, content in segment.files.items():
+                write_whole(folder / name, content)
             for name in segment.large_files:
                 (folder / name).parent.mkdir(parents=True, exist_ok=True)
                 (arriving / content_hash(name)).rename(folder / name)
@@ -100,8 +110,8 @@ class RunFiles:
     def paths(self, run_key: str, horizon: int, attempt: int = 1) -> dict[str, Path]:
         """Return a run's files by name."""
         folder = self.of(run_key, horizon, attempt)
-        found = (path for path in sorted(folder.rglob("*")) if path.is_file())
-        return {str(path.relative_to(folder)): path for path in found if not path.is_symlink()}
+        record, files = _record_of(folder), _files_in(folder)
+        return {n: path for n, path in files.items() if record is None or content_hash(n) in record}
 
     def unfinished(self) -> list[Path]:
         """Return the folders with parts of files. Unless a command is running, a kill has left them."""
@@ -110,10 +120,70 @@ class RunFiles:
     def folders_of(self, attempts: Iterable[tuple[str, int]]) -> list[Path]:
         """Return the folders of attempts, given by run key and number, at all horizons."""
         names = {attempt_name(*each) for each in attempts}
-        return [each for each in self.folder.glob("*-*") if each.name.partition("-")[0] in names]
+        found = (
+            re.fullmatch(r"(.*)-(0|[1-9][0-9]*)", each.name) for each in self.folder.glob("*-*")
+        )
+        folders = (self.folder / match[0] for match in found if match and match[1] in names)
+        return [each for each in folders if each.is_dir() and not each.is_symlink()]
 
     def _arriving(self, run_key: str, attempt: int, epoch: int) -> Path:
         return self.folder / f"{attempt_name(run_key, attempt)}-{epoch}{ARRIVING}"
+
+
+def stored_files(folder: Path) -> list[Path]:
+    """Return the files in the folder of a result that are as its run stored them.
+
+    Earlier releases and archives have no record. There, only what was printed is known to be the run's.
+    """
+    record, files = _record_of(folder), _files_in(folder)
+    if record is None:
+        return [path for name, path in files.items() if name == PRINTED]
+    hashes = {path: record.get(content_hash(name)) for name, path in files.items()}
+    return [path for path, sha256 in hashes.items() if sha256 and _has_content(path, sha256)]
+
+
+def remove_stored(folder: Path) -> None:
+    """Remove the `stored_files` of a result, and the folders that this empties."""
+    for path in stored_files(folder):
+        path.unlink(missing_ok=True)
+        for inner in path.relative_to(folder).parents[:-1]:
+            if not any((folder / inner).iterdir()):
+                (folder / inner).rmdir()
+    if all(path.name == RECORD for path in folder.iterdir()):
+        (folder / RECORD).unlink(missing_ok=True)
+        folder.rmdir()
+
+
+def _make_room(folder: Path, hashes: dict[str, str]) -> None:
+    """Record the files that a folder is about to get. A user's file in their way is renamed."""
+    for path in stored_files(folder):
+        path.unlink(missing_ok=True)
+    for name, sha256 in hashes.items():
+        if (path := folder / name).is_file() and not _has_content(path, sha256):
+            others = (path.with_stem(f"{path.stem}.kept-{number}") for number in count(1))
+            path.rename(next(other for other in others if not os.path.lexists(other)))
+    if hashes:
+        lines = (f"{content_hash(str(Path(name)))} {sha256}\n" for name, sha256 in hashes.items())
+        write_whole(folder / RECORD, "".join(lines))
+
+
+def _record_of(folder: Path) -> dict[str, str] | None:
+    """Return the hashes of the stored files by the hashes of their names."""
+    if not (folder / RECORD).is_file():
+        return None
+    return dict(re.findall(r"(\w+) (\w+)", (folder / RECORD).read_text("ascii", "replace")))
+
+
+def _has_content(path: Path, sha256: str) -> bool:
+    try:
+        return sha256_of_file(path) == sha256
+    except FileNotFoundError:  # another command has removed it meanwhile
+        return False
+
+
+def _files_in(folder: Path) -> dict[str, Path]:
+    found = (path for path in sorted(folder.rglob("*")) if path.is_file())
+    return {str(path.relative_to(folder)): path for path in found if not path.is_symlink()}
 
 
 def attempt_name(run_key: str, attempt: int) -> str:

@@ -3,20 +3,35 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from pathlib import Path
 
 from quorumlab.sim_core.ledger.deletion import Unused
-from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name
+from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, remove_stored
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.pending import DeliveryRecord
 
 
-def remove_files(workspace: Path, unused: Collection[Unused]) -> None:
-    """Delete the files of attempts from the workspace. What is pending of them is never delivered."""
+def remove_files(
+    workspace: Path, unused: Collection[Unused], note: Callable[[str], None] = lambda _: None
+) -> None:
+    """Delete the files of attempts from the workspace. What is pending of them is never delivered.
+
+    Files that may be the user's stay, and `note` is told where.
+    """
     record, attempts = DeliveryRecord(workspace), [(a.run_key, a.attempt) for a in unused]
     names = {attempt_name(*each) for each in attempts}
     for run in record.pending_runs():
         if run.partition("-")[0] in names:
             record.finish(run)
-    for folder in RunFiles(workspace).folders_of(attempts):
-        shutil.rmtree(folder)
+    files = RunFiles(workspace)
+    for folder in files.unfinished():
+        if folder.name.rpartition("-")[0] in names:
+            shutil.rmtree(folder)
+    folders = files.folders_of(attempts)
+    for folder in folders:
+        remove_stored(folder)
+    if kept := sorted(folder.name for folder in folders if folder.exists()):
+        note(
+            f"kept in {files.folder}, with files that you may have added or edited: {listed(kept)}"
+        )
