@@ -1,10 +1,6 @@
 """Experiments from Python, for notebooks and scripts.
 
-    from quorumlab import run
-
-    done = run("simulation.nodes=50", points={"honest": [], "liars": ["adversary=poisoner"]})
-    done.runs.groupby("label")["f1"].mean()
-
+The examples use the model in `docs/examples/shop.py`.
 Configurations, workspace and ledger are those of `quorumlab run`, and finished runs are reused.
 """
 
@@ -21,7 +17,8 @@ from rich.console import Console
 from quorumlab.flows.commands.run import launch_study
 from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
-from quorumlab.flows.config.overrides import choose_model, override_value
+from quorumlab.flows.config.model_objects import model_overrides
+from quorumlab.flows.config.overrides import override_value
 from quorumlab.flows.environment import is_in_flow, worker_overrides
 from quorumlab.flows.results import Results, chosen_workspace, load
 from quorumlab.sim_core.config import ExperimentConfig
@@ -66,6 +63,13 @@ def run(
         UserError: the configuration cannot be used.
         ServiceUnavailable: a service that is needed does not start.
         RunFailed: a run failed, and `raise_on_failure` is set.
+
+    Examples:
+        >>> from shop import shop
+        >>> settings = "experiment.name=tills", "experiment.replicates=10", "metrics.wait=lower"
+        >>> done = run("parameters.tills=1,2,3", *settings, model=shop, quiet=True)
+        >>> done.runs.groupby("parameters.tills")["wait"].mean().is_monotonic_decreasing
+        True
     """
     arguments = _arguments(overrides, model, workspace, orchestrator)
     for label, settings in (points or {}).items():
@@ -106,6 +110,13 @@ def optimise(
     Raises:
         UserError: the settings cannot be used.
         RunFailed: a run failed, and `raise_on_failure` is set.
+
+    Examples:
+        >>> from shop import shop
+        >>> space = {"parameters.tills": [1, 2, 3, 8]}
+        >>> found = optimise(metric="cost:lower", factors=space, model=shop, quiet=True)
+        >>> found.trials.query("is_best")["parameters.tills"].tolist()
+        [3]
     """
     words = _section(
         "optimise", metric=metric, factors=factors, trials=trials, constraints=constraints
@@ -141,6 +152,19 @@ def calibrate(
     Raises:
         UserError: the settings or the data cannot be used.
         RunFailed: a run is invalid, or all of the first round have failed.
+
+    Examples:
+        >>> import pandas as pd
+        >>> from shop import shop
+        >>> fit = calibrate(
+        ...     data=pd.DataFrame({"metric": ["customers"], "value": [240], "sd": [20]}),
+        ...     factors={"parameters.arrivals": {"low": 1, "high": 5}},
+        ...     runs=200,
+        ...     model=shop,
+        ...     quiet=True,
+        ... )
+        >>> round(fit.estimates.loc["parameters.arrivals", "mean"])  # 240 in 120 minutes
+        2
     """
     with tempfile.TemporaryDirectory(prefix="quorumlab-") as folder:
         file = data if data is None or isinstance(data, Path | str) else Path(folder, "data.csv")
@@ -205,7 +229,7 @@ def _arguments(
     )
     if orchestrator is not None:
         arguments.append(f"orchestrator={orchestrator}")
-    arguments += [*choose_model(model), *(w for w in overrides if w not in SWEEP_FLAGS)]
+    arguments += [*model_overrides(model), *(w for w in overrides if w not in SWEEP_FLAGS)]
     is_among_overrides = any(word.lstrip("+").startswith("workspace=") for word in overrides)
     if workspace is not None or not is_among_overrides:
         arguments.append(f"workspace={chosen_workspace(workspace)}")

@@ -62,7 +62,13 @@ class Results:
 
     @property
     def answer(self) -> str:
-        """What the experiment has found: the question, then a line for each finding."""
+        """What the experiment has found: the question, then a line for each finding.
+
+        Examples:
+            >>> print(load("tills").answer)
+            Which point is best?
+            ...tills-3...
+        """
         answer = self._conclude().answer
         return "\n".join([answer.heading, *answer.texts])
 
@@ -79,6 +85,10 @@ class Results:
 
         Raises:
             UserError: there is no such chart. The message lists those that there are.
+
+        Examples:
+            >>> chart = load("tills").plot().properties(title="Three tills are enough")
+            >>> chart.save("tills.svg")
         """
         from quorumlab.sim_core.charts.theme import without_row_limit
 
@@ -166,6 +176,12 @@ class Results:
 
         Raises:
             UserError: there is no such point or metric, or nothing to compare.
+
+        Examples:
+            >>> load("tills").compare("tills-2", metrics=["wait"])[["point", "verdict"]]
+                 point verdict
+            0  tills-1   worse
+            1  tills-3  better
         """
         import pandas as pd
 
@@ -185,6 +201,10 @@ class Results:
 
         Raises:
             UserError: there is no such metric, it has no direction, or there are too few points.
+
+        Examples:
+            >>> load("tills").best("wait:lower").query("can_be_best")["label"].tolist()
+            ['tills-3']
         """
         import pandas as pd
 
@@ -211,7 +231,12 @@ class Results:
         smallest_effect: float | None = None,
         percentiles: Sequence[float] = (),
     ) -> Report:
-        """Return the comparison as an object with its sentences. The arguments are those of `compare`."""
+        """Return the comparison as an object with its sentences. The arguments are those of `compare`.
+
+        Examples:
+            >>> load("tills").report(metrics=["wait"]).comparisons[0].sentence
+            'tills-2 is better in wait: ...'
+        """
         expect_sample(self.name, self.config)
         question = Question.of(self.config)
         if smallest_effect is not None:
@@ -243,6 +268,10 @@ class Results:
 
         Raises:
             UserError: there is no such metric, or a level is out of range.
+
+        Examples:
+            >>> load("tills").percentiles(90, metrics=["wait"])["value"].is_monotonic_decreasing
+            True
         """
         import pandas as pd
 
@@ -256,6 +285,11 @@ class Results:
 
         Raises:
             UserError: there is no such series or point.
+
+        Examples:
+            >>> end = load("tills").bands("queue").query("step == 119").set_index("label")
+            >>> print(end.loc["tills-3", "high"] < 0)  # clearly shorter than with one till
+            True
         """
         import pandas as pd
 
@@ -288,6 +322,11 @@ class Results:
 
         Raises:
             UserError: there is no such run.
+
+        Examples:
+            >>> done = load("tills")
+            >>> done.files(done.runs["run_id"][0])["printed.txt"].read_text().strip()
+            'closing time'
         """
         run = self._run(run_id)
         if run.state not in WITH_RESULT:  # another experiment may have finished it
@@ -311,6 +350,13 @@ class Results:
 
         Raises:
             UserError: there is no such run, or it keeps no alerts. `ledger.detail=alerts` keeps them.
+
+        Examples:
+            >>> from quorumlab import run
+            >>> small = "simulation.nodes=10", "simulation.steps=60", "experiment.replicates=1"
+            >>> done = run(*small, "ledger.detail=alerts", quiet=True)
+            >>> print(done.top_sources(done.runs["run_id"][0])["alerts"].min() >= 10)
+            True
         """
         import pandas as pd
 
@@ -328,6 +374,11 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
 
     Raises:
         UserError: there is no such experiment or metric, or no workspace.
+
+    Examples:
+        >>> done = load("tills", metrics=["max(queue)"])
+        >>> done.state, done.runs["max(queue)"].size
+        ('finished', 30)
     """
     import pandas as pd
 

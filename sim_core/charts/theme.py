@@ -185,7 +185,8 @@ class Picture:
 def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     """Return a chart as a picture; its title and subtitle become the description."""
     spec = _specification(chart)
-    title = spec["title"]
+    title = spec.get("title", name)
+    title = title if isinstance(title, dict) else {"text": title}
     description = f"{title['text']}: {', '.join(title.get('subtitle', []))}"
     text = json.dumps(spec, ensure_ascii=False).encode(errors="replace").decode()
     text = re.sub(CONTROL, lambda found: found[1] or "\ufffd", text)

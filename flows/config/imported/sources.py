@@ -1,0 +1,152 @@
+"""The files of a model's module and of the user's modules that it imports."""
+
+from __future__ import annotations
+
+import ast
+import marshal
+import os
+import sys
+import warnings
+from collections.abc import Iterator
+from importlib.util import MAGIC_NUMBER, resolve_name
+from pathlib import Path
+from types import CodeType, ModuleType
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.models.external.worker.protocol import is_own_file
+
+FUNCTIONS = ast.FunctionDef, ast.AsyncFunctionDef
+DEFINITIONS = *FUNCTIONS, ast.ClassDef
+GUARDS = "__name__ == '__main__'", "'__main__' == __name__"
+PYC_HEADER_BYTES = 16
+
+
+class Source:
+    """The file of an imported module as it is now.
+
+    Raises:
+        ConfigurationError: it cannot be read or compiled.
+    """
+
+    def __init__(self, module: ModuleType) -> None:
+        self.module, self.path = module, Path(os.path.normpath(Path(file_of(module)).absolute()))
+        try:
+            with warnings.catch_warnings(action="ignore"):  # the import has shown them
+                self.tree = ast.parse(self.path.read_bytes(), self.path)
+                self.code = compile(self.tree, self.path, "exec", dont_inherit=True)
+        except (OSError, SyntaxError, ValueError) as error:
+            raise ConfigurationError(
+                f"model: runs import {self.path}, which can no longer be read: {error}. "
+                "Repair the file, and import it again"
+            ) from error
+        guards = _RemoveGuarded()
+        guards.visit(self.tree)
+        self.guarded_lines = guards.lines
+        """Lines that only run in a script. `tree` is without them."""
+
+    def origin_of(self, node: ast.ImportFrom) -> str:
+        """Return the full name of the module from which a statement imports."""
+        name, package = "." * node.level + (node.module or ""), self.module.__package__
+        return (
+            resolve_name(name, package)
+            if package and package.count(".") + 1 >= node.level
+            else name
+        )
+
+    def imports(self) -> Iterator[str]:
+        """Yield the names that may be modules which this one imports."""
+        for node in ast.walk(self.tree):
+            if isinstance(node, ast.Import):
+                yield from (alias.name for alias in node.names)
+            elif isinstance(node, ast.ImportFrom):
+                yield from (f"{self.origin_of(node)}.{alias.name}" for alias in node.names)
+
+    def cache(self) -> Path | None:
+        """Return the module's .pyc file, if it has one."""
+        name = getattr(self.module.__spec__, "cached", None)
+        return Path(name) if name and os.access(name, os.R_OK) else None
+
+    def cached_code(self) -> CodeType | None:
+        """Return the code in the .pyc file."""
+        content = cache.read_bytes() if (cache := self.cache()) else b""
+        if not content.startswith(MAGIC_NUMBER):
+            return None
+        code: CodeType = marshal.loads(content[PYC_HEADER_BYTES:])  # noqa: S302 - as the import did
+        return code
+
+    def is_cache_trusted(self) -> bool:
+        """Return whether Python would import the .pyc file. It compares only seconds and sizes."""
+        cache, status = self.cache(), self.path.stat()
+        stamp = b"".join(
+            (int(n) % 2**32).to_bytes(4, "little") for n in (status.st_mtime, status.st_size)
+        )
+        return cache is not None and cache.read_bytes()[:PYC_HEADER_BYTES].endswith(stamp)
+
+
+class _RemoveGuarded(ast.NodeTransformer):
+    def __init__(self) -> None:
+        self.lines: set[int] = set()
+
+    def visit_If(self, node: ast.If) -> ast.AST:
+        test = node.test
+        parts = (
+            test.values if isinstance(test, ast.BoolOp) and isinstance(test.op, ast.And) else [test]
+        )
+        if any(ast.unparse(part) in GUARDS for part in parts):
+            self.lines.update(range(node.lineno, (node.body[-1].end_lineno or 0) + 1))
+            node.body = []
+        return self.generic_visit(node)
+
+
+def file_of(module: object) -> str:
+    """Return the file of a module; empty if it has none."""
+    return getattr(module, "__dict__", {}).get("__file__") or ""
+
+
+def is_own(module: ModuleType) -> bool:
+    """Return whether a module is a Python file of the user's."""
+    file = file_of(module)
+    return (
+        file.endswith(".py") and is_own_file(file) and module.__name__.split(".")[0] != "quorumlab"
+    )
+
+
+def sources_of(home: ModuleType) -> list[Source]:
+    """Return a module after the user's modules that it imports, in an order fit for reloading.
+
+    Raises:
+        ConfigurationError: a file cannot be read or compiled.
+    """
+    found, seen = [], {home}
+
+    def visit(module: ModuleType) -> None:
+        source = Source(module)
+        for name in source.imports():
+            parts = name.split(".")
+            for length in range(len(parts), 0, -1):
+                other = sys.modules.get(".".join(parts[:length]))
+                if other is not None and is_own(other) and other not in seen:
+                    seen.add(other)
+                    visit(other)
+        found.append(source)
+
+    visit(home)
+    return found
+
+
+def names_bound_by(node: ast.AST) -> Iterator[str]:
+    """Yield the names that a statement may assign or delete in its own scope."""
+    if isinstance(node, DEFINITIONS):
+        yield node.name
+    elif isinstance(node, ast.alias):
+        yield node.asname or node.name.split(".")[0]
+    elif isinstance(node, ast.Name) and not isinstance(node.ctx, ast.Load):
+        yield node.id
+    elif not isinstance(node, ast.comprehension):
+        for child in ast.iter_child_nodes(node):
+            yield from names_bound_by(child)
+
+
+def has_autoreload() -> bool:
+    """Return whether IPython may update functions and classes in place, without an import."""
+    return "IPython.extensions.autoreload" in sys.modules

@@ -1,0 +1,253 @@
+"""An imported model gets the text that names it, unless runs would import something else."""
+
+import functools
+import importlib
+import os
+import re
+import sys
+from pathlib import Path
+from types import ModuleType
+
+import pytest
+
+from quorumlab.flows.config.model_objects import model_text
+from quorumlab.sim_core.errors import ConfigurationError
+
+HELPER = "GAIN = 1\nSHIFT = 1\ndef far(): return 1\n"
+MODEL = """
+import dataclasses, enum, functools, math
+import numpy as np
+import aid
+from aid import GAIN, far
+
+RATE = 1
+ROOT = math.sqrt(1) * 1
+TABLE = {"k": [1]}
+WEIGHTS = np.array([1, 0])
+CALLS, CACHE, COUNTS = 0, {}, [0]
+
+@dataclasses.dataclass
+class Settings:
+    size: int = 0
+SETTINGS = Settings(size=1)
+
+class Kind(enum.Enum):
+    ONE = 1
+
+class Base:
+    def factor(self): return 2
+
+class Agent(Base):
+    speed = 1
+    made = 0
+    def __init__(self): Agent.made += 1
+    def factor(self): return 1
+
+def times(n):
+    def decorate(function):
+        @functools.wraps(function)
+        def wrapper(): return n * function()
+        return wrapper
+    return decorate
+
+@times(1)
+def near(): return 1
+
+def bump(counter): counter[0] += 1
+
+def f(a=1, *, b=1, seen=[]):
+    global CALLS
+    CALLS += 1
+    CACHE[a] = b
+    seen.append(a)
+    bump(COUNTS)
+    return math.prod([1, a, b, RATE, ROOT, TABLE["k"][0], WEIGHTS[0], SETTINGS.size,
+        Kind.ONE.value, Agent.speed, Agent().factor(), near(), far(), GAIN, aid.SHIFT])
+
+@functools.lru_cache
+def cached(): return f()
+
+def careless(function): return lambda: function()
+
+@careless
+def unnamed(): return 1
+
+fast = functools.cache(f)
+"""
+EDITS = [
+    *("prod([1", "a=1", "b=1", "RATE = 1", '"k": [1', "speed = 1", "(self): return 1"),
+    *("near(): return 1", "far(): return 1", "GAIN = 1", "SHIFT = 1"),
+]
+COMPUTED = [") * 1", "array([1", "size=1", "ONE = 1", "times(1"]
+
+
+@pytest.fixture(autouse=True)
+def project(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", False)
+    monkeypatch.delitem(sys.modules, "IPython.extensions.autoreload", raising=False)
+    before = set(sys.modules)
+    yield
+    for name in sys.modules.keys() - before:
+        if name.split(".")[0] in ("herd", "aid", "farm"):
+            del sys.modules[name]
+
+
+def write(name, text):
+    """Write a file, always in the same second: Python then trusts a .pyc file if the size is the same."""
+    Path(name).parent.mkdir(exist_ok=True)
+    Path(name).write_text(text)
+    os.utime(name, (1e9, 1e9))
+    importlib.invalidate_caches()
+
+
+def imported(text=MODEL):
+    write("aid.py", HELPER)
+    write("herd.py", text)
+    return importlib.import_module("herd")
+
+
+def after_advice(model, match):
+    with pytest.raises(ConfigurationError, match=match) as refusal:
+        model_text(model)
+    names = {}
+    exec(re.search(r"`(.*?)`", str(refusal.value))[1], names)
+    assert model_text(names["f"]) == f"{Path.cwd()}/herd.py:f"
+    return names["f"]
+
+
+def test_texts_pass_through():
+    assert [*map(model_text, (None, "m.py:f", Path("a/m.py")))] == [None, "m.py:f", "a/m.py"]
+
+
+@pytest.mark.parametrize("name", ["f", "Agent", "near", "cached", "unnamed", "fast"])
+def test_calls_by_hand_and_comments_change_nothing(tmp_path, name):
+    model = getattr(imported(), name)
+    model()
+    write("herd.py", "# a comment\n" + MODEL)
+    assert model_text(model) == f"{tmp_path}/herd.py:{name}"
+
+
+def test_package_is_named_by_its_file_and_a_library_by_its_module(tmp_path):
+    write("farm/aid.py", HELPER)
+    write("farm/herd.py", "from . import aid\ndef f(): return aid.GAIN")
+    herd = importlib.import_module("farm.herd")
+    assert model_text(herd.f) == f"{tmp_path}/farm/herd.py:f"
+    assert model_text(importlib.import_module("textwrap").fill) == "textwrap:fill"
+    herd.aid.GAIN = 2
+    with pytest.raises(ConfigurationError, match="GAIN is 2 in memory, but 1 in the file"):
+        model_text(herd.f)
+
+
+@pytest.mark.parametrize(
+    ("old", "has_pyc"), [*((old, False) for old in EDITS), *((old, True) for old in COMPUTED)]
+)
+def test_edit_is_refused_until_the_model_is_reloaded(old, has_pyc):
+    sys.dont_write_bytecode = not has_pyc
+    herd = imported()
+    file, text = ("aid.py", HELPER) if old in HELPER else ("herd.py", MODEL)
+    write(file, text.replace(old, old[:-1] + "2"))
+    assert after_advice(herd.f, file)() == 2
+
+
+def test_removed_method_is_noticed():
+    herd = imported()
+    write("herd.py", MODEL.replace("def factor(self): return 1", ""))
+    assert after_advice(herd.f, "has changed since")() == 2
+
+
+def test_earlier_call_shows_an_edit_of_a_computed_constant():
+    sys.dont_write_bytecode = True
+    text = "def twice(n): return 2 * n\nRATE = twice({})\ndef f(): return RATE"
+    herd = imported(text.format(1))
+    model_text(herd.f)
+    write("herd.py", text.format(10))
+    assert after_advice(herd.f, "has changed since")() == 20
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        "RATE = 2",
+        "TABLE['k'][0] = 2",
+        "Agent.speed = 2",
+        "aid.far = herd.far = lambda: 2",
+    ],
+)
+def test_change_in_memory_is_refused(change):
+    herd = imported()
+    exec(f"herd.{change}", {"herd": herd, "__name__": "__main__"})
+    assert herd.f() == 2
+    assert after_advice(herd.f, "in memory")() == 1
+
+
+def test_object_from_before_a_reload_is_refused():
+    herd = imported()
+    stale = herd.f
+    importlib.reload(herd)
+    assert after_advice(stale, "reloaded") is herd.f
+
+
+def test_class_that_autoreload_has_updated_is_accepted(tmp_path):
+    from IPython.extensions.autoreload import superreload
+
+    herd = imported()
+    agent = herd.Agent
+    write("herd.py", MODEL.replace("(self): return 1", "(self): return 10"))
+    superreload(herd)
+    assert agent().factor() == 10
+    assert model_text(agent) == f"{tmp_path}/herd.py:Agent"
+
+
+def test_what_runs_cannot_import_is_refused(monkeypatch):
+    def local(): ...
+
+    herd, cell = imported(), ModuleType("__main__")
+    monkeypatch.setitem(sys.modules, "__main__", cell)
+    exec("def f(): ...", vars(cell))
+    for model, words in [
+        (lambda: 1, r"a lambda \(.*test_model_objects.py, line"),
+        (local, "defined inside test_what"),
+        (functools.partial(herd.f, 2), "Pass f itself"),
+        (herd.Agent().factor, "bound method Agent.factor"),
+        (herd.Agent(), "instance of Agent"),
+        (herd, "module herd"),
+        (cell.f, "%%writefile"),
+    ]:
+        with pytest.raises(ConfigurationError, match=words):
+            model_text(model)
+
+
+def test_script_needs_a_guard(tmp_path, monkeypatch):
+    def start(text):
+        write("script.py", text)
+        script = ModuleType("__main__")
+        vars(script).update(__file__="script.py", run=model_text)
+        monkeypatch.setitem(sys.modules, "__main__", script)
+        exec(compile(text, "script.py", "exec"), vars(script))
+        return script.text
+
+    guard, model = 'if __name__ == "__main__":\n ', "def f(): return 1\n"
+    with pytest.raises(ConfigurationError, match="line 2 would start the experiment again"):
+        start(f"{model}text = run(f)")
+    with pytest.raises(ConfigurationError, match="top level of that file, outside"):
+        start(f"{guard}{model} text = run(f)")
+    assert start(f"{model}{guard}text = run(f)") == f"{tmp_path}/script.py:f"
+
+
+def test_helper_that_runs_would_take_from_elsewhere_is_refused(tmp_path, monkeypatch):
+    write("other/aid.py", HELPER)
+    monkeypatch.syspath_prepend(tmp_path / "other")
+    with pytest.raises(ConfigurationError, match=r"other/aid\.py, but runs would import"):
+        model_text(imported().f)
+    Path("other/aid.py").replace("aid.py")
+    del sys.modules["aid"], sys.modules["herd"]
+    assert model_text(imported().f) == f"{tmp_path}/herd.py:f"
+
+
+def test_broken_file_is_refused():
+    herd = imported()
+    write("aid.py", "def (")
+    with pytest.raises(ConfigurationError, match=r"aid\.py, which can no longer be read"):
+        model_text(herd.f)
