@@ -10,7 +10,7 @@ from rich.markup import escape
 from rich.table import Table
 from rich.text import Text
 
-from quorumlab.sim_core.analysis.comparison.answer import Answer, answer_of
+from quorumlab.sim_core.analysis.comparison.answer import CAUTION, Answer, Statement, answer_of
 from quorumlab.sim_core.analysis.comparison.explanations import (
     PERCENTILE_HEADS,
     RANKING_HEADS,
@@ -35,7 +35,6 @@ WIDE = 110
 MAX_GAPS = 10
 MAX_RANKS = 12
 MAX_PERCENTILES = 40
-CAUTION = ("Caution:", "same caution", "caution as above")
 STYLES = {
     Verdict.BETTER: "green",
     Verdict.WORSE: "red",
@@ -107,19 +106,24 @@ def show_answer(answer: Answer, console: Console, title: str = "") -> None:
     grid.add_column()
     grid.add_column(overflow="fold")
     for statement in answer.statements:
-        text = for_terminal(statement.text)
-        colour = STYLES.get(statement.verdict, "") if statement.verdict else ""
-        text.stylize(f"bold {colour}", 0, len(statement.lead))
-        text.highlight_words(CAUTION, "yellow")
-        words, _, figures = text.plain.rpartition(" (")
-        if figures.endswith(")") and len(words) <= console.width - 2 < len(
-            text
-        ):  # do not wrap inside the brackets
-            text.plain = f"{words}\n({figures}"
-        grid.add_row("•", text)
+        grid.add_row("•", _styled(statement, console.width - 2))
     console.print(grid)
     for note in answer.notes:
         console.print(for_terminal(note, "dim"))
+
+
+def _styled(statement: Statement, width: int) -> Text:
+    text = for_terminal(statement.claim)
+    colour = STYLES.get(statement.verdict, "") if statement.verdict else ""
+    text.stylize(f"bold {colour}", 0, len(statement.lead))
+    if statement.caution:
+        return Text.assemble(text, ". ", (CAUTION, "yellow"), " ", for_terminal(statement.caution))
+    aside = for_terminal(f"({statement.aside})")
+    if not statement.aside or not text.plain.endswith(aside.plain):  # a caller may change the claim
+        return text
+    aside.stylize("yellow", 1, 1 + len(statement.reference))
+    words = text[: -len(aside) - 1]
+    return Text.assemble(words, "\n" if len(words) <= width < len(text) else " ", aside)
 
 
 def _ranking_table(ranking: Ranking) -> Table:

@@ -108,11 +108,17 @@ def with_range(mean: float, low: float, high: float) -> str:
     >>> with_range(1234.5, 987.6, 1500.1), with_range(0.5, 0.41234, 0.6), with_range(3, 3, 3)
     ('1,234 (988 to 1,500)', '0.500 (0.412 to 0.600)', '3')
     """
+    centre, ends = mean_and_range(mean, low, high)
+    return f"{centre} ({ends})" if ends else centre
+
+
+def mean_and_range(mean: float, low: float, high: float) -> tuple[str, str]:
+    """Return the two parts of `with_range`. A range within rounding error is empty."""
     if high - low <= ROUNDING * abs(mean):
-        return f"{mean:,.6g}"
+        return f"{mean:,.6g}", ""
     is_plain = high - low >= SMALLEST_PLAIN and max(abs(low), abs(high)) < LARGEST_PLAIN
     form = f",.{max(0, 2 - math.floor(math.log10(high - low)))}f" if is_plain else ".4g"
-    return f"{mean:{form}} ({low:{form}} to {high:{form}})"
+    return f"{mean:{form}}", f"{low:{form}} to {high:{form}}"
 
 
 def mean_cell(point: Mapping[str, Interval], metric: str) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shlex
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
@@ -10,21 +9,24 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
+from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.effects import Effect
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, some
 from quorumlab.sim_core.analysis.comparison.further import on_curves, on_inputs, on_ranges
 from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking
+from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.analysis.comparison.verdicts import (
     EXPLAINED,
     Comparison,
     Verdict,
     most_significant,
 )
-from quorumlab.sim_core.analysis.intervals import Interval, in_words
+from quorumlab.sim_core.analysis.intervals import Interval, in_words, mean_and_range
 from quorumlab.sim_core.metrics.meanings import Direction
 
+CAUTION = "Caution:"
 MAX_FINDINGS = 8
 MAX_OTHERS = 3
 MAX_RANKINGS = 3
@@ -50,12 +52,18 @@ class Statement(NamedTuple):
     verdict: Verdict | None = None
     """Of a finding. A sole winner without a caution is `better`."""
     points: tuple[str, ...] = ()
-    """The labels that the claim names, in that order."""
+    """The labels that the claim names, each once, in that order."""
+    aside: str = ""
+    """What stands in brackets at the end of the claim, and is best kept on one line."""
+    reference: str = ""
+    """The start of the aside, if that refers to an earlier caution."""
+    cautions: Cautions = ()
+    """The parts of `caution`, where they are known."""
 
     @property
     def text(self) -> str:
         """The claim with its caution."""
-        return f"{self.claim}. Caution: {self.caution}" if self.caution else self.claim
+        return f"{self.claim}. {CAUTION} {self.caution}" if self.caution else self.claim
 
 
 @dataclass(frozen=True)
@@ -76,7 +84,7 @@ class Answer:
 def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     """Return the answer, with at most `limit` differences from the baseline."""
     step = " at the last step" if report.is_last_step else ""
-    further = list(map(Statement, [*on_curves(report), *on_inputs(report)]))
+    further = list(map(_stated, [*on_curves(report), *on_inputs(report)]))
     if report.means:
         means = [_mean(metric, found) for metric, found in report.means.items()]
         legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
@@ -85,7 +93,7 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     rest = () if report.tornados else report.beside_rankings.comparisons
     findings = most_significant([c for c in rest if _is_told(c)], limit)
     leading, more = _leading_rankings(report)
-    tradeoff = list(map(Statement, report.tradeoff.sentences)) if report.tradeoff else []
+    tradeoff = _of_tradeoff(report.tradeoff) if report.tradeoff else []
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
     statements = [Statement(each.sentence) for each in report.tornados[:limit]]
     statements += tradeoff if is_priced else []
@@ -104,6 +112,19 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     return Answer(heading, tuple(_said_once(statements)), tuple(_notes(report, rest)))
 
 
+def _stated(
+    claim: Claim, cautions: Cautions = (), lead: str = "", verdict: Verdict | None = None
+) -> Statement:
+    points = tuple(dict.fromkeys(claim.points))
+    return Statement(
+        claim.text, worded(cautions), lead, verdict, points, claim.aside, cautions=cautions
+    )
+
+
+def _of_tradeoff(found: TradeOff) -> list[Statement]:
+    return [_stated(claim, () if n else found.cautions) for n, claim in enumerate(found.claims)]
+
+
 def _is_told(comparison: Comparison) -> bool:
     return comparison.is_finding or comparison.verdict == Verdict.UNCERTAIN
 
@@ -113,9 +134,10 @@ def _mean(metric: str, found: Interval) -> Statement:
         return Statement(f"{metric} has no value")
     if found.n == 1:
         return Statement(f"{metric} is {in_words(found)} in its only run, which gives no interval")
-    if found.range_low != found.range_high:
-        mean, _, ends = in_words(found).partition(" (")
-        return Statement(f"{metric} is {mean} on average (95 % range {ends or mean + ')'}")
+    low, high = found.range_low, found.range_high
+    if low is not None and high is not None and low != high:
+        mean, ends = mean_and_range(found.mean, low, high)
+        return _stated(Claim(f"{metric} is {mean} on average", aside=f"95 % range {ends or mean}"))
     if found.ci_low == found.ci_high:
         return Statement(f"{metric} is {found.mean:,.6g} in all {found.n:,} runs")
     return Statement(f"{metric} is {in_words(found)} on average, in {found.n:,} runs")
@@ -140,7 +162,7 @@ def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
 def _of_ranking(ranking: Ranking) -> Statement:
     is_clear = len(ranking.best) == 1 and not ranking.caution and not ranking.crossing
     verdict = Verdict.BETTER if is_clear else None
-    return Statement(ranking.answer, ranking.caution, ranking.lead, verdict)
+    return _stated(ranking.wording, ranking.cautions, ranking.lead, verdict)
 
 
 def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[Statement]:
@@ -161,7 +183,7 @@ def _of_effects(effects: Sequence[Effect]) -> list[Statement]:
     absent = [effect for effect in effects if not effect.means and not effect.is_shown]
     if len(absent) < 2:
         absent = []
-    found = [Statement(effect.claim, effect.caution) for effect in effects if effect not in absent]
+    found = [_stated(effect.claim, effect.cautions) for effect in effects if effect not in absent]
     counted = Statement(f"{len(absent)} pairs of factors have no clear interaction")
     return [*found, counted] if absent else found
 
@@ -175,9 +197,9 @@ def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Compar
 
 
 def _of_comparison(c: Comparison) -> Statement:
-    caution = "" if c.verdict in EXPLAINED else c.caution
-    return Statement(
-        c.claim, caution, c.lead if _is_told(c) else "", c.verdict if c.is_finding else None
+    cautions = () if c.verdict in EXPLAINED else c.cautions
+    return _stated(
+        c.wording, cautions, c.lead if _is_told(c) else "", c.verdict if c.is_finding else None
     )
 
 
@@ -200,7 +222,12 @@ def _without_finding(comparisons: Sequence[Comparison], *, has_rankings: bool) -
     ):
         counted += f"; {n} with a caution"
     which = "other" if len(rest) < len(comparisons) else "all"
-    return [*lines, Statement(f"{which} comparisons with {rest[0].baseline}: {counted}")]
+    return [
+        *lines,
+        Statement(
+            f"{which} comparisons with {rest[0].baseline}: {counted}", points=(rest[0].baseline,)
+        ),
+    ]
 
 
 def _nothing_found(comparisons: Sequence[Comparison]) -> list[Statement]:
@@ -229,16 +256,28 @@ def _why_untested(comparison: Comparison) -> str:
 
 def _said_once(statements: Iterable[Statement]) -> Iterator[Statement]:
     """Yield the statements, with a short reference in place of a caution that was given before."""
-    given: list[str] = []
+    given: list[Cautions] = []
     for statement in statements:
-        caution = statement.caution
-        if caution and any(text.endswith(caution) for text in given):
-            gist = re.split(r"\. |, |; ", caution)[0]
-            reference = "same caution" if given[-1] == caution else f"caution as above: {gist}"
-            yield statement._replace(claim=f"{statement.claim} ({reference})", caution="")
-        else:
+        own = statement.cautions
+        if not own or not any(_ends_with(earlier, own) for earlier in given):
             yield statement
-        given.append(caution)
+        elif given[-1] == own:
+            yield _referring(statement, "same caution")
+        else:
+            yield _referring(statement, "caution as above", own[0])
+        given.append(own)
+
+
+def _ends_with(cautions: Cautions, last: Cautions) -> bool:
+    if not cautions:
+        return False
+    return cautions[-len(last) :] == last or _ends_with(cautions[-1].reasons, last)
+
+
+def _referring(statement: Statement, reference: str, to: Caution | None = None) -> Statement:
+    aside, named = (f"{reference}: {to.gist}", to.points) if to else (reference, ())
+    claim = Claim(statement.claim, statement.points + named, aside)
+    return _stated(claim, (), statement.lead, statement.verdict)._replace(reference=reference)
 
 
 def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.comparison.claims import Caution
 from quorumlab.sim_core.analysis.comparison.differences import (
     Difference,
     Method,
@@ -25,6 +26,10 @@ from quorumlab.sim_core.model_registry import point_names
 
 MANY_MISSING = 0.2
 """With this share of runs missing, no finding stands, whatever the other runs show."""
+SEED_WITHOUT_EFFECT = Caution(
+    "all replicates of each point are identical", ", so check that the seed has an effect"
+)
+FOLDS_OVERLAP = Caution("folds overlap", ", so this is too certain")
 
 
 @dataclass(frozen=True)
@@ -68,22 +73,25 @@ class Evidence:
         return min(self.found.n, self.found.n_baseline)
 
 
-def missing_runs(evidence: Evidence) -> str:
+def missing_runs(evidence: Evidence) -> Caution | None:
     """Name the runs without a finite value, if there are any."""
     sides = (evidence.sample.all_values, evidence.sample.all_baseline)
     if all(np.isfinite(side).all() for side in sides):
-        return ""
+        return None
     named = sorted(zip(evidence.labels, sides, strict=True), key=lambda s: np.isfinite(s[1]).mean())
     (label, side), (other, others) = named
     n_others = int((~np.isfinite(others)).sum())
     what = "finite value" if np.isinf(np.concatenate(sides)).any() else "value"
-    return f"{lacking(label, side, what)}, and {n_others} of {len(others)} of {other}"
+    return lacking(label, side, what)._replace(rest=f", and {n_others} of {len(others)} of {other}")
 
 
-def lacking(label: str, values: Values, what: str) -> str:
+def lacking(label: str, values: Values, what: str) -> Caution:
     """Say how many runs of a point have no finite value."""
     n = int((~np.isfinite(values)).sum())
-    return f"{n} of {len(values)} runs of {label} {'has' if n == 1 else 'have'} no {what}"
+    return Caution(
+        f"{n} of {len(values)} runs of {label} {'has' if n == 1 else 'have'} no {what}",
+        points=(label,),
+    )
 
 
 def could_be_turned(evidence: Evidence) -> bool:
@@ -124,45 +132,46 @@ def unseen_outcome(n: int, alpha: float) -> str:
     return f"{n:,} runs can miss an outcome that has a chance of up to {chance}"
 
 
-def against_pairs(evidence: Evidence) -> str:
+def against_pairs(evidence: Evidence) -> Caution | None:
     """Return a caution if the means of all runs are in the other order than those of the pairs."""
     means, difference = evidence.sample.stored_means, evidence.found.difference
     if means is None or not difference or (means[0] - means[1]) * difference >= 0:
-        return ""
-    return "with the runs that have no partner, the order is reversed ({} vs {})".format(
-        *apart(means)
+        return None
+    own, other = apart(means)
+    return Caution(
+        "with the runs that have no partner", f", the order is reversed ({own} vs {other})"
     )
 
 
-def fold_caution(found: Difference, n_folds: int) -> str:
+def fold_caution(found: Difference, n_folds: int) -> Caution:
     """Return the caution for a cross-validation, with the p-value of Nadeau and Bengio (2003)."""
     from scipy import stats
 
-    text = "folds overlap, so this is too certain"
     if found.test != Method.PAIRED_T or not found.sd or found.difference is None:
-        return text
+        return FOLDS_OVERLAP
     error = found.sd * (1 / found.n + 1 / (n_folds - 1)) ** 0.5
     p = 2 * float(stats.t.sf(abs(found.difference) / error, found.n - 1))
-    return f"{text} (corrected for overlap alone, {probability(p)})"
+    corrected = f" (corrected for overlap alone, {probability(p)})"
+    return FOLDS_OVERLAP._replace(rest=FOLDS_OVERLAP.rest + corrected)
 
 
-def resource_caution(records: Sequence[RunRecord], metric: str) -> str:
+def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Caution]:
     """Say why a measure of time or memory, or a cost with one, is not that of the runs alone."""
     parts = {metric, *(meanings_of(records).cost_parts if metric == COST else ())}
-    reasons = []
     if "peak_rss_mb" in parts and any(record.ledger_head for record in records):
-        reasons.append("the peak of a worker includes its earlier runs, also those of other points")
+        yield Caution(
+            "the peak of a worker includes its earlier runs", ", also those of other points"
+        )
     if parts & {"cpu_seconds", "wall_seconds"}:
         if n := sum(record.further_steps > 0 for record in records):
-            reasons.append(
-                f"{n} of {len(records)} runs are shared with a longer experiment, and their time "
-                "includes its steps. Measure in a new workspace"
+            yield Caution(
+                f"{n} of {len(records)} runs are shared with a longer experiment",
+                ", and their time includes its steps. Measure in a new workspace",
             )
         if _change_in_mid_run(records):
-            reasons.append(
-                "points may share the steps before an intervention, and only one is timed"
+            yield Caution(
+                "points may share the steps before an intervention", ", and only one is timed"
             )
-    return "; ".join(reasons)
 
 
 def _change_in_mid_run(records: Sequence[RunRecord]) -> bool:

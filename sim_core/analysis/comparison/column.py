@@ -8,7 +8,13 @@ from functools import cached_property
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.cautions import Evidence, against_pairs, fold_caution
+from quorumlab.sim_core.analysis.comparison.cautions import (
+    SEED_WITHOUT_EFFECT,
+    Evidence,
+    against_pairs,
+    fold_caution,
+)
+from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.over_steps import (
     Courses,
@@ -38,7 +44,7 @@ class Column:
     """Whether the replicates differ in anything, which shows that the seed has an effect."""
     is_exact: bool = False
     """Whether the model uses no randomness."""
-    caution: str = ""
+    cautions: Cautions = ()
     """What speaks against every verdict on this metric."""
     courses: Courses = field(default_factory=dict)
     beside: Collection[str] = ()
@@ -95,17 +101,20 @@ class Column:
         found = (self.finite.get(label, np.empty(0)) for label in labels)
         return all(len(values) >= least and is_constant(values) for values in found)
 
-    def why_withheld(self, evidence: Evidence) -> str:
+    def why_withheld(self, evidence: Evidence) -> Caution | None:
         """Say why a difference does not count although it is significant, if it does not."""
-        return early_ends(self.metric, self.courses, evidence) if self.has_unequal_ends else ""
+        return early_ends(self.metric, self.courses, evidence) if self.has_unequal_ends else None
 
-    def doubts(self, claim: Evidence) -> Iterator[str]:
-        """Yield what was seen in the values that could overturn a claim, and empty texts."""
+    def doubts(self, claim: Evidence) -> Iterator[Caution | None]:
+        """Yield what was seen in the values that could overturn a claim. A passed check is None."""
         if self.expects_all_seeds and claim.sample.is_paired:
             for label, other in (claim.labels, claim.labels[::-1]):
                 seeds = self.points[other].keys()
                 if n := len(seeds - self.points[label].keys()):
-                    yield f"{label} has no run for {n} of the {len(seeds)} seeds of {other}"
+                    yield Caution(
+                        f"{label} has no run for {n} of the {len(seeds)} seeds of {other}",
+                        points=(label, other),
+                    )
         if claim.margin is None:
             yield against_pairs(claim)
         if self.n_folds:
@@ -113,7 +122,7 @@ class Column:
         elif claim.found.test in EXACT:
             sides = (claim.sample.values, claim.sample.baseline)
             if not self.has_chance and all(map(is_constant, sides)):
-                yield "all replicates of each point are identical, so check that the seed has an effect"
+                yield SEED_WITHOUT_EFFECT
         elif not self.is_exact and claim.found.test != Method.NONE:
             yield self.tails.caution(claim)
 

@@ -14,6 +14,8 @@ from itertools import combinations
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.comparison.cautions import SEED_WITHOUT_EFFECT
+from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import holm
 from quorumlab.sim_core.analysis.comparison.factors import Factor
@@ -37,29 +39,41 @@ class Effect:
     """None if the effect is the same in every replicate."""
     p_holm: float | None
     is_shown: bool
-    caution: str = ""
+    cautions: Cautions = ()
+
+    @property
+    def caution(self) -> str:
+        """The cautions as text."""
+        return worded(self.cautions)
 
     @property
     def sentence(self) -> str:
         """The effect in words, with its caution."""
-        return self.claim + (f". Caution: {self.caution}" if self.caution else "")
+        return self.claim.text + (f". Caution: {self.caution}" if self.caution else "")
 
     @property
-    def claim(self) -> str:
+    def claim(self) -> Claim:
         """The sentence without its caution."""
         p = "alike in all replicates" if self.p is None else probability(self.p_holm)
         names = " and ".join(self.factors)
         if not self.means:
             if self.is_shown:
-                return f"{names} interact ({p}): the effect of one depends on the other"
-            return f"{names} have no clear interaction ({p})"
+                return Claim(f"{names} interact ({p}): the effect of one depends on the other")
+            return Claim(f"{names} have no clear interaction", aside=p)
         means, joint = list(self.means), ", "
         if len(means) > MAX_LEVELS_SHOWN:
             means.sort(key=lambda pair: pair[1])
             means, joint = [means[0], means[-1]], " to "
         texts = zip(means, apart([mean for _, mean in means]), strict=True)
         course = joint.join(f"{text} at {level}" for (level, _), text in texts)
-        return f"{names} {'matters' if self.is_shown else 'has no clear effect on average'} ({p}): {course}"
+        return Claim(
+            f"{names} {'matters' if self.is_shown else 'has no clear effect on average'} ({p}): {course}"
+        )
+
+    def to_json(self) -> dict[str, object]:
+        """Return the effect as JSON-compatible values."""
+        fields = {name: value for name, value in vars(self).items() if name != "cautions"}
+        return fields | {"means": dict(self.means), "caution": self.caution or None}
 
 
 def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, ...]:
@@ -96,23 +110,22 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
         levels = tuple(zip(map(first.text, first.levels), (course * scale).tolist(), strict=True))
         is_shown = size > ROUNDING if adjusted is None else adjusted < alpha
         names = tuple(factors[index].name for index in term)
-        caution = ""
+        caution = None
         if is_shown and p is not None and not column.is_binary:
             effect, name = _projection(shape, term) @ means, " and ".join(names)
             caution = _tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
         elif is_shown and p is None and not (column.has_chance or column.is_exact):
-            caution = (
-                "all replicates of each point are identical, so check that the seed has an effect"
-            )
+            caution = SEED_WITHOUT_EFFECT
+        cautions = (caution,) if caution else ()
         effects.append(
-            Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown, caution)
+            Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown, cautions)
         )
     return tuple(effects)
 
 
 def _tail_caution(
     effect: Values, samples: Sequence[Values], p: float, alpha: float, name: str, *, is_paired: bool
-) -> str:
+) -> Caution | None:
     """Return a caution if the runs on one side of an effect have a long tail towards the other."""
     from scipy.special import ndtri
 
@@ -122,7 +135,7 @@ def _tail_caution(
         for side, sign in (("high", 1), ("low", -1))
     }
     if is_paired and len(samples[0]) >= CONVINCING_PAIRS and (effect @ np.array(samples) > 0).all():
-        return ""
+        return None
     high, low = (np.concatenate(parts) for parts in sides.values())
     room = (high.mean() - low.mean()) * (1 - ndtri(alpha / 2) / ndtri(max(p, 1e-300) / 2))
     lowest = min(values.min() for values in samples)
@@ -131,8 +144,11 @@ def _tail_caution(
     tails = Tails({"high": high, "low": low})
     least = tails.scaled(room) / unseen_share(min(map(len, samples)), alpha)
     if tails.against("low", "high", 1, least) or tails.against("high", "low", -1, least):
-        return f"a few runs are far from the others, and how far depends on {name}. More of those {OVERTURN}"
-    return ""
+        return Caution(
+            "a few runs are far from the others",
+            f", and how far depends on {name}. More of those {OVERTURN}",
+        )
+    return None
 
 
 def _projection(shape: Sequence[int], term: Sequence[int]) -> Values:

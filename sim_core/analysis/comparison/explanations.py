@@ -12,7 +12,7 @@ from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import (
     percent,
     plain,
-    probability,
+    rounded_p,
     with_interval,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
@@ -67,8 +67,10 @@ def size_of(comparison: Comparison) -> str:
 
 def _probability(p: float | None) -> str:
     """Format a p-value without the `p =` prefix."""
-    shown = probability(p).removeprefix("p = ").removeprefix("p ")
-    return "-" if p is None else shown.replace(" ", "")
+    if p is None:
+        return "-"
+    relation, digits = rounded_p(p)
+    return digits if relation == "=" else relation + digits
 
 
 FIGURES: dict[str, Callable[[Comparison], str]] = {

@@ -183,10 +183,7 @@ class Report:
                     "sentence": ranking.sentence,
                     "caution": ranking.caution or None,
                     "points": [standing._asdict() for standing in ranking.standings],
-                    "effects": [
-                        asdict(e) | {"means": dict(e.means), "caution": e.caution or None}
-                        for e in ranking.effects
-                    ],
+                    "effects": [effect.to_json() for effect in ranking.effects],
                 }
                 for ranking in self.rankings
             ],

@@ -60,13 +60,23 @@ def some(labels: Sequence[str]) -> str:
     >>> some(["a", "b", "c"]), some(list("abcdefg"))
     ('a, b and c', 'a, b, c, d and 3 more')
     """
-    named = [f"({label})" if "," in label else label for label in labels[:MAX_NAMED]]
-    while len(named) > 1 and sum(map(len, named)) > MAX_NAMED_CHARACTERS:
-        named.pop()
+    named = list(map(_enclosed, first_few(labels)))
     *first, last = (
         named if len(named) == len(labels) else [*named, f"{len(labels) - len(named):,} more"]
     )
     return f"{', '.join(first)} and {last}" if first else last
+
+
+def first_few(labels: Sequence[str]) -> tuple[str, ...]:
+    """Return the labels that `some` names."""
+    named = tuple(labels[:MAX_NAMED])
+    while len(named) > 1 and sum(len(_enclosed(label)) for label in named) > MAX_NAMED_CHARACTERS:
+        named = named[:-1]
+    return named
+
+
+def _enclosed(label: str) -> str:
+    return f"({label})" if "," in label else label
 
 
 def digits_of(half: float) -> int:
@@ -99,12 +109,15 @@ def probability(p: float | None) -> str:
     >>> probability(None)
     'no p'
     """
-    if p is None:
-        return "no p"
+    return "no p" if p is None else "p {} {}".format(*rounded_p(p))
+
+
+def rounded_p(p: float) -> tuple[str, str]:
+    """Return `=` or `<`, and the digits of a p-value."""
     if p < 0.0001:
-        return "p < .0001"
-    text = f"{p:.4f}" if p < 0.001 else f"{p:.3f}"
-    return "p = 1" if text == "1.000" else f"p = {text.removeprefix('0')}"
+        return "<", ".0001"
+    digits = f"{p:.4f}" if p < 0.001 else f"{p:.3f}"
+    return "=", "1" if round(p, 3) == 1 else digits.removeprefix("0")
 
 
 def percent(share: float) -> str:

@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterator, Mapping
 
 from quorumlab.sim_core.analysis.bands import Bands
+from quorumlab.sim_core.analysis.comparison.claims import Claim
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
@@ -18,23 +19,22 @@ MUCH = 0.2
 FEW_DRAWS = 1_000
 
 
-def on_curves(report: Report) -> Iterator[str]:
+def on_curves(report: Report) -> Iterator[Claim]:
     """Yield when the curves of the first series differ from the baseline's."""
     for bands in report.bands[:1]:
         for label in list(bands.differences)[:MAX_CURVES]:
-            spans = list(bands.spans(label))
-            subject = f"on average, {bands.metric} with {label}"
-            if not spans:
-                yield f"{subject} differs clearly from {bands.baseline} at no {bands.time.unit}"
-                continue
-            words = [
-                f"{side} {_when(bands, first, last)}" for side, first, last in spans[:MAX_SPANS]
-            ]
-            words[0] = words[0].replace(" ", f" than with {bands.baseline} ", 1)
-            more = (
-                f", and differs in {len(spans) - MAX_SPANS} more spans" if spans[MAX_SPANS:] else ""
-            )
-            yield f"{subject} is {', and '.join(words)}{more}"
+            words = f"on average, {bands.metric} with {label} {_course(bands, label)}"
+            yield Claim(words, (label, bands.baseline))
+
+
+def _course(bands: Bands, label: str) -> str:
+    spans = [(side, _when(bands, first, last)) for side, first, last in bands.spans(label)]
+    if not spans:
+        return f"differs clearly from {bands.baseline} at no {bands.time.unit}"
+    (side, when), *later = spans[:MAX_SPANS]
+    parts = [f"is {side} than with {bands.baseline} {when}", *map(" ".join, later)]
+    parts += [f"differs in {len(spans) - MAX_SPANS} more spans"] if spans[MAX_SPANS:] else []
+    return ", and ".join(parts)
 
 
 def _when(bands: Bands, first: int, last: int) -> str:
@@ -42,7 +42,7 @@ def _when(bands: Bands, first: int, last: int) -> str:
     return f"at {start}" if first == last else f"from {start} to {end}"
 
 
-def on_inputs(report: Report) -> Iterator[str]:
+def on_inputs(report: Report) -> Iterator[Claim]:
     """Yield which inputs matter for the first open question, and what knowing them would be worth."""
     if (found := report.uncertainty) is None:
         return
@@ -54,14 +54,17 @@ def on_inputs(report: Report) -> Iterator[str]:
     )
     for each in [i for i in influences if max(i.shares.values()) >= NOTABLE][:1]:
         between = f"the difference in {each.metric} between {each.point} and {each.baseline}"
-        named = _named(
+        named, share = _named(
             {key: percent(share) for key, share in each.shares.items() if share >= NOTABLE}
         )
         subject = between if each.baseline else each.metric
+        points = (each.point, each.baseline) if each.baseline else ()
         if sum(each.shares.values()) < MUCH:
-            yield f"no single input explains much of {subject}; the most is {named}"
+            yield Claim(
+                f"no single input explains much of {subject}; the most is {named}", points, share
+            )
         else:
-            yield f"{subject} varies most with {named}"
+            yield Claim(f"{subject} varies most with {named}", points, share)
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
     if worth is not None and not is_priced:
         known = "all inputs and chance" if found.has_own_chance else "all inputs"
@@ -71,12 +74,16 @@ def on_inputs(report: Report) -> Iterator[str]:
             if value > NOTABLE * worth.perfect
             else ""
         )
-        yield f"knowing {known} before you choose would improve {worth.metric} by {plain(worth.perfect)} on average{alone}"
+        yield Claim(
+            f"knowing {known} before you choose would improve {worth.metric} by {plain(worth.perfect)} on average{alone}"
+        )
 
 
-def _named(shares: Mapping[str, str]) -> str:
-    first, *rest = [(_short(key), text) for key, text in shares.items()][:MAX_INPUTS]
-    return ", ".join([f"{first[0]} ({first[1]} of its variance)", *(f"{k} ({t})" for k, t in rest)])
+def _named(shares: Mapping[str, str]) -> tuple[str, str]:
+    """Return the first inputs with their shares. The last share comes apart, as an aside."""
+    first, *rest = [Claim(_short(key), aside=text) for key, text in shares.items()][:MAX_INPUTS]
+    *before, last = [first._replace(aside=f"{first.aside} of its variance"), *rest]
+    return ", ".join([*(each.text for each in before), last.words]), last.aside
 
 
 def _short(key: str) -> str:

@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.cautions import MANY_MISSING, Evidence, missing_runs
+from quorumlab.sim_core.analysis.comparison.claims import Claim
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import Method
 from quorumlab.sim_core.analysis.comparison.formatting import percent
@@ -92,7 +93,7 @@ class Draws:
             replicates_needed=None,
             verdict=verdict,
             meaning=column.meaning,
-            caution="; ".join(filter(None, [missing_runs(evidence), column.caution])),
+            cautions=tuple(filter(None, [missing_runs(evidence), *column.cautions])),
             sample=part,
             when=column.when,
             crossing=column.crossing(evidence, shown),
@@ -231,8 +232,8 @@ def ranking_over_draws(column: Column) -> Ranking | None:
         column.metric,
         column.meaning,
         tuple(standings),
-        claim,
-        "; ".join(filter(None, [column.caution, *missing_values(column)])),
+        Claim(claim, tuple(s.label for s in rivals[:MAX_NAMED])),
+        (*column.cautions, *missing_values(column)),
         when=column.when,
         crossing=max(filter(None, crossings), key=lambda c: column.sign * c.mean, default=None),
     )

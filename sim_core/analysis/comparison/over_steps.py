@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.cautions import Evidence
+from quorumlab.sim_core.analysis.comparison.claims import Caution
 from quorumlab.sim_core.analysis.comparison.differences import Method
 from quorumlab.sim_core.analysis.comparison.formatting import apart, plain
 from quorumlab.sim_core.analysis.comparison.pairing import Key
@@ -24,16 +25,22 @@ LENGTH_LEVEL = 0.2
 class Crossing(NamedTuple):
     """A difference in the peak or the mean of two curves that their last step does not show."""
 
-    expression: str
+    function: str
+    metric: str
     label: str
     mean: float
     other_mean: float
     n_read: int | None
     """Runs that the means are of, if those are not all."""
 
+    @property
+    def expression(self) -> str:
+        """The metric that shows the difference."""
+        return f"{self.function}({self.metric})"
+
     def in_words(self, whose: str = "its") -> str:
         """Return a clause such as `its peak, max(ill), is lower: 142 vs 238`."""
-        what = "peak" if self.expression.startswith("max(") else "average"
+        what = "peak" if self.function == "max" else "average"
         how = "higher" if self.mean > self.other_mean else "lower"
         means = plain(self.mean), plain(self.other_mean)
         mean, other = means if means[0] != means[1] else apart([self.mean, self.other_mean])
@@ -63,11 +70,11 @@ def crossing(metric: str, courses: Courses, last: Evidence, shown: int) -> Cross
         is_relevant = abs(mean - other) > RELEVANT * max(abs(mean), abs(other))
         if (is_tested or is_exact) and is_relevant and (mean - other) * shown <= 0:
             n_read = evidence.n if evidence.n < last.n else None
-            return Crossing(f"{function}({metric})", last.labels[0], mean, other, n_read)
+            return Crossing(function, metric, last.labels[0], mean, other, n_read)
     return None
 
 
-def early_ends(metric: str, courses: Courses, last: Evidence) -> str:
+def early_ends(metric: str, courses: Courses, last: Evidence) -> Caution | None:
     """Say why a difference may only come from runs that end before the others, if it may.
 
     That is so if one point's runs fall short of the usual length, and the difference is not there
@@ -77,22 +84,23 @@ def early_ends(metric: str, courses: Courses, last: Evidence) -> str:
     ends = {x: {k: c.end for k, c in own.items() if c.end is not None} for x, own in runs.items()}
     every = [end for own in ends.values() for end in own.values()]
     if not all(ends.values()) or min(every) == max(every) or every.count(max(every)) < 2:
-        return ""
+        return None
     step, full = min(every), max(every)
     lengths = Evidence.of(ends, last.labels, LENGTH_LEVEL, is_binary=False).found
     if not lengths.difference or (lengths.p or 0.0) >= LENGTH_LEVEL:
-        return ""
+        return None
     values = {x: {key: course.at(step) for key, course in own.items()} for x, own in runs.items()}
     found = Evidence.of(values, last.labels, last.alpha, is_binary=False).found
     agrees = (found.difference or 0.0) * (last.found.difference or 0.0) > 0
     if agrees and (found.p or 0.0) < last.alpha:
-        return ""
+        return None
     label = last.labels[0 if lengths.difference < 0 else 1]
     early = [end for end in ends[label].values() if end < full]
     where = f"{min(early):g}" + (f" to {max(early):g}" if max(early) > min(early) else "")
     alike, own = (shlex.quote(f"last({metric}{w})") for w in (f"[:{int(step) + 1}]", ""))
-    return (
-        f"{len(early)} of {len(ends[label])} runs of {label} end at step {where}, not {full:g}. To "
-        f"compare all runs at step {step:g}, pass --metric {alike}. If they are complete, pass "
-        f"--metric {own}"
+    return Caution(
+        f"{len(early)} of {len(ends[label])} runs of {label} end at step {where}",
+        f", not {full:g}. To compare all runs at step {step:g}, pass --metric {alike}. "
+        f"If they are complete, pass --metric {own}",
+        (label,),
     )

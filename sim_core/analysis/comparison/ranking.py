@@ -15,13 +15,15 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.cautions import (
+    FOLDS_OVERLAP,
     MANY_MISSING,
     lacking,
 )
+from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import p_of_lead
 from quorumlab.sim_core.analysis.comparison.effects import Effect
-from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, some
+from quorumlab.sim_core.analysis.comparison.formatting import apart, first_few, percent, some
 from quorumlab.sim_core.analysis.comparison.over_steps import Crossing
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of, sample
 from quorumlab.sim_core.analysis.events import is_constant
@@ -70,8 +72,9 @@ class Ranking:
     metric: str
     meaning: Metric
     standings: tuple[Standing, ...]
-    claim: str
-    caution: str
+    claim: Claim
+    """What follows the `lead`."""
+    cautions: Cautions
     effects: tuple[Effect, ...] = ()
     when: str = ""
     """Words for the step that the values are of."""
@@ -79,6 +82,11 @@ class Ranking:
     """A point whose curve is better than the leader's, although its last step is not."""
     is_selection: bool = False
     """Whether a sequential selection has decided."""
+
+    @property
+    def caution(self) -> str:
+        """The cautions as text."""
+        return worded(self.cautions)
 
     @property
     def best(self) -> list[str]:
@@ -125,7 +133,13 @@ class Ranking:
         """The sentence without its caution."""
         found = self.crossing
         but = f". But for {found.label}, {found.in_words('the')}" if found else ""
-        return f"{self.lead}{self.claim}{but}"
+        return f"{self.lead}{self.claim.text}{but}"
+
+    @property
+    def wording(self) -> Claim:
+        """The answer, with the points that it names."""
+        crossed = [self.crossing.label] if self.crossing else []
+        return Claim(self.answer, (self.standings[0].label, *self.claim.points, *crossed))
 
     @property
     def sentence(self) -> str:
@@ -165,7 +179,7 @@ def rank_points(
             )
         )
         crossings.append(column.crossing(evidence, -field.sign) if label != order[0] else None)
-    cautions = [column.caution, *missing_values(column)]
+    cautions: list[Caution | None] = [*column.cautions, *missing_values(column)]
     if race and selected is None and (early := _dropped_early(field, order[0], race)):
         cautions.append(early)
     cautions.append(_doubt(field, order, [label for label in order if label not in possible]))
@@ -174,7 +188,7 @@ def rank_points(
         column.meaning,
         tuple(standings),
         claim,
-        "; ".join(filter(None, cautions)),
+        tuple(filter(None, cautions)),
         when=column.when,
         crossing=max(filter(None, crossings), key=lambda c: field.sign * c.mean, default=None),
         is_selection=selected is not None,
@@ -249,7 +263,7 @@ class _Field:
             yield from (other for other in untested if self.beats(other, label))
 
 
-def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], str]:
+def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Claim]:
     """Return the points that cannot be ruled out, and the end of the sentence about them."""
     column, leaders = field.column, order[: max(MIN_POINTS, MAX_TESTS // len(order))]
     best = [x for place, x in enumerate(order) if not next(field.rivals(x, leaders[:place]), None)]
@@ -260,21 +274,23 @@ def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], str]:
             best += [x for x in field.winners.get(label, [label]) if x not in best]
     if len(best) == 1:
         sure = "" if column.are_facts(*order) else f", with {percent(1 - column.alpha)} confidence"
-        return best, f" and is the best in this metric{sure}"
+        return best, Claim(f" and is the best in this metric{sure}")
     if column.are_facts(*best) and len({column.finite[x][0] for x in best}) == 1:
-        return best, f" with {some(best[1:])}"
+        return best, Claim(f" with {some(best[1:])}", first_few(best[1:]))
     if len(best) < len(order):
-        return best, f"; {some(best[1:])} could also be the best"
+        return best, Claim(f"; {some(best[1:])} could also be the best", first_few(best[1:]))
     if all(len(values) < 2 for values in column.finite.values()):
-        return best, ", but nothing could be tested: each point needs at least two replicates"
+        return best, Claim(
+            ", but nothing could be tested: each point needs at least two replicates"
+        )
     if not (column.is_binary or column.has_chance) and all(
         map(is_constant, column.finite.values())
     ):
-        return best, (
+        return best, Claim(
             ", but nothing could be tested: all replicates of each point are identical. "
             "Check that the seed has an effect"
         )
-    return best, ", but no point can be ruled out as the best"
+    return best, Claim(", but no point can be ruled out as the best")
 
 
 def _selection(field: _Field, race: Race) -> tuple[set[str], list[str]]:
@@ -292,7 +308,7 @@ def _selection(field: _Field, race: Race) -> tuple[set[str], list[str]]:
     return {labels[k] for k in selection.remaining}, [labels[k] for k in selection.waiting]
 
 
-def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str], str] | None:
+def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str], Claim] | None:
     """Return the points that remain in a selection, and the end of the sentence about them.
 
     Return None if later runs have put a point ahead that it had dropped.
@@ -302,56 +318,62 @@ def _of_race(field: _Field, order: Sequence[str], race: Race) -> tuple[list[str]
         return None
     best = [label for label in order if label in remaining and label not in field.winners]
     rivals = f"; {some(best[1:])} could also be the best" if best[1:] else ""
+    named = first_few(best[1:])
     are_copies = all(is_constant(field.column.finite[label]) for label in best)
     if len(remaining) > len(best) == 1 or (rivals and are_copies):
         return None
     if waiting:
         late = some(waiting)
-        return best, f"{rivals}. The selection is undecided, because runs of {late} have no result"
+        return best, Claim(
+            f"{rivals}. The selection is undecided, because runs of {late} have no result",
+            named + first_few(waiting),
+        )
     if rivals:
-        return best, (
+        return best, Claim(
             f"{rivals}. The selection is undecided at the maximum of {race.maximum:,} replicates: "
-            "raise experiment.until.maximum or experiment.until.within"
+            "raise experiment.until.maximum or experiment.until.within",
+            named,
         )
     level = percent(1 - race.alpha)
-    return best, f" and is the best or within {race.within:g} of it, with {level} confidence"
+    return best, Claim(f" and is the best or within {race.within:g} of it, with {level} confidence")
 
 
-def _dropped_early(field: _Field, leader: str, race: Race) -> str:
+def _dropped_early(field: _Field, leader: str, race: Race) -> Caution | None:
     if leader in _selection(field, race)[0]:
-        return ""
-    return (
-        f"the selection dropped {leader} after {len(field.column.points[leader]):,} replicates, and "
-        "the others did worse later. Repeat it with a larger experiment.replicates"
+        return None
+    return Caution(
+        f"the selection dropped {leader} after {len(field.column.points[leader]):,} replicates",
+        ", and the others did worse later. Repeat it with a larger experiment.replicates",
+        (leader,),
     )
 
 
-def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> str:
+def _doubt(field: _Field, order: Sequence[str], losers: Sequence[str]) -> Caution | None:
     """Return a caution for the first point that is only ruled out by doubtful comparisons."""
     column = field.column
     if column.n_folds:
-        return "folds overlap, so this is too certain"
+        return FOLDS_OVERLAP
     for label in losers[:MAX_CHECKED]:
         ahead = order[: min(order.index(label), MAX_CHECKED)]
-        first = ""
+        first: Cautions = ()
         for rival in list(field.rivals(label, ahead)) or order[:1]:
             evidence = column.evidence(label, rival)
-            doubts = "; ".join(filter(None, column.doubts(evidence))) if evidence.n > 1 else ""
+            doubts = tuple(filter(None, column.doubts(evidence))) if evidence.n > 1 else ()
             if not doubts:
                 break
             first = first or doubts
         else:
-            return f"{label} may be ruled out wrongly, because {first}"
-    return ""
+            return Caution(f"{label} may be ruled out wrongly", points=(label,), reasons=first)
+    return None
 
 
-def missing_values(column: Column) -> Iterator[str]:
+def missing_values(column: Column) -> Iterator[Caution]:
     """Yield cautions about the points that lack values."""
     gaps = [label for label, values in column.values.items() if not np.isfinite(values).all()]
     for label in gaps[:MAX_DOUBTED]:
         values = column.values[label]
         yield lacking(label, values, "finite value" if np.isinf(values).any() else "value")
-    if gaps[MAX_DOUBTED:]:
-        yield f"values are also missing for {some(gaps[MAX_DOUBTED:])}"
+    if more := gaps[MAX_DOUBTED:]:
+        yield Caution(f"values are also missing for {some(more)}", points=first_few(more))
     if late := [label for label, values in column.values.items() if not len(values)]:
-        yield f"there are no results yet for {some(late)}"
+        yield Caution(f"there are no results yet for {some(late)}", points=first_few(late))

@@ -12,8 +12,9 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
     Evidence,
     could_be_turned,
     missing_runs,
-    resource_caution,
+    resource_cautions,
 )
+from quorumlab.sim_core.analysis.comparison.claims import Caution
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import (
     holm,
@@ -54,11 +55,11 @@ from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.metrics.names import RESOURCES
 from quorumlab.sim_core.text.messages import expect_known
 
-COPIES = (
-    "all replicates of each point are identical. If the model uses no randomness, set "
-    "comparison.deterministic=true, or pass --deterministic"
+COPIES = Caution(
+    "all replicates of each point are identical",
+    ". If the model uses no randomness, set comparison.deterministic=true, or pass --deterministic",
 )
-TOO_FEW_FOR_A_FACT = "two replicates can agree by chance, so run more"
+TOO_FEW_FOR_A_FACT = Caution("two replicates can agree by chance", ", so run more")
 
 
 def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Question) -> Report:
@@ -187,7 +188,7 @@ def _columns(
             is_binary=is_binary and not is_exact,
             has_chance=has_chance,
             is_exact=is_exact and metric not in RESOURCES,
-            caution=resource_caution(records, metric),
+            cautions=tuple(resource_cautions(records, metric)),
             courses=courses,
             beside=metrics,
             n_folds=question.n_folds,
@@ -224,10 +225,10 @@ def _judged(
     least = _smallest(column, evidence, question)
     is_fact = column.are_facts(*evidence.labels)
     verdict = verdict_of(found, p, least, meaning.better, question.alpha, is_fact=is_fact)
-    cautions = [missing_runs(evidence), column.caution]
+    cautions = [missing_runs(evidence), *column.cautions]
     if verdict in (*FINDINGS, Verdict.NO_DIFFERENCE, Verdict.EQUAL):
         claim = evidence if verdict in FINDINGS else replace(evidence, margin=least or 0.0)
-        withheld = column.why_withheld(evidence) if verdict in FINDINGS else ""
+        withheld = column.why_withheld(evidence) if verdict in FINDINGS else None
         if withheld or could_be_turned(claim):
             verdict = Verdict.INCOMPLETE
             cautions.append(withheld)
@@ -248,7 +249,7 @@ def _judged(
         plan,
         verdict,
         meaning,
-        "; ".join(filter(None, cautions)),
+        tuple(filter(None, cautions)),
         part,
         column.when,
         None if is_explained else column.crossing(evidence, shown),

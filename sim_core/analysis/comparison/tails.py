@@ -14,6 +14,7 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.cautions import Evidence
+from quorumlab.sim_core.analysis.comparison.claims import Caution
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of, unseen_share
 
@@ -59,10 +60,10 @@ class Tails:
         self._tail, self._is_odd = cache(self._new_tail), cache(self._is_not_normal)
         self._longest = cache(self._find_longest)
 
-    def caution(self, evidence: Evidence) -> str:
+    def caution(self, evidence: Evidence) -> Caution | None:
         """Return what was seen that could overturn a claim, if anything."""
         if _all_pairs_agree(evidence):
-            return ""
+            return None
         first, second = evidence.labels
         side = 1 if (evidence.found.difference or 0.0) > 0 else -1
         moves = [(first, second, -side), (second, first, side)]
@@ -71,9 +72,9 @@ class Tails:
         share = unseen_share(evidence.n, evidence.alpha)
         least = evidence.room / share / self._scale
         found = (self.against(*move, least) for move in moves)
-        return self._two_groups(evidence, least) or next(filter(None, found), "")
+        return self._two_groups(evidence, least) or next(filter(None, found), None)
 
-    def against(self, label: str, other: str, side: int, least: float) -> str:
+    def against(self, label: str, other: str, side: int, least: float) -> Caution | None:
         """Name a tail that could move one point by `least` more than another, in scaled units."""
         theirs = self._tail(other, side)
         for tail, reach in self._seen(label, other, side):
@@ -84,12 +85,17 @@ class Tails:
                 end = plain((tail.median + side * tail.reach) * self._scale)
                 if tail.label == label:
                     way = "up" if side > 0 else "down"
-                    return f"a few runs of {label} go far {way}, to {end}. More of those {OVERTURN}"
-                return (
-                    f"a run of {tail.label} reached {end}, far from its usual values. "
-                    f"Such runs of {label} {OVERTURN}"
+                    return Caution(
+                        f"a few runs of {label} go far {way}",
+                        f", to {end}. More of those {OVERTURN}",
+                        (label,),
+                    )
+                return Caution(
+                    f"a run of {tail.label} reached {end}",
+                    f", far from its usual values. Such runs of {label} {OVERTURN}",
+                    (tail.label,),
                 )
-        return ""
+        return None
 
     def scaled(self, size: float) -> float:
         """Return a size in the units that `against` takes."""
@@ -146,18 +152,20 @@ class Tails:
 
         return bool(stats.skewtest(values, alternative="greater").pvalue < SKEW_LEVEL)
 
-    def _two_groups(self, evidence: Evidence, least: float) -> str:
+    def _two_groups(self, evidence: Evidence, least: float) -> Caution | None:
         """Name a gap between two groups of runs, if no pair has had a run on each side of it yet."""
         part = evidence.sample
         if not part.is_paired:
-            return ""
+            return None
         spread = np.ptp(part.values / self._scale - part.baseline / self._scale)
         for label in evidence.labels:
             values = self._points[label]
             gap = np.diff(np.sort(values)).max(initial=0.0)
             if gap > max(GAP * np.ptp(values), 2 * spread, least) and self._is_odd(label):
-                return f"the runs fall into two groups. A few that change groups {OVERTURN}"
-        return ""
+                return Caution(
+                    "the runs fall into two groups", f". A few that change groups {OVERTURN}"
+                )
+        return None
 
 
 def _all_pairs_agree(evidence: Evidence) -> bool:

@@ -8,8 +8,9 @@ from typing import Any
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
 from quorumlab.sim_core.analysis.comparison.column import Column
-from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
+from quorumlab.sim_core.analysis.comparison.formatting import first_few, percent, plain, some
 from quorumlab.sim_core.analysis.comparison.over_draws import complete_draws
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
 from quorumlab.sim_core.analysis.events import Values
@@ -20,7 +21,7 @@ from quorumlab.sim_core.analysis.uncertainty.frontier import (
     usual_prices,
 )
 
-MAX_DOMINATED, MAX_STEPS = 2, 4
+MAX_DOMINATED, MAX_STEPS, MAX_TIED = 2, 4, 3
 
 
 @dataclass(frozen=True)
@@ -43,49 +44,52 @@ class TradeOff:
     """Each point's chance of being best at these prices."""
     information: Values | None = None
     """The value of perfect information at these prices, in the unit of the cost."""
-    caution: str = ""
+    cautions: Cautions = ()
+
+    @property
+    def caution(self) -> str:
+        """The cautions as text."""
+        return worded(self.cautions)
 
     def means(self, option: Option) -> tuple[float, float]:
         """Return a point's means in the two metrics."""
         return self.signs[0] * option.cost + 0.0, self.signs[1] * option.gain + 0.0
 
     @property
-    def sentences(self) -> Iterator[str]:
+    def claims(self) -> Iterator[Claim]:
         """What the trade-off says, in words."""
-        for number, text in enumerate(self._findings()):
-            yield f"{text}. Caution: {self.caution}" if self.caution and not number else text
-
-    def _findings(self) -> Iterator[str]:
         cost, effect = self.metrics
-        dominated = [option for option in self.options if option.dominated_by]
+        dominated = [(o.label, o.dominated_by) for o in self.options if o.dominated_by]
         places: dict[tuple[float, float], list[Option]] = {}
         for option in (option for option in self.options if option.is_on_frontier):
             places.setdefault((option.cost, option.gain), []).append(option)
-        frontier = [
-            o[0]._replace(label=" or ".join(x.label for x in o[:3])) for o in places.values()
-        ]
-        priced = [option for option in frontier if option.cost_per_unit is not None]
+        frontier = [tied[:MAX_TIED] for tied in places.values()]
+        priced = [tied for tied in frontier if tied[0].cost_per_unit is not None]
         if self.is_priced and priced:
-            before = [frontier[0], *priced]
+            shown = [frontier[0], *priced[:MAX_STEPS]]
+            names = [" or ".join(option.label for option in tied) for tied in shown]
             steps = [
-                f"{plain(option.cost_per_unit)} from {cheaper.label} to {option.label}"
-                for cheaper, option in zip(before, priced[:MAX_STEPS], strict=False)
+                f"{plain(tied[0].cost_per_unit)} from {cheaper} to {name}"
+                for tied, cheaper, name in zip(priced, names, names[1:], strict=False)
             ]
             how = "gained" if self.signs[1] > 0 else "avoided"
             more = f"; and {len(priced) - MAX_STEPS} more steps" if priced[MAX_STEPS:] else ""
-            yield f"each unit of {effect} {how} costs {'; then '.join(steps)}{more}"
-        for option in dominated[:MAX_DOMINATED]:
-            yield (
-                f"{option.label} is dominated: on average, {option.dominated_by} is at least as good "
-                f"in both {cost} and {effect}{self.certainty[option.label]}"
+            named = tuple(option.label for tied in shown for option in tied)
+            yield Claim(f"each unit of {effect} {how} costs {'; then '.join(steps)}{more}", named)
+        for label, winner in dominated[:MAX_DOMINATED]:
+            yield Claim(
+                f"{label} is dominated: on average, {winner} is at least as good "
+                f"in both {cost} and {effect}{self.certainty[label]}",
+                (label, winner),
             )
-        if rest := [option.label for option in dominated[MAX_DOMINATED:]]:
-            yield f"also dominated on average: {some(rest)}"
+        if rest := [label for label, _ in dominated[MAX_DOMINATED:]]:
+            yield Claim(f"also dominated on average: {some(rest)}", first_few(rest))
         left = [option for option in self.options if not option.dominated_by]
         if self.is_priced and (bent := [o.label for o in left if not o.is_on_frontier]):
-            yield f"at no price is the best on average: {some(bent)}"
+            yield Claim(f"at no price is the best on average: {some(bent)}", first_few(bent))
         elif not self.is_priced and len(self.options) > 2 and len({o.cost for o in left}) > 1:
-            yield f"{some([o.label for o in left])} trade {cost} against {effect}"
+            labels = [option.label for option in left]
+            yield Claim(f"{some(labels)} trade {cost} against {effect}", first_few(labels))
 
     def to_json(self) -> dict[str, Any]:
         """Return the trade-off as JSON-compatible values."""
@@ -137,8 +141,8 @@ def tradeoff_of(
     found = TradeOff(metrics, signs, tuple(options), prices is not None, certainty, draws)
     if n_used < n_all:
         what = "draws" if draws else "runs of a point"
-        caution = f"{n_all - n_used:,} of {n_all:,} {what} lack a value and are left out, which may change this"
-        found = replace(found, caution=caution)
+        gist = f"{n_all - n_used:,} of {n_all:,} {what} lack a value and are left out"
+        found = replace(found, cautions=(Caution(gist, ", which may change this"),))
     if prices is None or not keys:
         return found
     costs, gains = signs[0] * values[0], signs[1] * values[1]

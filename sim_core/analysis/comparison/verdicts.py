@@ -9,6 +9,7 @@ from enum import StrEnum
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.comparison.claims import Cautions, Claim, worded
 from quorumlab.sim_core.analysis.comparison.differences import (
     EXACT,
     MAX_REPLICATES,
@@ -117,7 +118,7 @@ class Comparison:
     """Replicates needed to detect the smallest effect, if the comparison is inconclusive."""
     verdict: Verdict
     meaning: Metric = field(default=Metric(), repr=False)
-    caution: str = ""
+    cautions: Cautions = ()
     """What speaks against the verdict, or why there is none."""
     sample: Sample | None = field(default=None, repr=False, compare=False)
     when: str = ""
@@ -127,6 +128,11 @@ class Comparison:
     spread: Spread | None = None
     """With uncertain inputs, how the difference varies over the draws."""
     alpha: float = 0.05
+
+    @property
+    def caution(self) -> str:
+        """The cautions as text."""
+        return worded(self.cautions)
 
     @property
     def is_finding(self) -> bool:
@@ -162,7 +168,12 @@ class Comparison:
     @property
     def claim(self) -> str:
         """The sentence without its caution."""
-        but = f". But {self.crossing.in_words()}" if self.crossing else ""
+        return self.wording.text
+
+    @property
+    def wording(self) -> Claim:
+        """The claim in its parts."""
+        points = self.point, self.baseline
         if self.spread is not None and self.verdict in (*FINDINGS, Verdict.UNCERTAIN):
             if self.sample is not None and are_events([*self.sample.values, *self.sample.baseline]):
                 own, other = (
@@ -172,13 +183,21 @@ class Comparison:
                 is_clear = low is not None and high is not None and low * high > 0
                 unclear = f"for {self.metric}{self.when}, {self.point} does not differ clearly"
                 lead = self.lead if is_clear else unclear
-                return f"{lead}: {own} of draws, vs {other} with {self.baseline}"
-            return f"{self.lead} than {self.baseline} {self._over_draws(self.spread)}{but}"
-        if self.is_finding:
+                return Claim(f"{lead}: {own} of draws, vs {other} with {self.baseline}", points)
+            words, aside = self._over_draws(self.spread)
+            found = Claim(f"{self.lead} than {self.baseline} {words}", points, aside)
+        elif self.is_finding:
             subject = "" if self.meaning.phrase else f" in {self.metric}"
-            return f"{self.point} is {self.verdict}{subject}{self.when}: {self._finding()}{but}"
-        subject = f"{self.point} against {self.baseline}: {self.metric}{self.when}"
-        return f"{subject} {self._predicate()}{but}"
+            words, aside = self._finding()
+            found = Claim(
+                f"{self.point} is {self.verdict}{subject}{self.when}: {words}", points, aside
+            )
+        else:
+            subject = f"{self.point} against {self.baseline}: {self.metric}{self.when}"
+            found = Claim(f"{subject} {self._predicate()}", points)
+        if self.crossing:
+            return Claim(f"{found.text}. But {self.crossing.in_words()}", points)
+        return found
 
     @property
     def lead(self) -> str:
@@ -194,7 +213,7 @@ class Comparison:
         is_higher = (self.found.difference or 0.0) > 0
         return self.spread.chance_higher if is_higher else self.spread.chance_lower
 
-    def _over_draws(self, spread: Spread) -> str:
+    def _over_draws(self, spread: Spread) -> tuple[str, str]:
         difference, ties = (
             self.found.difference or 0.0,
             1 - spread.chance_lower - spread.chance_higher,
@@ -208,15 +227,15 @@ class Comparison:
         least, most = sorted(sign * end + 0.0 for end in spread[:2])
         subject = f"in {chance}: {size} {how}"
         if math.isclose(least, most) and math.isclose(most, sign * difference):
-            return subject
+            return subject, ""
         texts = [plain(abs(least)), plain(abs(most))]
         texts = apart([abs(least), abs(most)]) if texts[0] == texts[1] else texts
         ends = f"{texts[0]} to {texts[1]}"
         if least < 0:
             ends = f"from {texts[0]} {other} to {texts[1]} {how if most >= 0 else other}"
-        return f"{subject} on average ({percent(1 - self.alpha)} range {ends})"
+        return f"{subject} on average", f"{percent(1 - self.alpha)} range {ends}"
 
-    def _finding(self) -> str:
+    def _finding(self) -> tuple[str, str]:
         phrase = self.meaning.phrase or "{}"
         is_share = self.meaning.is_share and phrase.startswith("{} of")
         mean, other = (
@@ -238,8 +257,8 @@ class Comparison:
         if self.is_fact:
             difference = scale * (self.found.difference or 0.0)
             more = "more" if difference > 0 else "less"
-            return f"{means} ({plain(abs(difference))}{unit} {more} in every run)"
-        return f"{means} ({amount}, {probability(self.p_adjusted)})"
+            return means, f"{plain(abs(difference))}{unit} {more} in every run"
+        return means, f"{amount}, {probability(self.p_adjusted)}"
 
     @property
     def _pairs(self) -> str:

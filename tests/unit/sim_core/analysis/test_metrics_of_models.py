@@ -10,7 +10,7 @@ import pytest
 
 from quorumlab.flows.api import load
 from quorumlab.sim_core import model_registry
-from quorumlab.sim_core.analysis.comparison.cautions import resource_caution
+from quorumlab.sim_core.analysis.comparison.cautions import resource_cautions
 from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
@@ -205,4 +205,4 @@ def test_other_setting_named_intervention_brings_no_caution(tmp_path, monkeypatc
     install(monkeypatch, rising("wait"))
     records = run_inline(tmp_path, *scripted(0, 1)).findings.records
     changed = [replace(record, config={"intervention": value}) for record in records]
-    assert resource_caution(changed, "cpu_seconds") == ""
+    assert not list(resource_cautions(changed, "cpu_seconds"))

@@ -1,0 +1,47 @@
+"""Sentences together with what outputs need to know about them, so that none has to read one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import NamedTuple
+
+
+class Claim(NamedTuple):
+    """A sentence without its caution, or a part of one."""
+
+    words: str
+    points: tuple[str, ...] = ()
+    """The labels that it names, in that order."""
+    aside: str = ""
+    """What follows the words in brackets."""
+
+    @property
+    def text(self) -> str:
+        """The words with the aside."""
+        return f"{self.words} ({self.aside})" if self.aside else self.words
+
+
+class Caution(NamedTuple):
+    """A reason to doubt a claim."""
+
+    gist: str
+    """Its first clause, which is enough to refer to it."""
+    rest: str = ""
+    """What follows, from the punctuation on."""
+    points: tuple[str, ...] = ()
+    """The labels that the gist names."""
+    reasons: tuple[Caution, ...] = ()
+
+    @property
+    def text(self) -> str:
+        """The whole caution."""
+        because = f", because {worded(self.reasons)}" if self.reasons else ""
+        return f"{self.gist}{self.rest}{because}"
+
+
+Cautions = tuple[Caution, ...]
+
+
+def worded(cautions: Iterable[Caution]) -> str:
+    """Return cautions as one text."""
+    return "; ".join(caution.text for caution in cautions)

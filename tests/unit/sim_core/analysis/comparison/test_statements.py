@@ -1,0 +1,60 @@
+"""Statements carry what outputs need to know, whatever their labels look like."""
+
+import io
+import re
+
+import numpy as np
+import pytest
+from rich.console import Console
+
+from quorumlab.flows.terminal.comparison import show_answer
+from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
+from quorumlab.sim_core.analysis.comparison.report import Question, compare
+from quorumlab.sim_core.config.design import TradeOffConfig
+from tests.support.statistics.run_records import record, records
+
+
+def printed(answer, **options):
+    out = io.StringIO()
+    show_answer(answer, Console(file=out, **options))
+    return out.getvalue()
+
+
+@pytest.mark.parametrize("n_points", [2, 7])
+@pytest.mark.parametrize("slope", [0, 3])
+@pytest.mark.parametrize("tradeoff", [None, TradeOffConfig(cost="x", effect="y")])
+@pytest.mark.parametrize("has_draws", [False, True])
+def test_points_are_the_labels_that_a_claim_names(n_points, slope, tradeoff, has_draws):
+    rng, labels = np.random.default_rng(0), [f"P{k}" for k in range(n_points)]
+    runs = [
+        record(x, n, {m: slope * k + rng.lognormal() for m in "xyz"}, draw=n, drawn={"u": n})
+        for k, x in enumerate(labels)
+        for n in range(8)
+    ]
+    question = Question(
+        metrics=("x:lower", "y:higher", "z"), over_draws=has_draws, tradeoff=tradeoff
+    )
+    for each in answer_of(compare(runs, labels, question)).statements:
+        assert each.points == tuple(dict.fromkeys(re.findall(r"P\d", each.claim)))
+
+
+def test_reference_to_a_caution_keeps_a_label_with_a_comma():
+    base = np.arange(20.0)
+    other = (base * 1.1 + 100).tolist()
+    gap = [None, *other[1:]]
+    runs = records("a", x=base, y=base, z=base) + records("b, c", x=gap, y=other, z=gap)
+    last = answer_of(compare(runs, ["a", "b, c"], Question(metrics=tuple("xyz")))).statements[-1]
+    assert last.text.endswith("(caution as above: 1 of 20 runs of b, c has no value)")
+
+
+def test_terminal_marks_only_a_real_caution():
+    answer = Answer("", (Statement("Caution: is a label"), Statement("a wins", "few runs")), ())
+    text = printed(answer, force_terminal=True, color_system="standard", no_color=False)
+    assert "• Caution: is a label" in text
+    assert "a wins. \x1b[33mCaution:\x1b[0m few runs" in text
+
+
+def test_terminal_breaks_the_line_before_the_figures():
+    runs = records("a", x=[1, 2, 3]) + records("b", x=[10, 12, 14])
+    text = printed(answer_of(compare(runs, "ab", Question(metrics=("x",)))), width=48)
+    assert "\n  (+10.0 ± 2.5, p = .003)" in text
