@@ -103,9 +103,11 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
         prefix = f"{ranking.metric}: " if len(report.rankings) > 1 else ""
         statements += [s._replace(claim=prefix + s.claim) for s in _of_effects(ranking.effects)]
     statements += map(_of_comparison, _by_metric(findings, report))
-    if n_more := sum(map(_is_told, rest)) - len(findings):
-        statements.append(Statement(f"and {n_more:,} more {'difference' + 's' * (n_more > 1)}"))
-    statements += _without_finding(rest, has_rankings=bool(leading))
+    is_part = len(rest) < len(report.comparisons)
+    if untold := [c for c in rest if _is_told(c) and c not in findings]:
+        counted = f"{len(untold):,} more difference{'s' * (len(untold) > 1)}"
+        statements.append(Statement(f"and {counted}{_scope(untold, is_part=is_part)}"))
+    statements += _without_finding(rest, has_rankings=bool(leading), is_part=is_part)
     statements += further
     heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
     heading = "Which factor matters?" if report.tornados else heading
@@ -203,7 +205,9 @@ def _of_comparison(c: Comparison) -> Statement:
     )
 
 
-def _without_finding(comparisons: Sequence[Comparison], *, has_rankings: bool) -> list[Statement]:
+def _without_finding(
+    comparisons: Sequence[Comparison], *, has_rankings: bool, is_part: bool
+) -> list[Statement]:
     """Describe the comparisons that found no difference, or count them if there are many."""
     rest = [c for c in comparisons if not _is_told(c)]
     is_all = bool(rest) and len(rest) == len(comparisons)
@@ -221,13 +225,17 @@ def _without_finding(comparisons: Sequence[Comparison], *, has_rankings: bool) -
         c.verdict in (Verdict.NO_DIFFERENCE, Verdict.EQUAL) and bool(c.caution) for c in rest
     ):
         counted += f"; {n} with a caution"
+    baseline, scope = rest[0].baseline, _scope(rest, is_part=is_part)
     which = "other" if len(rest) < len(comparisons) else "all"
     return [
         *lines,
-        Statement(
-            f"{which} comparisons with {rest[0].baseline}: {counted}", points=(rest[0].baseline,)
-        ),
+        Statement(f"{which} comparisons with {baseline}{scope}: {counted}", points=(baseline,)),
     ]
+
+
+def _scope(counted: Sequence[Comparison], *, is_part: bool) -> str:
+    """Name the metrics of a count, if it leaves out those that have a ranking."""
+    return f" in {some(list(dict.fromkeys(c.metric for c in counted)))}" if is_part else ""
 
 
 def _nothing_found(comparisons: Sequence[Comparison]) -> list[Statement]:

@@ -58,3 +58,21 @@ def test_terminal_breaks_the_line_before_the_figures():
     runs = records("a", x=[1, 2, 3]) + records("b", x=[10, 12, 14])
     text = printed(answer_of(compare(runs, "ab", Question(metrics=("x",)))), width=48)
     assert "\n  (+10.0 ± 2.5, p = .003)" in text
+
+
+@pytest.mark.parametrize(
+    ("metrics", "start"),
+    [
+        (("wait:lower", "noise"), "all comparisons with a in noise: 5 inconclusive"),
+        (("wait:lower", "noise", "size"), "other comparisons with a in noise: 5 inconclusive"),
+        (("wait:lower", "noise", "size"), "and 3 more differences in size"),
+        (("noise",), "all comparisons with a: 5 inconclusive"),
+    ],
+)
+def test_count_names_its_metrics_if_it_leaves_some_out(metrics, start):
+    runs = []
+    for k, label in enumerate("abcdef"):
+        noise = np.roll(np.arange(8.0), k)
+        runs += records(label, noise=noise, wait=100 * k + noise, size=100 * k + noise)
+    texts = answer_of(compare(runs, "abcdef", Question(metrics=metrics)), limit=2).texts
+    assert any(text.startswith(start) for text in texts)
