@@ -19,6 +19,7 @@ from quorumlab.dashboard.queries import (
     step_metric_names,
 )
 from quorumlab.sim_core.analysis.curves import CARRIED
+from quorumlab.sim_core.analysis.spans import mean_samples, span_notes
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.sampling import read_issues, read_resources
 
@@ -105,14 +106,17 @@ def _curves(name: str, metric: str) -> None:
         return
     last = table.groupby("point", sort=False).tail(1)
     newest = "; ".join(f"{row.point}: {row.mean:.3g}" for row in last.head(6).itertuples())
-    caption = f"{metric}, mean over {table['runs'].max():,} replicates. Last step: {newest}."
+    notes = span_notes(int(table["width"].max()))
+    end = "span" if notes else "step"
+    caption = f"{metric}, mean over {table['runs'].max():,} replicates. Last {end}: {newest}."
     if table["step"].nunique() == 1:  # a plain function has one step, which makes no line
         points = alt.Y("point", sort=None, title=None).axis(labelLimit=200)
         bars = alt.Chart(table).mark_bar().encode(alt.X("mean", title=metric), points)
         ui.show_chart(bars, caption, key="bars")
         return
     if "is_carried" in table and table["is_carried"].any():
-        caption += f" {CARRIED.capitalize()}."
+        notes.append(CARRIED)
+    caption += "".join(f" {note.capitalize()}." for note in notes)
     ui.show_lines(table, "step", "mean", caption, key="curves", series="point", title=metric)
 
 
@@ -131,16 +135,17 @@ def _resources(name: str) -> None:
     if samples.empty:
         st.caption("There are no samples yet, or monitoring.enabled=false.")
         return
-    samples = samples.iloc[:: -(-len(samples) // ui.max_points())]
     samples["time"] = samples["time"].dt.tz_localize(None)
+    means, notes = mean_samples(samples, ui.max_points())
     columns = st.columns(2)
     for index, (title, names) in enumerate(CHARTS.items()):
-        known = samples[["time", *(name for name in names if name in samples)]]
+        known = means[["time", *(name for name in names if name in samples)]]
         table = known.rename(columns=names).melt("time", var_name="of", value_name=title).dropna()
         if table.empty:
             continue
-        peaks = table.groupby("of", sort=False)[title].max()
+        peaks = samples[known.columns[1:]].max().dropna().rename(names)
         caption = "Highest: " + "; ".join(f"{of} {peak:,.0f}" for of, peak in peaks.items())
+        caption += "".join(f". In the chart, {note}." for note in notes)
         with columns[index % 2]:
             ui.show_lines(table, "time", title, caption, key=title, series="of")
 

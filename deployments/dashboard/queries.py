@@ -10,12 +10,13 @@ from pathlib import Path
 from typing import Any
 
 import pandas as pd
-from sqlalchemy import event, func, select
+from sqlalchemy import Integer, event, func, literal_column, select
 
 from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.analysis.series import stored_series
+from quorumlab.sim_core.analysis.spans import Spans
 from quorumlab.sim_core.folders.workspace import existing_workspace, read_ledger_settings
 from quorumlab.sim_core.ledger.access import find_experiment, state_of
 from quorumlab.sim_core.ledger.engine import open_for_reading
@@ -140,27 +141,28 @@ def _series_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> p
     records = [record for record in records if record.replicate < n_replicates]
     column = PREFIX + metric if metric in COLUMNS else metric
     steps_of, finite = partial(steps_in_parts, ledger), sys.float_info.max
-    curves = point_curves(steps_of, records, {column}.intersection, finite).get(column)
+    most = max_points // n_points
+    curves = point_curves(steps_of, records, {column}.intersection, finite, most).get(column)
     if curves is None:
-        return pd.DataFrame(columns=["point", "step", "mean", "runs"])
+        return pd.DataFrame(columns=["point", "step", "mean", "runs", "width"])
     tables = [
         pd.DataFrame({"point": label, "step": c.steps, "mean": c.mean, "runs": c.n.astype(int)})
         for label, c in sorted(curves.items())
     ]
     means = pd.concat(tables, ignore_index=True)
-    every = -(-(int(means["step"].max()) + 1) * n_points // max_points)
-    means = means[(means["runs"] > 0) & (means["step"] % every == 0)].reset_index(drop=True)
+    width = max(curve.width for curve in curves.values())
+    means = means[means["runs"] > 0].reset_index(drop=True).assign(width=width)
     return means.assign(is_carried=any(curve.is_carried for curve in curves.values()))
 
 
 def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd.DataFrame:
-    """Return the mean of a metric over replicates: point, step, mean, runs.
+    """Return the mean of a metric over replicates: point, step, mean, runs, width.
 
     Args:
         ledger: An open ledger.
         name: The experiment; its first 12 points are read.
         metric: One of `step_metric_names`.
-        max_points: Rows to return at most. Steps between them are left out.
+        max_points: Rows to return at most. Each is the mean of a span of `width` steps.
     """
     if not _is_network(ledger, name):
         return _series_curves(ledger, name, metric, max_points)
@@ -169,17 +171,22 @@ def metric_curves(ledger: Ledger, name: str, metric: str, max_points: int) -> pd
     with ledger.reading() as connection:
         longest = select(func.max(USES.steps_done))
         steps = connection.execute(longest.where(USES.experiment == name)).scalar_one() or 1
-        every = -(-steps * len(labels) // max_points)
-        mean = func.avg(value).label("mean")
-        wanted = (
-            select(USES.point, table.c.step, mean, func.count(value).label("runs"))
+        width = Spans.of(steps, max_points // len(labels)).width
+        # PostgreSQL groups by an expression only if it has no parameter.
+        span = (table.c.step // literal_column(str(width), Integer)).label("span")
+        step, mean = func.avg(table.c.step).label("step"), func.avg(value).label("mean")
+        runs = (
+            select(USES.point, span, step, mean)
             .join(table, table.c.run == USES.run)
             .where(USES.experiment == name, USES.point < len(labels))
             .where(USES.replicate < max(1, MAX_ROWS // (steps * len(labels))))
-            .where(table.c.step < USES.steps_done, table.c.step % every == 0, value.is_not(None))
-            .group_by(USES.point, table.c.step)
-            .order_by(USES.point, table.c.step)
-        )
+            .where(table.c.step < USES.steps_done, value.is_not(None))
+            .group_by(USES.point, USES.run, span)
+            .subquery()
+        ).c
+        means = (func.avg(runs[name]).label(name) for name in ("step", "mean"))
+        wanted = select(runs.point, *means, func.count().label("runs"))
+        wanted = wanted.group_by(runs.point, runs.span).order_by(runs.point, runs.span)
         found = pd.read_sql(wanted, connection)
     found["point"] = [labels[index] for index in found["point"]]
-    return found.astype({"mean": float})
+    return found.astype({"step": int, "mean": float}).assign(width=width)

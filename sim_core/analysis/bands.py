@@ -10,6 +10,7 @@ from typing import NamedTuple
 import numpy as np
 
 from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.spans import Spans
 from quorumlab.sim_core.analysis.uncertainty.simultaneous import simultaneous_band
 from quorumlab.sim_core.config.experiment import TimeConfig
 
@@ -33,7 +34,8 @@ class Bands:
     """One series at some points."""
 
     metric: str
-    steps: Values
+    grid: Spans
+    """Each run is averaged over these spans first. Unless the series is long, they are single steps."""
     percentiles: dict[str, Values]
     """By point, `LEVELS` of its runs `[5, steps]`."""
     baseline: str
@@ -41,21 +43,30 @@ class Bands:
     """By point, for those that share their seeds with the baseline."""
     time: TimeConfig
 
+    @property
+    def steps(self) -> Values:
+        """The step at which each value stands."""
+        return self.grid.middles.astype(np.float64)
+
+    @property
+    def unit(self) -> str:
+        """What each value is of."""
+        return self.time.unit if self.grid.width == 1 else "span"
+
     def spans(self, label: str) -> Iterator[tuple[str, int, int]]:
         """Yield `lower` or `higher`, and the first and last step, where a band leaves out 0."""
         band = self.differences[label]
         sides = np.where(band.low > 0, "higher", np.where(band.high < 0, "lower", ""))
-        for side, own in groupby(
-            zip(sides.tolist(), self.steps.tolist(), strict=True), lambda p: p[0]
-        ):
-            steps = [int(step) for _, step in own]
+        firsts, lasts = self.grid.firsts.tolist(), self.grid.lasts.tolist()
+        for side, own in groupby(range(len(sides)), sides.item):
+            places = list(own)
             if side:
-                yield side, steps[0], steps[-1]
+                yield side, firsts[places[0]], lasts[places[-1]]
 
 
 def bands_of(
     metric: str,
-    steps: Values,
+    grid: Spans,
     points: Mapping[str, Curves],
     independent: Mapping[str, Curves],
     baseline: str,
@@ -69,14 +80,14 @@ def bands_of(
     percentiles, differences, base = {}, {}, independent.get(baseline, {})
     for label, runs in points.items():
         values = np.array(list(runs.values()))
-        percentiles[label] = np.full((len(LEVELS), len(steps)), np.nan)
+        percentiles[label] = np.full((len(LEVELS), values.shape[1]), np.nan)
         has_any = ~np.isnan(values).all(axis=0)
         percentiles[label][:, has_any] = np.nanpercentile(values[:, has_any], LEVELS, axis=0)
         own = independent[label] if label != baseline else {}
         pairs = [own[key] - base[key] for key in own if key in base]
         if len(pairs) >= FEWEST_PAIRS and (band := _difference(pairs, alpha)):
             differences[label] = band
-    return Bands(metric, steps, percentiles, baseline, differences, time)
+    return Bands(metric, grid, percentiles, baseline, differences, time)
 
 
 def _difference(pairs: Sequence[Values], alpha: float) -> DifferenceBand | None:

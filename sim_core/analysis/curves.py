@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import sys
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
@@ -15,7 +16,13 @@ from numpy.typing import NDArray
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.analysis.running_sums import Curve, RunningSums, finish
+from quorumlab.sim_core.analysis.running_sums import (
+    Curve,
+    RunningSums,
+    SpanSums,
+    finish,
+    recorded_steps,
+)
 from quorumlab.sim_core.metrics.expressions import LENGTH, parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Meanings
 from quorumlab.sim_core.metrics.names import COLUMNS, COST, PREFIX, RESOURCES
@@ -70,15 +77,20 @@ def sum_groups(
     Only one group's sums and a few runs are in memory at a time. Values whose size exceeds
     `largest` are left out.
     """
-    records = [record for group in groups for record in group]
-    known = {(r.label, r.run_id): (index, r) for index, group in enumerate(groups) for r in group}
-    meanings = meanings_of(records)
-    parts = (part for steps in steps_of(records) for part in _split(steps, known, choose))
-    for index, own in groupby(parts, key=lambda part: part.group):
+    meanings = meanings_of(record for group in groups for record in group)
+    for index, own in groupby(_parts(steps_of, groups, choose), key=lambda part: part.group):
         sums = GroupSums()
         for part in own:
             _add(sums, part, meanings, largest)
         yield index, sums
+
+
+def _parts(
+    steps_of: StepsOf, groups: Sequence[Sequence[RunRecord]], choose: Choice
+) -> Iterator[_Runs]:
+    known = {(r.label, r.run_id): (index, r) for index, group in enumerate(groups) for r in group}
+    for steps in steps_of([record for group in groups for record in group]):
+        yield from _split(steps, known, choose)
 
 
 def _split(
@@ -123,28 +135,66 @@ def _stand_in(record: RunRecord, length: int) -> tuple[float, float]:
 def _add(sums: GroupSums, part: _Runs, meanings: Meanings, largest: float) -> None:
     sums.names.update(dict.fromkeys(part.names))
     has_step = np.bincount(part.places[1]) > 0
-    for name, column in part.columns.items():
-        values = np.full((len(part.ends), len(has_step)), np.nan)
-        values[part.places] = column
-        if meanings.of(name).is_count:
-            with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
-                values = np.where(np.isnan(values), np.nan, np.nancumsum(values, axis=1))
+    for name in part.columns:
         if name not in sums.series:
             sums.series[name] = RunningSums(largest)
-        sums.series[name].add(values, has_step, part.lengths, part.ends)
+        sums.series[name].add(_values(part, name, meanings), has_step, part.lengths, part.ends)
+
+
+def _values(part: _Runs, name: str, meanings: Meanings) -> Values:
+    """Return a series as `[n_runs, n_steps]`."""
+    values = np.full((len(part.ends), part.places[1].max() + 1), np.nan)
+    values[part.places] = part.columns[name]
+    if not meanings.of(name).is_count:
+        return values
+    with np.errstate(over="ignore", invalid="ignore"):  # such steps become gaps
+        return np.where(np.isnan(values), np.nan, np.nancumsum(values, axis=1))
+
+
+def short_curves(
+    steps_of: StepsOf,
+    groups: Sequence[Sequence[RunRecord]],
+    charts: Iterable[tuple[str, Mapping[int, RunningSums]]],
+    most: int,
+    largest: float = math.inf,
+) -> dict[tuple[str, int], Curve]:
+    """Return curves of at most `most` values, by series and index of the group.
+
+    Each of `charts` is a series, with the sums of the groups that are shown together. The runs of a
+    longer curve are read again, because only the sums show how long it is.
+    """
+    found: dict[tuple[str, int], Curve | SpanSums] = {}
+    for name, own in charts:
+        is_recorded = recorded_steps([*own.values()])
+        is_long = len(is_recorded) > most
+        for index, curve in zip(own, finish([*own.values()]), strict=True):
+            found[name, index] = SpanSums(curve, is_recorded, most, largest) if is_long else curve
+    if long := {key: sums for key, sums in found.items() if isinstance(sums, SpanSums)}:
+        meanings = meanings_of(record for group in groups for record in group)
+        for part in _parts(steps_of, groups, {name for name, _ in long}.intersection):
+            for name in part.columns:
+                if sums := long.get((name, part.group)):
+                    sums.add(_values(part, name, meanings), part.lengths, part.ends)
+    return {key: each if isinstance(each, Curve) else each.curve() for key, each in found.items()}
 
 
 def point_curves(
-    steps_of: StepsOf, records: Sequence[RunRecord], choose: Choice, largest: float
+    steps_of: StepsOf,
+    records: Sequence[RunRecord],
+    choose: Choice,
+    largest: float,
+    most: int = sys.maxsize,
 ) -> dict[str, dict[str, Curve]]:
-    """Return the curves of a few points that are shown together, by series and label."""
+    """Return the `short_curves` of a few points that are shown together, by series and label."""
     runs: dict[str, list[RunRecord]] = {}
     for record in records:
         runs.setdefault(record.label, []).append(record)
-    labels = list(runs)
-    points = {labels[n]: s for n, s in sum_groups(steps_of, [*runs.values()], choose, largest)}
-    curves = {}
-    for name in choose(list(dict.fromkeys(name for s in points.values() for name in s.names))):
-        if own := {label: s.series[name] for label, s in points.items() if name in s.series}:
-            curves[name] = dict(zip(own, finish([*own.values()]), strict=True))
-    return curves
+    labels, groups = list(runs), list(runs.values())
+    points = dict(sum_groups(steps_of, groups, choose, largest))
+    charts = [
+        (name, own)
+        for name in choose(list(dict.fromkeys(name for s in points.values() for name in s.names)))
+        if (own := {index: s.series[name] for index, s in points.items() if name in s.series})
+    ]
+    curves = short_curves(steps_of, groups, charts, most, largest)
+    return {name: {labels[index]: curves[name, index] for index in own} for name, own in charts}

@@ -10,6 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.spans import Spans
 
 Flags = NDArray[np.bool_]
 CARRIED_AT_ONCE = 200_000
@@ -29,6 +30,8 @@ class Curve(NamedTuple):
     are_events: bool
     """Whether all values are 0 or 1."""
     is_never_negative: bool
+    width: int = 1
+    """Steps over which each run was averaged first. `steps` are the middles of these spans."""
 
 
 class RunningSums:
@@ -64,8 +67,7 @@ class RunningSums:
         """
         self._count(values)
         self._flags[0, : len(has_step)] |= has_step
-        last = values.shape[1] - 1 - np.isnan(values)[:, ::-1].argmin(axis=1)
-        final, first = values[np.arange(len(values)), last], np.maximum(last + 1, lengths)
+        final, first = _finals(values, lengths)
         self._finals.append(np.stack([final, first, ends], 1)[~np.isnan(final) & (first < ends)])
 
     def _grow(self, n_steps: int) -> None:
@@ -112,13 +114,62 @@ class RunningSums:
         return Curve(steps, n, mean, sd, is_carried, self._are_events, self._is_never_negative)
 
 
+class SpanSums:
+    """Sums of each run's means over spans of steps.
+
+    The steps of a run are correlated, so the spread of these means does not follow from `RunningSums`.
+    """
+
+    def __init__(self, whole: Curve, is_recorded: Flags, most: int, largest: float) -> None:
+        """Prepare to shorten a curve to `most` values, given its `recorded_steps`."""
+        self._spans, self._is_recorded = Spans.of(len(is_recorded), most), is_recorded
+        self._sums, self._largest = RunningSums(largest), largest
+        self._traits = whole.is_carried, whole.are_events, whole.is_never_negative
+
+    def add(self, values: Values, lengths: Values, ends: Values) -> None:
+        """Add runs, as `RunningSums.add` does."""
+        steps = np.arange(self._spans.n_steps)
+        values = values[:, : len(steps)]  # a running experiment may have grown meanwhile
+        final, first = _finals(values, lengths)
+        at_once = 1 + CARRIED_AT_ONCE // len(steps)
+        for start in range(0, len(values), at_once):
+            runs = slice(start, start + at_once)
+            stands_in = (
+                self._is_recorded & (first[runs, None] <= steps) & (steps < ends[runs, None])
+            )
+            whole = np.where(stands_in, final[runs, None], np.nan)
+            np.copyto(whole[:, : values.shape[1]], values[runs], where=~np.isnan(values[runs]))
+            means = self._spans.means(np.where(np.abs(whole) <= self._largest, whole, np.nan))
+            never = np.zeros(len(means))
+            self._sums.add(means, np.ones(means.shape[1], dtype=bool), never, never)
+
+    def curve(self) -> Curve:
+        """Return the curve. Each mean stands in the middle of the steps that have a value."""
+        spans, found = self._spans, self._sums.curve(is_carried=self._traits[0])
+        middles = spans.means(np.where(self._is_recorded, np.arange(spans.n_steps), np.nan))
+        steps = np.where(np.isnan(middles), spans.middles, middles).astype(np.intp)[found.steps]
+        return Curve(steps, found.n, found.mean, found.sd, *self._traits, spans.width)
+
+
+def _finals(values: Values, lengths: Values) -> tuple[Values, Values]:
+    """Return the final value of each run, and the first step that it may stand in for."""
+    last = values.shape[1] - 1 - np.isnan(values)[:, ::-1].argmin(axis=1)
+    return values[np.arange(len(values)), last], np.maximum(last + 1, lengths)
+
+
+def recorded_steps(points: Sequence[RunningSums]) -> Flags:
+    """Return whether any of the points has a value at each step."""
+    is_recorded = np.zeros(max(len(sums.has_value) for sums in points), dtype=bool)
+    for sums in points:
+        is_recorded[: len(sums.has_value)] |= sums.has_value
+    return is_recorded
+
+
 def finish(points: Sequence[RunningSums]) -> list[Curve]:
     """Return the curves of points that are shown together. The sums are used up.
 
     Runs that stopped early keep their final value at the steps at which any point has a value.
     """
-    is_recorded = np.zeros(max(len(sums.has_value) for sums in points), dtype=bool)
-    for sums in points:
-        is_recorded[: len(sums.has_value)] |= sums.has_value
+    is_recorded = recorded_steps(points)
     carried = [sums.carry(is_recorded) for sums in points]
     return [sums.curve(is_carried=any(carried)) for sums in points]

@@ -15,12 +15,13 @@ from quorumlab.sim_core.analysis.curves import series_behind
 from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.series import length_of, series_of, stored_series
+from quorumlab.sim_core.analysis.spans import Spans
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.ledger.store import Ledger
 
 MAX_SERIES, MAX_POINTS, MAX_STEPS, FEWEST_STEPS = 3, 8, 1_000, 50
 MAX_VALUES = 5_000_000
-"""Of one series in memory. Beyond that, only every few steps are used; all runs always are."""
+"""Of one series in memory. Beyond that, spans of steps are averaged; all runs are always used."""
 MAX_SIZE = 1e150
 SAMPLED_RUNS = 200
 """If so many runs, spread over all, have a single value, the metric is taken for no series."""
@@ -78,14 +79,14 @@ def read_bands(
         n_steps = _longest(ledger, runs, key) if n_steps > 1 else n_steps
     if n_steps < 2:
         return None
-    steps = np.unique(np.linspace(0, n_steps - 1, min(n_steps, most)).round().astype(int))
+    grid = Spans.of(n_steps, most)
     points: dict[str, dict[tuple[int, int], Values]] = {}
     draws: dict[str, dict[tuple[int, int], list[Values]]] = {}
     for label, own in groupby(runs, lambda run: run.label):  # one experiment at a time
         for run, series in series_of(ledger, list(own), [key]):
             values = series.get(key, np.empty(0))
             values = np.nancumsum(values) if is_count else values
-            curve = _carried(values, length_of(run, series), run.horizon, n_steps)[steps]
+            curve = grid.means(_carried(values, length_of(run, series), run.horizon, n_steps))
             points.setdefault(label, {})[run.seed, run.replicate] = curve
             number = run.replicate if run.draw is None else run.draw
             draws.setdefault(label, {}).setdefault((run.seed, number), []).append(curve)
@@ -93,7 +94,7 @@ def read_bands(
         x: {k: c[0] if len(c) == 1 else np.mean(c, axis=0) for k, c in own.items()}
         for x, own in draws.items()
     }
-    return bands_of(name, steps.astype(np.float64), points, means, baseline, alpha, time)
+    return bands_of(name, grid, points, means, baseline, alpha, time)
 
 
 def _longest(ledger: Ledger, runs: Sequence[RunRecord], key: str) -> int:

@@ -17,6 +17,7 @@ from quorumlab.sim_core.analysis.curves import CARRIED, point_curves, series_beh
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.running_sums import Curve
+from quorumlab.sim_core.analysis.spans import mean_samples, span_notes
 from quorumlab.sim_core.charts.points import effects, intervals, over_factors, standings
 from quorumlab.sim_core.charts.theme import (
     MAX_DRAWN,
@@ -126,7 +127,7 @@ def sections(
     runs = [record for record in finished if record.label in clearest]
     curves = {
         f"curve_{metric}": step_curves(own, metric, meanings, len(points), colours, time)
-        for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN).items()
+        for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN, MAX_X_VALUES).items()
     }
     yield "Over steps", {name: chart for name, chart in curves.items() if chart}
 
@@ -205,7 +206,7 @@ def step_curves(
     ]
     means = pd.concat(tables, ignore_index=True).astype({"n": int})
     means = with_intervals(
-        means[means["step"] % -(-int(means["step"].max() + 1) // MAX_X_VALUES) == 0],
+        means,
         label,
         is_binary=all(curve.are_events for curve in curves.values()),
         is_never_negative=all(curve.is_never_negative for curve in curves.values()),
@@ -222,36 +223,35 @@ def step_curves(
     band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
     line = base.mark_line().encode(alt.Y("mean:Q"))
     few = f"; {len(labels)} of {n_points} points" if len(labels) < n_points else ""
-    title = heading(
-        label, means, f"mean with 95 % interval{few}", *([CARRIED] if is_carried else [])
-    )
+    notes = span_notes(max(curve.width for curve in curves.values())) + [CARRIED] * is_carried
+    title = heading(label, means, f"mean with 95 % interval{few}", *notes)
     return alt.layer(band, line).properties(width=WIDTH, height=HEIGHT, title=title)
 
 
 def resource_curves(history: pd.DataFrame) -> alt.TopLevelMixin:
     """Plot the CPU and memory use of the last command. See `read_resources`."""
     history = history.iloc[np.flatnonzero(history["seconds"] == 0)[-1] :]
-    thinned = history.iloc[:: -(-len(history) // MAX_X_VALUES)]
+    means, notes = mean_samples(history, MAX_X_VALUES)
     panels = {
         "processors in use (% of all)": {
-            "this experiment": thinned["process_tree_cpu_percentage"] / len(allowed_processors()),
-            "other programs": thinned["other_programs_cpu_percentage"],
+            "this experiment": means["process_tree_cpu_percentage"] / len(allowed_processors()),
+            "other programs": means["other_programs_cpu_percentage"],
         },
         "resident memory (MB)": {
-            "driver": thinned["driver_rss_megabytes"],
-            "workers": thinned["workers_rss_megabytes"],
+            "driver": means["driver_rss_megabytes"],
+            "workers": means["workers_rss_megabytes"],
         },
     }
     charts = []
     for title, columns in panels.items():
-        table = pd.DataFrame({"seconds": thinned["seconds"], **columns}).melt("seconds")
+        table = pd.DataFrame({"seconds": means["seconds"], **columns}).melt("seconds")
         lines = alt.Chart(table).mark_line().encode(
             alt.X("seconds:Q", title="seconds since the start").scale(nice=False).axis(grid=False),
             alt.Y("value:Q", title=title),
             **series("variable:N", list(columns)),
         )  # fmt: skip
         charts.append(lines.properties(width=WIDTH, height=150))
-    name = alt.Title("Resources of the last command", subtitle=["sampled while it ran"])
+    name = alt.Title("Resources of the last command", subtitle=["sampled while it ran", *notes])
     chart: alt.VConcatChart = alt.vconcat(*charts, title=name).resolve_scale(
         color="independent", strokeDash="independent"
     )

@@ -11,21 +11,22 @@ import pandas as pd
 from quorumlab.sim_core.analysis.bands import Bands
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.tornado import Tornado
+from quorumlab.sim_core.analysis.spans import span_notes
 from quorumlab.sim_core.analysis.uncertainty.inputs import Influence, Information
 from quorumlab.sim_core.charts.theme import BLUE, INK, ORANGE, Colours, metric_label
 from quorumlab.sim_core.metrics.meanings import Metric
 
-ROW, MAX_ROWS, MAX_X_VALUES, MAX_PANELS = 24, 12, 200, 4
+ROW, MAX_ROWS, MAX_PANELS = 24, 12, 4
 
 
 def band_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.TopLevelMixin:
     """Return the median and the 50 % and 95 % bands of the runs, in a panel for each point."""
-    label, every = metric_label(bands.metric, meaning), -(-len(bands.steps) // MAX_X_VALUES)
+    label = metric_label(bands.metric, meaning)
     columns = ("lowest", "low", "median", "high", "highest")
     parts = [
         pd.DataFrame(dict(zip(columns, values, strict=True))).assign(
             time=bands.time.at(bands.steps), label=x, colour=colours[x]
-        )[::every]
+        )
         for x, values in bands.percentiles.items()
     ]
     across = alt.X("time:Q", title=bands.time.unit).scale(nice=False, zero=False).axis(grid=False)
@@ -40,7 +41,8 @@ def band_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.TopLevel
     ]
     panel = alt.layer(*layers, data=pd.concat(parts))
     panel = panel.properties(width=400 if len(parts) == 1 else 220, height=180)
-    title = alt.Title(label.title, subtitle=["median, and the central 50 % and 95 % of the runs"])
+    notes = ["median, and the central 50 % and 95 % of the runs", *span_notes(bands.grid.width)]
+    title = alt.Title(label.title, subtitle=notes)
     facet = alt.Facet("label:N", sort=list(bands.percentiles))
     chart: alt.FacetChart = panel.facet(facet, columns=MAX_PANELS).properties(title=title)
     return chart
@@ -48,9 +50,9 @@ def band_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.TopLevel
 
 def difference_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.TopLevelMixin:
     """Return the mean difference of each point from the baseline, with its simultaneous band."""
-    label, every = metric_label(bands.metric, meaning), -(-len(bands.steps) // MAX_X_VALUES)
+    label = metric_label(bands.metric, meaning)
     parts = [
-        pd.DataFrame(band._asdict()).assign(time=bands.time.at(bands.steps), label=x)[::every]
+        pd.DataFrame(band._asdict()).assign(time=bands.time.at(bands.steps), label=x)
         for x, band in bands.differences.items()
     ]
     across = alt.X("time:Q", title=bands.time.unit).scale(nice=False, zero=False).axis(grid=False)
@@ -67,7 +69,8 @@ def difference_curves(bands: Bands, meaning: Metric, colours: Colours) -> alt.To
     names = ", ".join(bands.differences) if len(parts) == 1 else "each point"
     notes = [
         f"{names} minus {bands.baseline}",
-        f"mean with a 95 % band for every {bands.time.unit} at once",
+        f"mean with a 95 % band for every {bands.unit} at once",
+        *span_notes(bands.grid.width),
     ]
     return alt.layer(*layers).properties(
         width=400, height=220, title=alt.Title(label.title, subtitle=notes)

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -14,16 +14,14 @@ from quorumlab.sim_core.analysis.events import Values
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import CONFIDENCE
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.analysis.running_sums import finish
-from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.analysis.running_sums import Curve, RunningSums
+from quorumlab.sim_core.analysis.spans import mean_samples
 from quorumlab.sim_core.text.escaping import mlflow_keys
 from quorumlab.tasks.monitoring.sampling import read_resources
 
-if TYPE_CHECKING:  # imports pandas, which takes seconds
-    from quorumlab.sim_core.analysis.curves import GroupSums
-
 MAX_ROWS = 100
-"""Values of a curve, taken evenly. All are in steps.parquet."""
+"""Values of a curve. A longer one gets the means of spans."""
+SPANS = "In long curves, each value is the mean of the span of steps around it. `steps.parquet` has every step."
 BOUNDS = {"_ci_low": "ci_low", "_ci_high": "ci_high"}
 """Endings of the keys of an interval's bounds."""
 Value = tuple[str, float, int, int]
@@ -31,7 +29,7 @@ Value = tuple[str, float, int, int]
 
 
 class Thinned(NamedTuple):
-    """Curves at a few of their steps, the last one first."""
+    """Curves with a few values each, the last one first."""
 
     keys: Sequence[str]
     steps: NDArray[np.intp]
@@ -48,40 +46,41 @@ class Thinned(NamedTuple):
         ]
 
 
-def _evenly(n: int, rows: int) -> NDArray[np.intp]:
-    return np.arange(n)[:: -max(1, math.ceil(n / rows))]
-
-
 def mean_curves(
     steps_of: StepsOf, groups: Sequence[Sequence[RunRecord]], rows: int = MAX_ROWS
 ) -> dict[int, Thinned]:
     """Return mean and t interval of the main series over each group of runs, by its index."""
-    from quorumlab.sim_core.analysis.curves import sum_groups
+    from quorumlab.sim_core.analysis.curves import short_curves, sum_groups  # imports pandas
 
     meanings = meanings_of(record for group in groups for record in group)
-    found = sum_groups(steps_of, groups, meanings.main)
-    return {index: _thinned(sums, meanings, rows) for index, sums in found}
+    keys: dict[int, dict[str, str]] = {}
+
+    def charts() -> Iterator[tuple[str, dict[int, RunningSums]]]:
+        for index, sums in sum_groups(steps_of, groups, meanings.main):
+            every = mlflow_keys(sums.names, list(BOUNDS))
+            keys[index] = {
+                name: every[name] for name in meanings.main(every) if name in sums.series
+            }
+            yield from ((name, {index: sums.series[name]}) for name in keys[index])
+
+    curves = short_curves(steps_of, groups, charts(), rows)
+    return {
+        index: _with_bounds({key: curves[name, index] for name, key in own.items()})
+        for index, own in keys.items()
+    }
 
 
-def _thinned(sums: GroupSums, meanings: Meanings, rows: int) -> Thinned:
+def _with_bounds(curves: Mapping[str, Curve]) -> Thinned:
     from scipy.special import stdtrit
 
-    keys = mlflow_keys(sums.names, list(BOUNDS))
-    names = [name for name in meanings.main(keys) if name in sums.series]
-    curves = [finish([sums.series[name]])[0] for name in names]
-    steps = np.unique(np.concatenate([curve.steps for curve in curves]))
-    steps = steps[_evenly(len(steps), rows)]
-    dense = np.full((3, steps[0] + 1), np.nan)
-    table = []
-    for curve in curves:
-        dense.fill(np.nan)
-        dense[:, curve.steps] = curve.n, curve.mean, curve.sd
-        n, mean, sd = dense[:, steps]
+    steps = np.unique(np.concatenate([curve.steps for curve in curves.values()]))
+    table = np.full((len(curves), 3, len(steps)), np.nan)
+    for rows, c in zip(table, curves.values(), strict=True):
         with np.errstate(over="ignore", invalid="ignore", divide="ignore"):  # these become gaps
-            half = sd / np.sqrt(n) * stdtrit(n - 1, (1 + CONFIDENCE) / 2)
-            table += [mean, mean - half, mean + half]
-    every_key = [f"steps/{keys[name]}{ending}" for name in names for ending in ("", *BOUNDS)]
-    return Thinned(every_key, steps, np.array(table))
+            half = c.sd / np.sqrt(c.n) * stdtrit(c.n - 1, (1 + CONFIDENCE) / 2)
+            rows[:, np.searchsorted(steps, c.steps)] = c.mean, c.mean - half, c.mean + half
+    keys = [f"steps/{key}{ending}" for key in curves for ending in ("", *BOUNDS)]
+    return Thinned(keys, steps[::-1], np.concatenate(table)[:, ::-1])
 
 
 def system_metrics(folder: Path) -> list[Value]:
@@ -89,7 +88,7 @@ def system_metrics(folder: Path) -> list[Value]:
     samples = read_resources(folder)
     if samples.empty:
         return []
-    samples = samples.iloc[_evenly(len(samples), MAX_ROWS)].drop(columns="seconds")
+    samples = mean_samples(samples, MAX_ROWS)[0].iloc[::-1].drop(columns="seconds")
     times = [time.timestamp() * 1e3 for time in samples.pop("time")]
     keys = [f"system/{name}" for name in samples]
     return Thinned(keys, samples.index.to_numpy(), samples.to_numpy("float64").T).values(times)

@@ -9,6 +9,7 @@ from quorumlab.sim_core.analysis.bands import Bands
 from quorumlab.sim_core.analysis.comparison.claims import Claim
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
+from quorumlab.sim_core.analysis.spans import span_notes
 from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
 
 MAX_CURVES, MAX_SPANS, MAX_INPUTS = 3, 3, 3
@@ -24,13 +25,13 @@ def on_curves(report: Report) -> Iterator[Claim]:
     for bands in report.bands[:1]:
         for label in list(bands.differences)[:MAX_CURVES]:
             words = f"on average, {bands.metric} with {label} {_course(bands, label)}"
-            yield Claim(words, (label, bands.baseline))
+            yield Claim(words, (label, bands.baseline), *span_notes(bands.grid.width))
 
 
 def _course(bands: Bands, label: str) -> str:
     spans = [(side, _when(bands, first, last)) for side, first, last in bands.spans(label)]
     if not spans:
-        return f"differs clearly from {bands.baseline} at no {bands.time.unit}"
+        return f"differs clearly from {bands.baseline} at no {bands.unit}"
     (side, when), *later = spans[:MAX_SPANS]
     parts = [f"is {side} than with {bands.baseline} {when}", *map(" ".join, later)]
     parts += [f"differs in {len(spans) - MAX_SPANS} more spans"] if spans[MAX_SPANS:] else []

@@ -128,6 +128,9 @@ def test_curves_are_means_of_the_rows(ledger: Ledger, finished: Path) -> None:
     )
     assert found.loc[("few", 17), "mean"] == pytest.approx(mean)
     assert len(metric_curves(ledger, NAME, "tp", 100)) <= 100
+    spans = metric_curves(ledger, NAME, "tp", 4 * 10)
+    assert spans["step"].tolist() == list(range(1, 30, 3)) * 4
+    assert spans["mean"].tolist() == pytest.approx(found["mean"].to_numpy().reshape(-1, 3).mean(1))
 
 
 def test_history_of_a_proposal_has_its_votes_and_its_decision(

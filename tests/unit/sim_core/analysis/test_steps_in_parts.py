@@ -7,6 +7,7 @@ import pandas as pd
 import pytest
 from pandas.testing import assert_frame_equal
 
+from quorumlab import load
 from quorumlab.sim_core.analysis import frames, running_sums, steps_file
 from quorumlab.sim_core.analysis.curves import point_curves
 from quorumlab.sim_core.analysis.steps_file import read_steps, write_steps
@@ -21,7 +22,7 @@ def frame(run, **series):
     return table.assign(run_id=run.run_id, label=run.label)
 
 
-def curves(series, name="y", **changes):
+def curves(series, name="y", most=100, **changes):
     """Return the curve of each label, given its runs, which are read one at a time."""
     changes = {"horizon": 4, "steps": 4} | changes
     runs = [
@@ -30,7 +31,7 @@ def curves(series, name="y", **changes):
         for n, values in enumerate(own)
     ]
     tables = [frame(run, **{name: values}) for run, values in runs]
-    return point_curves(lambda _: tables, [run for run, _ in runs], list, 1e150)[name]
+    return point_curves(lambda _: tables, [run for run, _ in runs], list, 1e150, most)[name]
 
 
 def test_running_sums_agree_with_numpy_even_if_the_spread_is_tiny():
@@ -85,3 +86,27 @@ def test_reading_the_table_splits_no_run(tmp_path, monkeypatch):
     assert sum(part["run_id"].nunique() for part in parts) == len(runs)
     assert len(parts) > 1
     assert_frame_equal(pd.concat(parts, ignore_index=True), whole)
+
+
+def test_spans_average_each_run_with_its_final_value():
+    found = curves({"a": [[1], [0, 4, 8], [6, inf, 1, 5]]}, most=2)["a"]
+    by_hand = np.array([[1, 1], [2, 8], [6, 3]])
+    assert (found.steps.tolist(), found.width, found.is_carried) == ([0, 2], 2, True)
+    assert found.mean == pytest.approx(by_hand.mean(axis=0))
+    assert found.sd == pytest.approx(by_hand.std(axis=0, ddof=1))
+
+
+def test_spans_keep_rare_values_at_their_steps():
+    found = curves({"a": [[nan, 5, nan, 7]]}, most=2)["a"]
+    assert (found.steps.tolist(), found.mean.tolist()) == ([1, 3], [5, 7])
+
+
+def test_bands_of_a_long_cycle_show_its_mean(tmp_path, monkeypatch):
+    def script(x, n):
+        return Progress({"y": 1.0}, metrics={"z": [n, n + 100 + 20 * x] * 1_000})
+
+    install(monkeypatch, script)
+    run_inline(tmp_path, *scripted(0, 1, steps=1, replicates=3))
+    bands = load("e", workspace=tmp_path).bands("z")
+    assert bands["p50"].tolist() == [51] * 1_000 + [61] * 1_000
+    assert bands["difference"].dropna().tolist() == pytest.approx([10] * 1_000)
