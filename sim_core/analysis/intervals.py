@@ -10,6 +10,9 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.events import are_events, scale_of, share_interval
+from quorumlab.sim_core.analysis.measurements import (
+    per_measurement,
+)
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.uncertainty.ranges import central_range
@@ -169,16 +172,16 @@ def point_intervals(
     """Return, per point, the interval of each metric over its finished runs."""
     has_draws = bool(records) and all(record.drawn for record in records)
     names, records = metric_names(records), per_draw(records)
-    binary = {name for name in names if is_binary_metric(records, name)}
-    return [
-        {
-            name: (_with_range if has_draws and name not in binary else interval)(
-                [metrics.get(name) for metrics in runs], is_binary=name in binary
-            )
-            for name in names
-        }
-        for runs in finished_metrics(records, labels).values()
-    ]
+    every = finished_metrics(records, labels)
+    points: list[dict[str, Interval]] = [{} for _ in every]
+    for name in names:
+        own = per_measurement(records, name)
+        is_binary = is_binary_metric(own, name)
+        estimate = _with_range if has_draws and not is_binary else interval
+        finished = every if own is records else finished_metrics(own, labels)
+        for point, runs in zip(points, finished.values(), strict=True):
+            point[name] = estimate([metrics.get(name) for metrics in runs], is_binary=is_binary)
+    return points
 
 
 def _with_range(values: Sequence[float | None], *, is_binary: bool | None) -> Interval:

@@ -162,6 +162,8 @@ class ExperimentTables(Database):
             LedgerFailed: a row is damaged.
         """
         own = OWN_COLUMNS | {"config": cast(RUNS.c.config, Text)}
+        results = SUMMARIES.alias().c
+        first = select(results.timed_by).where(results.run == RUNS.c.id).order_by(results.horizon)
         statement = (
             select(
                 *(own.get(column.name, column).label(column.name) for column in RUNS.c),
@@ -176,6 +178,8 @@ class ExperimentTables(Database):
                 SUMMARIES.c.validated,
                 SUMMARIES.c.details,
                 func.coalesce(SUMMARIES.c.timed_steps, LINKS.steps_done).label("timed_steps"),
+                SUMMARIES.c.timed_by,
+                first.limit(1).scalar_subquery().label("first_timed_by"),
             )
             .select_from(LINKED_RUNS)
             .where(LINKS.experiment == name)

@@ -31,7 +31,7 @@ from quorumlab.sim_core.text.messages import shortened, shown
 
 ADVICE = "Another program or quorumlab version may have written it: restore a copy of the ledger, or choose another workspace"
 MAX_REASON = 200
-STORED_AS = {"state": "run_state", "error": "run_error"} | {
+STORED_AS = {"state": "run_state", "error": "run_error", "first_timed_by": "timed_by"} | {
     name: f"{name}_so_far" for name in ("wall_seconds", "cpu_seconds", "peak_rss_mb")
 }
 """The columns that some fields of a `RunRow` come from."""

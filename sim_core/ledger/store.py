@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
@@ -48,8 +49,8 @@ ADVANCE_LINK = """
     WHERE experiment = ? AND run = ? AND horizon = ?"""
 ADD_SUMMARY = """
     INSERT INTO summary (run, horizon, head, metrics, details,
-        wall_seconds_so_far, cpu_seconds_so_far, peak_rss_mb_so_far)
-    VALUES (?, ?, ?, ?, ?, ?, ?, ?)"""
+        wall_seconds_so_far, cpu_seconds_so_far, peak_rss_mb_so_far, timed_by)
+    VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)"""
 
 
 @dataclass(slots=True)
@@ -77,6 +78,7 @@ class Ledger(ExperimentTables, Claims):
         """Use a folder for checkpoints; see `Database` for the other arguments."""
         super().__init__(engine, attempts=attempts, operations=operations)
         self._checkpoints = checkpoints
+        self._opened_at = time.time()
 
     @property
     def workspace(self) -> Path:
@@ -169,7 +171,7 @@ class Ledger(ExperimentTables, Claims):
                 else:
                     is_known = claim.steps <= segment.first_step and segment.next_step <= end.steps
                     refused.append(None if is_known else _gap(segment, end.steps))
-            _advance(connection, written, ends)
+            _advance(connection, written, ends, self._opened_at)
             entered = {
                 claim.run: (segment.next_step, files[claim])
                 for claim, segment in written
@@ -230,7 +232,10 @@ def _locked(connection: Connection, runs: Sequence[int]) -> dict[int, _End]:
 
 
 def _advance(
-    connection: Connection, written: Sequence[tuple[Claim, Segment]], ends: Mapping[int, _End]
+    connection: Connection,
+    written: Sequence[tuple[Claim, Segment]],
+    ends: Mapping[int, _End],
+    timed_by: float,
 ) -> None:
     """Update attempts and their links, and add a summary for each segment that has results."""
     attempts, links, summaries = {}, {}, []
@@ -244,7 +249,8 @@ def _advance(
         links[claim.run] = (*progress, claim.experiment, claim.run, claim.horizon)
         if segment.metrics or segment.is_last:
             details = as_json(dict(segment.details)) if segment.details else None
-            summaries.append((claim.run, step, head, as_json(segment.metrics), details, *times))
+            result = head, as_json(segment.metrics), details
+            summaries.append((claim.run, step, *result, *times, timed_by))
     execute_many(connection, ADVANCE_RUN, list(attempts.values()))
     execute_many(connection, ADVANCE_LINK, list(links.values()))
     execute_many(connection, ADD_SUMMARY, summaries)

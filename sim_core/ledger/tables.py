@@ -128,6 +128,8 @@ class Summary(LedgerModel, table=True):
     peak_rss_mb_so_far: float = Field(default=0.0, sa_column_kwargs={"server_default": "0"})
     timed_steps: int | None = None
     """Before schema 10, a run had one time for all its horizons. These are the steps that it covers."""
+    timed_by: float | None = None
+    """The command that stored it, as the Unix time at which that opened the ledger."""
 
 
 class CheckpointFile(LedgerModel, table=True):

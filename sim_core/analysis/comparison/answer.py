@@ -8,7 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
+from quorumlab.sim_core.analysis.comparison.cautions import MEASURED_ONCE, unseen_outcome
 from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.effects import Effect
@@ -86,7 +86,10 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     step = " at the last step" if report.is_last_step else ""
     further = list(map(_stated, [*on_curves(report), *on_inputs(report)]))
     if report.means:
-        means = [_mean(metric, found) for metric, found in report.means.items()]
+        means = [
+            _mean(metric, found, "measurement" if metric in report.batched else "run")
+            for metric, found in report.means.items()
+        ]
         legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
         notes = tuple(on_ranges(report)) or (legend,)
         return Answer(f"{report.baseline}{step}", (*means, *further), notes)
@@ -95,7 +98,7 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     leading, more = _leading_rankings(report)
     tradeoff = _of_tradeoff(report.tradeoff) if report.tradeoff else []
     is_priced = report.tradeoff is not None and report.tradeoff.is_priced
-    statements = [Statement(each.sentence) for each in report.tornados[:limit]]
+    statements = [_stated(Claim(each.sentence), each.cautions) for each in report.tornados[:limit]]
     statements += tradeoff if is_priced else []
     statements += [*map(_of_ranking, leading), *more, *([] if is_priced else tradeoff)]
     statements += [] if report.tornados else _other_metrics(report, findings)
@@ -131,18 +134,20 @@ def _is_told(comparison: Comparison) -> bool:
     return comparison.is_finding or comparison.verdict == Verdict.UNCERTAIN
 
 
-def _mean(metric: str, found: Interval) -> Statement:
+def _mean(metric: str, found: Interval, unit: str) -> Statement:
     if found.mean is None:
         return Statement(f"{metric} has no value")
     if found.n == 1:
-        return Statement(f"{metric} is {in_words(found)} in its only run, which gives no interval")
+        return Statement(
+            f"{metric} is {in_words(found)} in its only {unit}, which gives no interval"
+        )
     low, high = found.range_low, found.range_high
     if low is not None and high is not None and low != high:
         mean, ends = mean_and_range(found.mean, low, high)
         return _stated(Claim(f"{metric} is {mean} on average", aside=f"95 % range {ends or mean}"))
     if found.ci_low == found.ci_high:
-        return Statement(f"{metric} is {found.mean:,.6g} in all {found.n:,} runs")
-    return Statement(f"{metric} is {in_words(found)} on average, in {found.n:,} runs")
+        return Statement(f"{metric} is {found.mean:,.6g} in all {found.n:,} {unit}s")
+    return Statement(f"{metric} is {in_words(found)} on average, in {found.n:,} {unit}s")
 
 
 def _leading_rankings(report: Report) -> tuple[list[Ranking], list[Statement]]:
@@ -255,6 +260,8 @@ def _nothing_found(comparisons: Sequence[Comparison]) -> list[Statement]:
 def _why_untested(comparison: Comparison) -> str:
     if comparison.verdict == Verdict.UNDEFINED:
         return "values are missing"
+    if MEASURED_ONCE in comparison.cautions:
+        return MEASURED_ONCE.gist
     if comparison.found.test == Method.NONE:
         return (
             "each point needs at least two replicates with a value, unless you pass --deterministic"
@@ -310,6 +317,7 @@ def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
 def few_runs(report: Report) -> str:
     """Return what no verdict can see, while the runs are so few that it matters."""
     judged = (c for c in report.comparisons if c.found.p is not None or c.is_fact)
+    judged = (c for c in judged if c.metric not in report.batched)
     sizes = [min(c.found.n, c.found.n_baseline) for c in judged if c.found.test not in EXACT]
     if report.is_exact or report.tornados or not sizes or min(sizes) > FEW_RUNS:
         return ""

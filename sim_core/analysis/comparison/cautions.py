@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -14,18 +15,31 @@ from quorumlab.sim_core.analysis.comparison.differences import (
     difference_of,
 )
 from quorumlab.sim_core.analysis.comparison.formatting import apart, percent, probability
-from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, Sample, sample
+from quorumlab.sim_core.analysis.comparison.pairing import Key, Outcomes, Sample, sample
 from quorumlab.sim_core.analysis.events import (
     RARE,
     Values,
     unseen_share,
 )
-from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
-from quorumlab.sim_core.metrics.names import COST
+from quorumlab.sim_core.analysis.measurements import (
+    PEAK,
+    resources_behind,
+)
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.model_registry import point_names
 
 MANY_MISSING = 0.2
 """With this share of runs missing, no finding stands, whatever the other runs show."""
+FEW_TIMED_APART = 0.1
+"""Up to this share of runs may come from other commands without a caution, as after a retry."""
+TIMED_APART = Caution(
+    "the points were timed by different commands",
+    ", and the machine's load may have changed in between. Measure them together in a new workspace",
+)
+MEASURED_ONCE = Caution(
+    "all runs of a point share one measurement",
+    ", because they ran in one batch or process",
+)
 SEED_WITHOUT_EFFECT = Caution(
     "all replicates of each point are identical", ", so check that the seed has an effect"
 )
@@ -157,13 +171,14 @@ def fold_caution(found: Difference, n_folds: int) -> Caution:
 
 def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Caution]:
     """Say why a measure of time or memory, or a cost with one, is not that of the runs alone."""
-    parts = {metric, *(meanings_of(records).cost_parts if metric == COST else ())}
-    if "peak_rss_mb" in parts and any(record.ledger_head for record in records):
+    parts = resources_behind(records, metric)
+    if PEAK in parts and any(record.ledger_head for record in records):
         yield Caution(
             "the peak of a worker includes its earlier runs", ", also those of other points"
         )
-    if parts & {"cpu_seconds", "wall_seconds"}:
-        if n := sum(record.further_steps > 0 for record in records):
+    if parts - {PEAK}:
+        n = sum(record.further_steps > 0 for record in records)
+        if n and parts & {"cpu_seconds", "wall_seconds"}:
             yield Caution(
                 f"{n} of {len(records)} runs are shared with a longer experiment",
                 ", and their time includes its steps. Measure in a new workspace",
@@ -172,6 +187,17 @@ def resource_cautions(records: Sequence[RunRecord], metric: str) -> Iterator[Cau
             yield Caution(
                 "points may share the steps before an intervention", ", and only one is timed"
             )
+
+
+def are_timed_apart(
+    own: Mapping[Key, Hashable], other: Mapping[Key, Hashable], *, is_paired: bool
+) -> bool:
+    """Return whether commands have other shares in the runs of one point than in those of another."""
+    common = own.keys() & other.keys() if is_paired else None
+    first, second = (Counter(side[key] for key in common or side) for side in (own, other))
+    n, m = first.total(), second.total()
+    unmatched = sum(max(0, first[command] * m - second[command] * n) for command in first)
+    return unmatched > FEW_TIMED_APART * n * m
 
 
 def _change_in_mid_run(records: Sequence[RunRecord]) -> bool:

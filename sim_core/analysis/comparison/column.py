@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Hashable, Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 
@@ -10,8 +10,10 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.cautions import (
     SEED_WITHOUT_EFFECT,
+    TIMED_APART,
     Evidence,
     against_pairs,
+    are_timed_apart,
     fold_caution,
 )
 from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions
@@ -22,7 +24,7 @@ from quorumlab.sim_core.analysis.comparison.over_steps import (
     crossing,
     early_ends,
 )
-from quorumlab.sim_core.analysis.comparison.pairing import Outcomes, as_values
+from quorumlab.sim_core.analysis.comparison.pairing import Key, Outcomes, as_values, sample
 from quorumlab.sim_core.analysis.comparison.tails import Tails
 from quorumlab.sim_core.analysis.events import Values, is_constant
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
@@ -51,6 +53,12 @@ class Column:
     """The metrics that are compared too."""
     n_folds: int | None = None
     expects_all_seeds: bool = False
+    is_measured: bool = False
+    """Whether the values come from a clock or from memory use. Those are never facts."""
+    batch_sizes: Mapping[str, float] = field(default_factory=dict)
+    """Runs per value, for the points whose runs share measurements."""
+    timed_by: Mapping[str, Mapping[Key, Hashable]] = field(default_factory=dict)
+    """For a time: the commands behind each run, by point."""
 
     @property
     def sign(self) -> int:
@@ -95,11 +103,29 @@ class Column:
 
     def are_facts(self, *labels: str) -> bool:
         """Return whether these points each have one value, and that is not for lack of a seed."""
-        if self.is_binary or not (self.is_exact or self.has_chance):
+        if self.is_binary or self.is_measured or not (self.is_exact or self.has_chance):
             return False
         least = 1 if self.is_exact else RUNS_FOR_A_FACT
         found = (self.finite.get(label, np.empty(0)) for label in labels)
         return all(len(values) >= least and is_constant(values) for values in found)
+
+    def is_measured_once(self, label: str) -> bool:
+        """Return whether the runs of a point share a single measurement."""
+        return label in self.batch_sizes and len(self.finite[label]) == 1
+
+    def timing_cautions(self, label: str, *others: str) -> Cautions:
+        """Return a caution if a point was timed by other commands than any of the others."""
+        for other in others if label in self.timed_by else ():
+            is_paired = sample(self.points[label], self.points[other]).is_paired
+            if are_timed_apart(
+                self.timed_by[label], self.timed_by.get(other, {}), is_paired=is_paired
+            ):
+                return (TIMED_APART,)
+        return ()
+
+    def cautions_for(self, *labels: str) -> Cautions:
+        """Return what speaks against any verdict on the first of these points against the others."""
+        return self.cautions + self.timing_cautions(*labels)
 
     def why_withheld(self, evidence: Evidence) -> Caution | None:
         """Say why a difference does not count although it is significant, if it does not."""

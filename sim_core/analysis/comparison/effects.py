@@ -103,7 +103,7 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
     tests = [
         _test(_projection(shape, term), samples, is_paired=not is_independent) for term in terms
     ]
-    effects = []
+    effects, timing = [], column.timing_cautions(*column.points)
     for term, (size, p), adjusted in zip(terms, tests, holm([p for _, p in tests]), strict=True):
         first = factors[term[0]]
         course = np.moveaxis(means.reshape(shape), term[0], 0).reshape(shape[term[0]], -1).mean(1)
@@ -116,7 +116,7 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
             caution = _tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
         elif is_shown and p is None and not (column.has_chance or column.is_exact):
             caution = SEED_WITHOUT_EFFECT
-        cautions = (caution,) if caution else ()
+        cautions = (timing if is_shown else ()) + ((caution,) if caution else ())
         effects.append(
             Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown, cautions)
         )

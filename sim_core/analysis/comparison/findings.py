@@ -116,6 +116,8 @@ class Report:
     tornados: tuple[Tornado, ...] = ()
     bands: tuple[Bands, ...] = ()
     """See `stored_bands.with_bands`."""
+    batched: tuple[str, ...] = ()
+    """The metrics in which runs share measurements. Their sample sizes count these."""
 
     @property
     def n_points(self) -> int:
@@ -204,10 +206,7 @@ class Report:
             },
             "tradeoff": self.tradeoff and self.tradeoff.to_json(),
             "percentiles": [each._asdict() for each in self.percentiles],
-            "tornados": [
-                each._asdict() | {"swings": [swing._asdict() for swing in each.swings]}
-                for each in self.tornados
-            ],
+            "tornados": [each.to_json() for each in self.tornados],
             "differing_steps": [
                 {"metric": bands.metric, "point": label, "side": side, "first": first, "last": last}
                 for bands in self.bands

@@ -93,7 +93,9 @@ class Draws:
             replicates_needed=None,
             verdict=verdict,
             meaning=column.meaning,
-            cautions=tuple(filter(None, [missing_runs(evidence), *column.cautions])),
+            cautions=tuple(
+                filter(None, [missing_runs(evidence), *column.cautions_for(*evidence.labels)])
+            ),
             sample=part,
             when=column.when,
             crossing=column.crossing(evidence, shown),
@@ -233,7 +235,7 @@ def ranking_over_draws(column: Column) -> Ranking | None:
         column.meaning,
         tuple(standings),
         Claim(claim, tuple(s.label for s in rivals[:MAX_NAMED])),
-        (*column.cautions, *missing_values(column)),
+        (*column.cautions_for(*(s.label for s in standings)), *missing_values(column)),
         when=column.when,
         crossing=max(filter(None, crossings), key=lambda c: column.sign * c.mean, default=None),
     )

@@ -17,6 +17,7 @@ import numpy as np
 from quorumlab.sim_core.analysis.comparison.cautions import (
     FOLDS_OVERLAP,
     MANY_MISSING,
+    MEASURED_ONCE,
     lacking,
 )
 from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
@@ -179,7 +180,7 @@ def rank_points(
             )
         )
         crossings.append(column.crossing(evidence, -field.sign) if label != order[0] else None)
-    cautions: list[Caution | None] = [*column.cautions, *missing_values(column)]
+    cautions: list[Caution | None] = [*column.cautions_for(*order), *missing_values(column)]
     if race and selected is None and (early := _dropped_early(field, order[0], race)):
         cautions.append(early)
     cautions.append(_doubt(field, order, [label for label in order if label not in possible]))
@@ -279,6 +280,8 @@ def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Claim]:
         return best, Claim(f" with {some(best[1:])}", first_few(best[1:]))
     if len(best) < len(order):
         return best, Claim(f"; {some(best[1:])} could also be the best", first_few(best[1:]))
+    if all(map(column.is_measured_once, order)):
+        return best, Claim(f", but nothing could be tested: {MEASURED_ONCE.text}")
     if all(len(values) < 2 for values in column.finite.values()):
         return best, Claim(
             ", but nothing could be tested: each point needs at least two replicates"

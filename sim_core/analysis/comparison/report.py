@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import replace
 
 import numpy as np
 
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.comparison.cautions import (
+    MEASURED_ONCE,
     Evidence,
     could_be_turned,
     missing_runs,
@@ -44,6 +45,13 @@ from quorumlab.sim_core.analysis.courses import Course
 from quorumlab.sim_core.analysis.intervals import (
     is_binary_metric,
     point_intervals,
+)
+from quorumlab.sim_core.analysis.measurements import (
+    PEAK,
+    is_measured,
+    per_measurement,
+    resources_behind,
+    shared_measurements,
 )
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
@@ -113,6 +121,7 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         is_exact=any(column.is_exact for column in columns),
         is_last_step=any(column.is_last_step for column in columns),
         means={c.metric: alone[c.metric] for c in columns if c.metric in alone},
+        batched=tuple(column.metric for column in columns if column.batch_sizes),
         uncertainty=_with_own_chance(draws.summary(columns, baseline), question) if draws else None,
         tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
         percentiles=tuple(_percentiles(runs, columns, question)),
@@ -147,7 +156,8 @@ def _percentiles(
         (r.label, r.replicate if r.draw is None else r.draw, r.seed): r for r in reversed(runs)
     }
     for column in (column for column in columns if not column.is_binary):
-        for label, own in outcomes_of(first.values(), list(column.points), column.metric).items():
+        units = per_measurement(list(first.values()), column.metric)
+        for label, own in outcomes_of(units, list(column.points), column.metric).items():
             values = as_values(own.values())
             values = values[~np.isnan(values)]  # an infinite value has a rank
             for level in question.percentiles if len(values) else ():
@@ -173,9 +183,11 @@ def _columns(
         meaning = meanings.of(metric)
         better = asked.get(metric) or raced.get(metric) or priced.get(metric)
         meaning = meaning._replace(better=better or meaning.better)
-        points = outcomes_of(records, labels, metric)
+        units, measured = per_measurement(records, metric), is_measured(records, metric)
+        shared = shared_measurements(records, metric)
+        points = outcomes_of(units, labels, metric)
         differs = len({value for own in points.values() for value in own.values()}) > 1
-        is_binary = is_binary_metric(records, metric) and not (differs and are_copies(records))
+        is_binary = is_binary_metric(units, metric) and not (differs and are_copies(records))
         courses: dict[str, dict[Key, Course]] = {}
         for r in records:
             if metric in r.courses and r.state == "finished":
@@ -187,13 +199,24 @@ def _columns(
             question.alpha,
             is_binary=is_binary and not is_exact,
             has_chance=has_chance,
-            is_exact=is_exact and metric not in RESOURCES,
+            is_exact=is_exact and metric not in RESOURCES and not measured,
             cautions=tuple(resource_cautions(records, metric)),
             courses=courses,
             beside=metrics,
             n_folds=question.n_folds,
             expects_all_seeds=question.expects_all_seeds,
+            is_measured=measured,
+            batch_sizes={label: sum(map(len, own)) / len(own) for label, own in shared.items()},
+            timed_by=_timed_by(records, metric) if measured else {},
         )
+
+
+def _timed_by(records: Sequence[RunRecord], metric: str) -> dict[str, dict[Key, Hashable]]:
+    found: dict[str, dict[Key, Hashable]] = {}
+    for r in records if resources_behind(records, metric) - {PEAK} else ():
+        if r.state == "finished":
+            found.setdefault(r.label, {})[r.seed, r.replicate] = r.timed_by
+    return found
 
 
 def _priced(tradeoff: TradeOffConfig | None, meanings: Meanings) -> dict[str, Direction]:
@@ -225,8 +248,11 @@ def _judged(
     least = _smallest(column, evidence, question)
     is_fact = column.are_facts(*evidence.labels)
     verdict = verdict_of(found, p, least, meaning.better, question.alpha, is_fact=is_fact)
-    cautions = [missing_runs(evidence), *column.cautions]
-    if verdict in (*FINDINGS, Verdict.NO_DIFFERENCE, Verdict.EQUAL):
+    cautions = [missing_runs(evidence), *column.cautions_for(*evidence.labels)]
+    if found.difference is not None and any(map(column.is_measured_once, evidence.labels)):
+        verdict = Verdict.UNTESTED
+        cautions.insert(0, MEASURED_ONCE)
+    elif verdict in (*FINDINGS, Verdict.NO_DIFFERENCE, Verdict.EQUAL):
         claim = evidence if verdict in FINDINGS else replace(evidence, margin=least or 0.0)
         withheld = column.why_withheld(evidence) if verdict in FINDINGS else None
         if withheld or could_be_turned(claim):
@@ -237,6 +263,8 @@ def _judged(
     elif verdict == Verdict.UNTESTED:
         cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
     plan = needed(found, least, question.alpha, n_tests) if verdict == Verdict.TOO_FEW else None
+    if plan:  # it counts measurements
+        plan = round(plan * max(column.batch_sizes.get(label, 1) for label in evidence.labels))
     shown = int(np.sign(found.difference or 0.0)) if verdict in FINDINGS else 0
     is_explained = verdict in (Verdict.INCOMPLETE, Verdict.UNDEFINED)
     return Comparison(
@@ -261,6 +289,8 @@ def _ranking(
 ) -> Ranking | None:
     better, race = column.meaning.better, question.race
     if race and race.metric not in (column.metric, f"{column.metric}:{better}"):
+        race = None
+    if column.batch_sizes:  # a selection takes each replicate for a measurement
         race = None
     if len(column.points) < MIN_POINTS and race is None:
         return None

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from quorumlab.sim_core.analysis.comparison.claims import Cautions
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import difference_of
 from quorumlab.sim_core.analysis.comparison.formatting import apart
@@ -33,6 +34,7 @@ class Tornado(NamedTuple):
     swings: tuple[Swing, ...]
     is_clear: bool
     """Whether the widest swing is more than chance would explain."""
+    cautions: Cautions = ()
 
     @property
     def sentence(self) -> str:
@@ -45,6 +47,11 @@ class Tornado(NamedTuple):
             )
         name = first.factor.removeprefix("parameters.")
         return f"{self.subject} depends most on {name}: from {low} at {first.low_at} to {high} at {first.high_at}"
+
+    def to_json(self) -> dict[str, Any]:
+        """Return the tornado as JSON-compatible values."""
+        fields = {name: value for name, value in self._asdict().items() if name != "cautions"}
+        return fields | {"swings": [swing._asdict() for swing in self.swings]}
 
 
 def tornados(
@@ -78,12 +85,32 @@ def tornados(
             signs = {labels[start + ends[0]]: 1, labels[start + ends[1]]: -1}
             signs |= {labels[ends[0]]: -1, labels[ends[1]]: 1} if start else {}
             is_clear = _is_clear(column, signs, column.alpha / n)
-            yield Tornado(column.metric, subject, values[0], tuple(swings), is_clear)
+            yield Tornado(
+                column.metric,
+                subject,
+                values[0],
+                tuple(swings),
+                is_clear,
+                column.timing_cautions(*signs),
+            )
 
 
 def _is_clear(column: Column, signs: Mapping[str, int], level: float) -> bool:
     """Return whether a sum of points, each with its sign, differs from 0. One run cannot say otherwise."""
+    if column.batch_sizes.keys() & signs.keys():
+        return _is_clear_without_pairs(column, signs, level)
     _, values = complete_draws([column], list(signs))
     sums = np.array(list(signs.values())) @ values[0]
     found = difference_of(sums, np.zeros(len(sums)), is_paired=True, is_binary=False)
     return found.p is None or found.p < level
+
+
+def _is_clear_without_pairs(column: Column, signs: Mapping[str, int], level: float) -> bool:
+    """Test independent samples, with the degrees of freedom of the smallest."""
+    from scipy.special import stdtrit
+
+    samples = [sign * column.finite[label] for label, sign in signs.items()]
+    if (n := min(map(len, samples))) < 2:
+        return False
+    error = sum(values.var(ddof=1) / len(values) for values in samples) ** 0.5
+    return bool(abs(sum(map(mean_of, samples))) > stdtrit(n - 1, 1 - level / 2) * error)

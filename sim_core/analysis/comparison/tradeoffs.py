@@ -139,10 +139,13 @@ def tradeoff_of(
     }
     metrics = cost.metric, effect.metric
     found = TradeOff(metrics, signs, tuple(options), prices is not None, certainty, draws)
+    found = replace(
+        found, cautions=cost.timing_cautions(*labels) or effect.timing_cautions(*labels)
+    )
     if n_used < n_all:
         what = "draws" if draws else "runs of a point"
         gist = f"{n_all - n_used:,} of {n_all:,} {what} lack a value and are left out"
-        found = replace(found, cautions=(Caution(gist, ", which may change this"),))
+        found = replace(found, cautions=(Caution(gist, ", which may change this"), *found.cautions))
     if prices is None or not keys:
         return found
     costs, gains = signs[0] * values[0], signs[1] * values[1]

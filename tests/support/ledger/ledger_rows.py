@@ -13,7 +13,7 @@ from quorumlab.sim_core.ledger.tables import LedgerModel, all_tables, row_tables
 from quorumlab.sim_core.runs.simulate import RunSpec
 
 CONTENT = row_tables()
-COSTS = {"wall_seconds", "cpu_seconds", "peak_rss_mb"}
+COSTS = {"wall_seconds", "cpu_seconds", "peak_rss_mb", "timed_by"}
 """Columns that differ each time a run is executed."""
 
 

@@ -68,6 +68,7 @@ def upgrade(op: Operations) -> None:
     for name in ("wall_seconds_so_far", "cpu_seconds_so_far", "peak_rss_mb_so_far"):
         op.add_column("summary", sa.Column(name, sa.Float, nullable=False, server_default="0"))
     op.add_column("summary", sa.Column("timed_steps", sa.Integer))
+    op.add_column("summary", sa.Column("timed_by", sa.Float))
     for column in _progress_columns():
         op.add_column("experimentrun", column)
     _create_tables_of_earlier_results(op)

@@ -1,0 +1,94 @@
+"""Count each measurement of time or memory once, however many runs share it.
+
+Replicates that advance together get equal shares of one time, and runs of one process have the same
+peak until one exceeds it. Clocks are so fine that equal stored values show this, also in old ledgers.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Hashable, Sequence
+from dataclasses import replace
+from itertools import pairwise
+from statistics import fmean
+
+from quorumlab.sim_core.analysis.events import are_events
+from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
+from quorumlab.sim_core.metrics.expressions import parse_threshold
+from quorumlab.sim_core.metrics.names import COST, RESOURCES
+from quorumlab.sim_core.runs.run_row import State
+
+PEAK = "peak_rss_mb"
+NEGLIGIBLE = 0.1
+"""The resources in a cost do not count if they vary by less than this share of any gap between points."""
+
+
+def resources_behind(records: Sequence[RunRecord], metric: str) -> set[str]:
+    """Return the measures of time and memory that a metric, a threshold or a cost is made of."""
+    parts = meanings_of(records).cost_parts if _subject(metric) == COST else [metric]
+    return set(map(_subject, parts)).intersection(RESOURCES)
+
+
+def _subject(metric: str) -> str:
+    return threshold.metric if (threshold := parse_threshold(metric)) else metric
+
+
+def is_measured(records: Sequence[RunRecord], metric: str) -> bool:
+    """Return whether a metric may differ between points only through what quorumlab has measured."""
+    if not resources_behind(records, metric) or not any(r.ledger_head for r in records):
+        return False
+    if metric != COST:
+        return True
+    runs, points = [r for r in records if _has_value(r, COST)], dict[str, list[RunRecord]]()
+    for run in runs:
+        points.setdefault(run.label, []).append(run)
+    means = sorted(_mean(own, COST) for own in points.values())
+    gap = min((high - low for low, high in pairwise(means)), default=0.0)
+    costs = [run.cost_of_resources for run in runs] or [0.0]
+    return max(costs) - min(costs) >= NEGLIGIBLE * gap
+
+
+def shared_measurements(
+    records: Sequence[RunRecord], metric: str
+) -> dict[str, list[list[RunRecord]]]:
+    """Return the runs of each measurement, for the points at which some runs share one."""
+    if not is_measured(records, metric):
+        return {}
+    names = [PEAK] if PEAK in resources_behind(records, metric) else ["wall_seconds", "cpu_seconds"]
+    points: dict[str, dict[Hashable, list[RunRecord]]] = {}
+    for run in records:
+        if _has_value(run, metric):
+            reading = tuple(map(run.metrics.get, names))
+            points.setdefault(run.label, {}).setdefault(reading, []).append(run)
+    return {x: [*own.values()] for x, own in points.items() if max(map(len, own.values())) > 1}
+
+
+def per_measurement(records: Sequence[RunRecord], metric: str) -> Sequence[RunRecord]:
+    """Return one run for each measurement of a metric; `records` itself if none is shared.
+
+    These runs get a seed that no other point has, since they form no pairs. Their values keep the
+    spread of the measurements, and are centred on the mean of all runs, which the tables show.
+    """
+    if not (shared := shared_measurements(records, metric)):
+        return records
+    kept = [r for r in records if r.label not in shared or not _has_value(r, metric)]
+    for groups in shared.values():
+        values = [_mean(runs, metric) for runs in groups]
+        overall = fmean(values, [len(runs) for runs in groups])
+        shift = 0.0 if are_events(values) else overall - fmean(values)
+        pairs = zip(groups, values, strict=True)
+        kept += [replace(runs[0], metrics={metric: value + shift}) for runs, value in pairs]
+    seeds = {label: -number for number, label in enumerate(shared, 1)}
+    return [
+        replace(r, seed=seeds[r.label], replicate=n) if r.label in shared else r
+        for n, r in enumerate(kept)
+    ]
+
+
+def _has_value(run: RunRecord, metric: str) -> bool:
+    value = run.metrics.get(metric)
+    return run.state == State.FINISHED and value is not None and math.isfinite(value)
+
+
+def _mean(runs: Sequence[RunRecord], metric: str) -> float:
+    return sum((run.metrics[metric] or 0.0) for run in runs) / len(runs)
