@@ -282,6 +282,8 @@ class Results:
         """Return a row per point and step: percentiles of the runs, and the difference from a baseline.
 
         `low` and `high` enclose the mean `difference` at all steps at once, with 95 % confidence.
+        Beyond 1,000 steps, or fewer with over 5,000 runs, each run is first averaged over spans of
+        steps, and `step` is the middle of a span.
 
         Raises:
             UserError: there is no such series or point.

@@ -44,6 +44,8 @@ HIDDEN = {
     "drawn",
     "further_steps",
     "attempt",
+    "timed_by",
+    "cost_of_resources",
 }
 PAGE, RECORD, STEPS = "report.html", "made.json", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]

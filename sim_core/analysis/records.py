@@ -57,6 +57,10 @@ class RunRecord:
     """The values of that draw, by key."""
     attempt: int = 1
     """Which of the attempts at the run the experiment points to."""
+    timed_by: tuple[float | None, ...] = field(default=(), repr=False, compare=False)
+    """Identifies the commands that timed its first and its last steps."""
+    cost_of_resources: float = field(default=0.0, repr=False)
+    """The part of its `cost` that comes from time and memory."""
 
     def with_warnings(self, warnings: Sequence[str]) -> RunRecord:
         """Return the run with more sentences to show beside its results."""

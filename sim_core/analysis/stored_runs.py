@@ -10,6 +10,9 @@ from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.sim_core.analysis.designs import shared_seed_advice
+from quorumlab.sim_core.analysis.measurements import (
+    resources_behind,
+)
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.units import Scales, Units, common_units, converted
 from quorumlab.sim_core.config.design import ComparisonConfig
@@ -120,6 +123,7 @@ def run_records(
                 draw=row.replicate // seeds if drawn else None,
                 drawn=drawn,
                 attempt=row.attempt,
+                timed_by=(row.first_timed_by, row.timed_by),
             )
         )
     if conflicts := units.warnings():
@@ -174,12 +178,15 @@ def _with_cost(record: RunRecord, weights: Mapping[str, float]) -> RunRecord:
     """Return a run with the weighted sum of its metrics, which is undefined if a part is."""
     if not record.metrics:
         return record
-    cost = 0.0
+    cost = measured = 0.0
     for name, price in weights.items():
         value = record.metrics.get(PREFIX + COST if name == COST else name)
         if price:
             cost += price * (math.nan if value is None else value)
-    return replace(record, metrics=record.metrics | {COST: None if math.isnan(cost) else cost})
+        if value and name != COST and resources_behind([record], name):
+            measured += price * value
+    metrics = record.metrics | {COST: None if math.isnan(cost) else cost}
+    return replace(record, metrics=metrics, cost_of_resources=measured)
 
 
 def _metrics(row: RunRow, scales: Scales, *, has_cost: bool) -> Metrics:

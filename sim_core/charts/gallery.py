@@ -53,17 +53,6 @@ Section = tuple[str, Mapping[str, alt.TopLevelMixin]]
 """A title, and charts by name."""
 
 
-def gallery(
-    points: Sequence[PointResult],
-    records: Sequence[RunRecord],
-    report: Report | None,
-    steps_of: StepsOf,
-    time: TimeConfig = STEPS,
-) -> Gallery:
-    """Render the charts of an experiment. Charts of differences need a `report`."""
-    return render(sections(points, records, report, steps_of, time))
-
-
 def render(parts: Iterable[Section]) -> Gallery:
     """Render the sections that have charts."""
     pictures: Gallery = {}
@@ -88,6 +77,9 @@ def sections(
     if not shown:
         return
     colours = Colours(point.label for point in points)
+    further = list(_beyond_verdicts(report, meanings, colours)) if report else []
+    if report and report.tradeoff and report.tradeoff.is_priced and not report.tornados:
+        yield further.pop(0)  # the answer begins with the trade-off
     if report and report.tornados:
         first, *rest = report.tornados[:MAX_METRICS]
         yield "Ranking", {"tornado": tornado_chart(first)}
@@ -95,8 +87,7 @@ def sections(
     elif report and report.rankings:
         yield "Ranking", {"ranking": standings(report.rankings[0], colours)}
     yield "Results", {"intervals": intervals(finished, shown, colours)}
-    if report:
-        yield from _beyond_verdicts(report, meanings, colours)
+    yield from further
     metrics = (
         dict.fromkeys(c.metric for c in (*report.findings, *report.comparisons)) if report else {}
     )

@@ -15,6 +15,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import digits_of
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
 from quorumlab.sim_core.analysis.events import are_events
+from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.charts.theme import (
@@ -63,7 +64,8 @@ VERDICTS = {
 
 
 def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
-    """Return the columns `label` and `value`, with a row per run."""
+    """Return the columns `label` and `value`, with a row per run, or per measurement that runs share."""
+    runs = per_measurement(runs, metric)
     values = pd.Series([run.metrics.get(metric) for run in runs])
     return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
 
@@ -104,7 +106,7 @@ def intervals(
     ]
     panel = alt.layer(*layers, data=table).properties(width=165, height=ROW * len(labels))
     kind, what = ("range", "draws") if has_draws else ("interval", "runs")
-    single = f"single {what}" if len(dots) == len(runs) else f"the first {MAX_DOTS} {what}"
+    single = f"single {what}" if len(dots) == len(values) else f"the first {MAX_DOTS} {what}"
     note = f"mean with 95 % {kind}; small dots: {single}"
     note += f"; the first {len(labels)} of {len(every)} points" if len(labels) < len(every) else ""
     chart: alt.FacetChart = (

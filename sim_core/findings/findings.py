@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.findings.prose import Sentence
 from quorumlab.sim_core.findings.tables import ReportTable
@@ -20,7 +21,6 @@ Section = tuple[str, Mapping[str, "alt.TopLevelMixin"]]
 """A title, and Vega-Lite charts by name. They hold data, and are not drawn yet."""
 Charts = Callable[[StepsOf], Iterable[Section]]
 """Makes charts when an output needs them, given where to read the steps of runs."""
-N_LEADING = 2
 
 
 class NextStep(NamedTuple):
@@ -76,8 +76,15 @@ class Findings:
 
     @property
     def headline(self) -> Sequence[Statement]:
-        """The answer in a sentence or two: by default, its first statements."""
-        return self.short_answer or self.answer.statements[:N_LEADING]
+        """The answer in a sentence or two: by default the first, and what most speaks against it."""
+        statements, both = self.answer.statements, {Verdict.BETTER, Verdict.WORSE}
+        if self.short_answer or len(statements) < 2:
+            return self.short_answer or statements
+        first, *rest = statements
+        against = (
+            s for s in rest if s.points == first.points and {s.verdict, first.verdict} == both
+        )
+        return first, next(against, rest[0])
 
     @property
     def overview(self) -> Sequence[ReportTable]:

@@ -115,6 +115,9 @@ class RunRow(Mapping[str, Any]):
     validated: Hash | None
     details: Annotated[dict[str, Any], BeforeValidator(lambda found: found or {})]
     """What the model said about the run, see `Progress.details`."""
+    timed_by: Seconds | None = None
+    first_timed_by: Seconds | None = None
+    """The commands that stored this result and the attempt's first, see `Summary.timed_by`."""
 
     @property
     def has_result(self) -> bool:

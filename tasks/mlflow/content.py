@@ -28,6 +28,7 @@ from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.mlflow.curves import (
     BOUNDS,
     MAX_ROWS,
+    SPANS,
     Thinned,
     Value,
     mean_curves,
@@ -319,7 +320,9 @@ def describe_experiment(outcome: Outcome) -> str:
     text = f"{counts['finished']} of {counts['planned']} runs finished. Validation: {verdict}."
     if any(r.details.get(LENGTH, r.horizon) != r.horizon for r in outcome.results.records):
         text += " In curves, runs that stopped early keep their final value."
-    parts = [text, findings_in_markdown(outcome.conclusion, "**{}**")]
+    if any(max(r.horizon, r.ledger_rows) > FEWER_ROWS for r in outcome.results.records):
+        text += f" {SPANS}" * outcome.conclusion.is_sample
+    parts = [findings_in_markdown(outcome.conclusion, "**{}**"), text]
     if comparison is not None:
         adjusted = ", adjusted after Holm" * bool(comparison.n_tests)
         parts.append(f"All comparisons{adjusted}: `comparison.json`")

@@ -17,11 +17,12 @@ def findings_in_markdown(found: Findings, title: str = "# {}") -> str:
     The warnings follow its headline, so a page that shows only the beginning has both.
     """
     answer = found.answer
+    first = found.headline if found.warnings else answer.statements
     parts = [
         title.format(for_markdown(answer.heading)) if answer.statements else "",
-        _as_list(found.headline),
+        _as_list(first),
         *(f"**Warning:** {for_markdown(str(each))}" for each in found.warnings[:MAX_WARNINGS]),
-        _as_list(each for each in answer.statements if each not in found.headline),
+        _as_list(each for each in answer.statements if each not in first),
         *map(for_markdown, answer.notes),
     ]
     return "\n\n".join(filter(None, parts))

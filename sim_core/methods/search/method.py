@@ -130,8 +130,11 @@ class SearchMethod(Method):
             yield "Optimisation", {"optimisation": optimisation(found)}
             yield from points.charts(steps_of)
 
+        answer = search_answer(found, so_far)
+        first, *violations = answer.statements  # those of the winner come last
         return Findings(
-            search_answer(found, so_far),
+            answer,
+            short_answer=(first, *violations[-1:]),
             tables=[best_trials(found), *points.tables],
             charts=charts,
             methods=list(on_search(found, so_far, config)),

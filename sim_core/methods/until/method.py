@@ -15,6 +15,7 @@ from quorumlab.sim_core.findings.prose import Cited, Sentence, joined
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.until.stopping import Stop, counts_so_far, stops_of
+from quorumlab.sim_core.methods.wording import on_replicates
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.model import Note
@@ -60,9 +61,12 @@ class UntilMethod(Method):
         """Return the findings of the design, and what the rule has reached."""
         found, batch = self._design.conclude(so_far), self.config.experiment.replicates
         stops = stops_of(so_far.records, so_far.labels, self._until, batch)
+        methods, replicates = list(found.methods), next(on_replicates(so_far, self.config))
+        place = methods.index(replicates) + 1 if replicates in methods else len(methods)
+        methods.insert(place, self._rule_in_words())
         return replace(
             found,
-            methods=[*found.methods, self._rule_in_words()],
+            methods=methods,
             of_points={label: {"until": asdict(stop)} for label, stop in stops.items()},
             remarks=list(self._remarks(stops, is_compared=found.comparison is not None)),
         )
