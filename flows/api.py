@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 import tempfile
+import warnings
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -186,7 +187,9 @@ def calibrate(
 def _results(
     config: ExperimentConfig, points: Sequence[Point], *, quiet: bool, raise_on_failure: bool
 ) -> Results:
-    console = Console(quiet=quiet, highlight=False)
+    # MLflow and Optuna import tqdm, which asks a notebook for widgets that are never used.
+    warnings.filterwarnings("ignore", "IProgress not found")
+    console = Console(quiet=quiet, highlight=False, force_jupyter=False)  # one block of text
     name, failure = launch_study(config, points, console)
     if failure is not None:
         if raise_on_failure:
