@@ -6,11 +6,17 @@ it with the message's fields, `LedgerFull(reason=...)`, or with your own text.
 
 from __future__ import annotations
 
+import re
 from enum import StrEnum
 from typing import ClassVar
 
 UNAVAILABLE = "the ledger is unavailable: {reason}. "
 RESUME_HINT = "Progress is saved. Run the same command again to continue"
+
+
+def as_sentence(text: str) -> str:
+    """Return a text with a full stop, so that another can follow it."""
+    return text if text.endswith((".", "?", "!")) else f"{text}."
 
 
 class Handling(StrEnum):
@@ -25,15 +31,50 @@ class Handling(StrEnum):
 
 
 class QuorumlabError(Exception):
-    """Base class of all expected errors. `str(error)` is one paragraph for the user."""
+    """Base class of all expected errors. `str(error)` is one paragraph for the user.
+
+    >>> error = DataError("a.csv is empty", subjects=("a.csv",), advice="Fill it")
+    >>> str(error), error.problem, error.code
+    ('a.csv is empty. Fill it', 'a.csv is empty', 'data-error')
+    """
 
     exit_code: ClassVar[int] = 1
     handling: ClassVar[Handling] = Handling.FATAL
     message: ClassVar[str] = ""
+    code: str = "quorumlab-error"
+    """Names the cause. By default, it is the name of the class, such as `ledger-full`."""
+    subjects: tuple[str, ...] = ()
+    """The keys, names or files that it is about."""
+    problem: str = ""
+    """Its text without `advice`."""
+    advice: str = ""
 
-    def __init__(self, text: object = "", **fields: object) -> None:
-        """Use `text`, or format the class's message with `fields`."""
-        super().__init__(str(text) or self.message.format(**fields))
+    def __init_subclass__(cls, **options: object) -> None:
+        super().__init_subclass__(**options)
+        if "code" not in vars(cls):
+            cls.code = re.sub(r"(?<=[a-z])(?=[A-Z])", "-", cls.__name__).lower()
+
+    def __init__(
+        self,
+        text: object = "",
+        *,
+        code: str = "",
+        subjects: tuple[str, ...] = (),
+        advice: str = "",
+        **fields: object,
+    ) -> None:
+        """Use `text`, or format the class's message with `fields`.
+
+        The advice follows as a sentence, unless it starts a new line. A keyword that the class's
+        message names is one of its fields.
+        """
+        own = {"code": code, "subjects": subjects, "advice": advice}
+        whole = problem = str(text) or self.message.format(**fields, **own)
+        own = {name: v for name, v in own.items() if v and f"{{{name}" not in self.message}
+        vars(self).update(own, problem=problem)
+        if "advice" in own:
+            whole = problem + advice if advice[0] == "\n" else f"{as_sentence(problem)} {advice}"
+        super().__init__(whole)
 
 
 class UserError(QuorumlabError):

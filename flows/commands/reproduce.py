@@ -209,7 +209,7 @@ def _repeated(
             if version and re.search("ModuleNotFoundError|ImportError|SyntaxError", str(error)):
                 python = version.libraries.get("python", "3")
                 advice = f"It ran in Python {python}. To get that and the recorded libraries, pass --install"
-            reason = str(error).partition(". Use quorumlab run")[0]
+            reason = error.problem if error.code == "damaged-version" else error
             raise UserError(
                 f"{name} cannot be repeated here: {reason}. {advice}".strip()
             ) from error

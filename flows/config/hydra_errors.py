@@ -24,6 +24,7 @@ from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 MAX_MESSAGE = 400
 """Characters of Hydra's own message that are shown."""
+UNKNOWN_KEY = re.compile(r"Could not override '([^']+)'")
 NOT_UNDERSTOOD = re.compile(
     r"LexerNoViableAltException: (.*?)\s*\^|no viable alternative at input '(.*?)'(?: See|$)"
     r"|(?:mismatched|extraneous) input '(.*?)' expecting"
@@ -43,7 +44,10 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
     except (HydraException, OmegaConfBaseException) as error:
         is_own = any(word.startswith("program=") for word in overrides)
         advice = " (parameters of your model are parameters.NAME=VALUE)" if is_own else ""
-        raise ConfigurationError(f"{_describe_hydra(error)}{advice}") from error
+        keys = tuple(UNKNOWN_KEY.findall(_text_of(error))[:1])
+        raise ConfigurationError(
+            f"{_describe_hydra(error)}{advice}", code="unknown-key" if keys else "", subjects=keys
+        ) from error
     except (ArithmeticError, LookupError, OSError, RecursionError, TypeError, ValueError) as error:
         reason = getattr(error, "strerror", None) or str(error)
         given = ", ".join(shown(override) for override in overrides[:5])
@@ -52,14 +56,18 @@ def explained(overrides: Sequence[str]) -> Iterator[None]:
         ) from error
 
 
+def _text_of(error: Exception) -> str:
+    return " ".join(str(error).split()).replace("++parameters.", "parameters.")
+
+
 def _describe_hydra(error: Exception) -> str:
     """Return Hydra's message without its advice to developers, and with the key that was probably meant."""
-    text = " ".join(str(error).split()).replace("++parameters.", "parameters.")
+    text = _text_of(error)
     if isinstance(error, OmegaConfBaseException) and error.full_key:
         return f"{error.full_key}: {shortened(text.partition(' full_key:')[0], MAX_MESSAGE)}"
     if plugin := re.search(r"Could not find '(hydra/(launcher|sweeper))/", text):
         return f"{plugin[1]}: {hydra_advice(plugin[1])}"
-    if (unknown := re.search(r"Could not override '([^']+)'", text)) is not None:
+    if (unknown := UNKNOWN_KEY.search(text)) is not None:
         key, hint = unknown[1], "quorumlab run --cfg job shows all keys"
         if key.isidentifier() and files_of(key) and key not in known_keys():
             hint = did_you_mean([f"+{key}=NAME"])

@@ -138,9 +138,10 @@ def project_files(overrides: Iterable[str] = ()) -> Iterator[None]:
         yield
     except ConfigurationError as error:
         typed = {word.lstrip("+~").partition("=")[0] for word in overrides} - set(groups())
-        names = [file.name for file in files_read() if _is_about(str(error), file, typed)]
+        names = [file.name for file in files_read() if _is_about(error, file, typed)]
         if names:
             error.args = (f"{', '.join(names)}: {error}",)
+            error.problem = f"{', '.join(names)}: {error.problem}"
         raise
     finally:
         _read.reset(token)
@@ -164,13 +165,16 @@ def leaves(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
         yield from leaves(part, f"{key}.{name}" if key else str(name))
 
 
-def _is_about(message: str, file: ProjectFile, typed: set[str]) -> bool:
-    """Return whether a message names the file, or a key that it sets: "KEY: problem"."""
+def _is_about(error: ConfigurationError, file: ProjectFile, typed: set[str]) -> bool:
+    """Return whether an error names the file, or a key that it sets: "KEY: problem"."""
+    message = str(error)
     named = set(re.findall(r"(?:^|[:;] )([\w./-]+|points\.[^:]+)(?=[:=])", message))
     named |= set(re.findall(r"Could not find '(\w+)/", message))
-    named |= {f"parameters.{name}" for name in re.findall(r"no parameter '([^']+)'", message)}
-    named |= set(re.findall(r"unknown key '([^']+)'", message))
-    if f"{file.values.get('program')}: " in message:  # it cannot be loaded
+    if error.code in ("unknown-parameter", "misspelt-parameter"):
+        named.update(f"parameters.{name}" for name in error.subjects)
+    elif error.code == "unknown-key":
+        named.update(error.subjects)
+    elif error.code == "model-not-loaded" and file.values.get("program") in error.subjects:
         named.add("program")
     keys = [re.sub(r"^points\.\s+", "points.", f"{key}.") for key in file.values]
     keys += [key.removeprefix("hydra.sweeper.params.").lstrip("+") for key in keys]

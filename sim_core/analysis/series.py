@@ -223,5 +223,7 @@ def expect_named(
             expect_known("metric", [name], known, key)
         except UserError as error:
             if name in stored or "(" in name:
-                raise ConfigurationError(f"{str(error).rstrip('?')}. {FORMS}") from error
+                raise ConfigurationError(
+                    error, code=error.code, subjects=error.subjects, advice=FORMS
+                ) from error
             raise

@@ -55,6 +55,10 @@ class Provenance(Capability):
         """Return how the files of two experiments differ, as far as that is known."""
         return []
 
+    def has_only_added_files(self, workspace: Path, old: Stored, new: Stored) -> bool:
+        """Return whether all of `changed_files` are files that the old experiment did not have."""
+        return False
+
     def can_reuse(self, settings: Stored, details: Stored) -> bool:
         """Return whether a stored result, with these `Progress.details`, answers a run of its key."""
         return True

@@ -123,15 +123,16 @@ def expect_known(what: str, asked: Iterable[str], known: Sequence[str], key: str
     """Check that all names are known. `key` is the setting they come from.
 
     Raises:
-        UserError: a name is unknown. The message suggests similar names.
+        UserError: a name is unknown. The code is `misspelt-WHAT` if the message suggests similar
+            names, and otherwise `unknown-WHAT`.
     """
     for name in asked:
         if name not in known:
             similar = similar_names(name, known, most=3, likeness=0.5)
             hint = did_you_mean(similar) or f"available: {listed(known) or 'none'}"
-            if key:
-                raise ConfigurationError(f"{key}: no {what} {name!r}: {hint}")
-            raise UserError(f"no {what} {name!r}: {hint}")
+            kind, place = (ConfigurationError, f"{key}: ") if key else (UserError, "")
+            code = "-".join(["misspelt" if similar else "unknown", *what.split()])
+            raise kind(f"{place}no {what} {name!r}: {hint}", code=code, subjects=(name,))
 
 
 def listed(texts: Sequence[str]) -> str:

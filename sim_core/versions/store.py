@@ -16,7 +16,6 @@ from quorumlab.sim_core.versions.version import Version, differences
 
 SHIPPED = "QUORUMLAB_VERSIONS"
 """Variable that names the folder of `VersionStore.export` on a machine without the workspace."""
-ADVICE = "Use quorumlab run to simulate with today's files"
 
 _unsaved: dict[str, bytes] = {}
 """Records and contents that this process has frozen. A dry run or a refused command saves none."""
@@ -45,7 +44,7 @@ class VersionStore:
         try:
             found = Version.model_validate(json.loads(self._read(name)))
         except ValueError as error:
-            raise WorkspaceError(f"{self.folder / name} is damaged. {ADVICE}") from error
+            raise self._damage(name) from error
         return found if found.root.is_absolute() else found.anchored(self.workspace)
 
     def content(self, sha256: str) -> bytes:
@@ -56,7 +55,7 @@ class VersionStore:
         """
         content = self._read(f"files/{sha256}")
         if hashlib.sha256(content).hexdigest() != sha256:
-            raise WorkspaceError(f"{self.folder / 'files' / sha256} is damaged. {ADVICE}")
+            raise self._damage(f"files/{sha256}")
         return content
 
     def save(self, frozen: str) -> None:
@@ -118,10 +117,18 @@ class VersionStore:
         try:
             return (self.folder / name).read_bytes()
         except OSError as error:
-            raise WorkspaceError(
-                f"the model's stored version is incomplete: {self.folder / name}: {error.strerror}. "
-                f"{ADVICE}"
-            ) from error
+            problem = (
+                f"the model's stored version is incomplete: {self.folder / name}: {error.strerror}"
+            )
+            raise self._damage(name, problem) from error
+
+    def _damage(self, name: str, problem: str = "") -> WorkspaceError:
+        return WorkspaceError(
+            problem or f"{self.folder / name} is damaged",
+            code="damaged-version",
+            subjects=(str(self.folder / name),),
+            advice="Use quorumlab run to simulate with today's files",
+        )
 
 
 def version_of(workspace: Path, config: Mapping[str, Any]) -> Version | None:
@@ -139,3 +146,11 @@ def changed_files(workspace: Path, old: Mapping[str, Any], new: Mapping[str, Any
     """Return how the versions of two stored configurations differ, as far as that is known."""
     before, after = version_of(workspace, old), version_of(workspace, new)
     return [] if before is None or after is None else differences(before, after)
+
+
+def has_only_added_files(workspace: Path, old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    """Return whether the versions of two stored configurations differ in new files alone."""
+    before, after = version_of(workspace, old), version_of(workspace, new)
+    if before is None or after is None:
+        return False
+    return 0 < len(after.meanings.keys() - before.meanings) == len(differences(before, after))

@@ -85,8 +85,10 @@ def numbers_of(column: pd.Series[str], decimal: str | None) -> pd.Series[float]:
         value = math.nan if is_missing(cell) else TRUTH.get(cell.lower(), number_in(cell, sign))
         if value is None:
             raise UserError(
-                f"column {column.name!r} must contain only numbers: {_place(column, cell)}. "
-                "Correct or empty the cells with text, or choose other columns with --metric"
+                f"column {column.name!r} must contain only numbers: {_place(column, cell)}",
+                code="not-a-number",
+                subjects=(str(column.name),),
+                advice="Correct or empty the cells with text, or choose other columns with --metric",
             )
         values[cell] = value
     return column.map(values).astype(float)

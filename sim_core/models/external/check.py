@@ -71,7 +71,7 @@ class Check:
         try:
             differences = self._differences(done, self._repeat(done, ask))
         except (ModelFailed, RunTimeout) as error:
-            first, _, rest = str(error).partition("\n  with ")[0].partition("\n")
+            first, _, rest = error.problem.partition("\n")
             reason = "".join(LAST_ERROR.findall(rest)[-1:]) or first
             return {
                 "warnings": [f"The seed could not be checked, because a repeat failed: {reason}"]

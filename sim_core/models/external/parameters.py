@@ -56,10 +56,10 @@ def recorded(
             settings.parameters | dict.fromkeys(settings.classes), signature, settings.program
         )
     except ConfigurationError as error:
-        if "did you mean" in str(error) or settings.parameter_file or settings.templates:
+        if error.code == "misspelt-parameter" or settings.parameter_file or settings.templates:
             raise
         raise ConfigurationError(
-            f"{str(error).rstrip('.')}. {WAYS_OUT.get(kind, IN_A_FILE)}"
+            error, code=error.code, subjects=error.subjects, advice=WAYS_OUT.get(kind, IN_A_FILE)
         ) from error
     defaults = dict.fromkeys(signature.get("needed", [])) | signature.get("parameters", {})
     return dict(_merged(reduce(_without, seeds, defaults), settings.parameters))

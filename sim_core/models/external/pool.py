@@ -252,4 +252,9 @@ def described(host: Host) -> dict[str, Any]:
     except ModelFailed as error:
         advice = f"\nThe model runs in {host.python or sys.executable}. Use --python to choose another interpreter"
         is_missing = "ModuleNotFoundError" in str(error)
-        raise ConfigurationError(f"{host.program}: {error}{advice * is_missing}") from error
+        raise ConfigurationError(
+            f"{host.program}: {error}",
+            code="model-not-loaded",
+            subjects=(host.program,),
+            advice=advice * is_missing,
+        ) from error

@@ -15,7 +15,7 @@ from quorumlab.sim_core.model_interface.provenance import Provenance, Source, St
 from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.versions.store import changed_files, version_of
+from quorumlab.sim_core.versions.store import changed_files, has_only_added_files, version_of
 from quorumlab.sim_core.versions.use import Contents
 
 
@@ -38,6 +38,10 @@ class ExternalProvenance(Provenance):
     def changed_files(self, workspace: Path, old: Stored, new: Stored) -> list[str]:
         """Return the files and libraries in which two frozen versions differ."""
         return changed_files(workspace, old, new)
+
+    def has_only_added_files(self, workspace: Path, old: Stored, new: Stored) -> bool:
+        """Return whether all of `changed_files` are files that the old experiment did not have."""
+        return has_only_added_files(workspace, old, new)
 
     def can_reuse(self, settings: Stored, details: Stored) -> bool:
         """Return whether the result's run has used only what the settings' version has too.

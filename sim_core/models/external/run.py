@@ -271,11 +271,10 @@ class ExternalRun:
             shown = self._settings.parameters
             shown = shown if len(shown) <= MAX_SHOWN_PARAMETERS else self._call.parameters
             values = {**shown, "seed": self._seed}
-            text = f"{self._host.explained(error)}\n  with " + ", ".join(
-                f"{name}={value!r}" for name, value in values.items()
-            )
-            ways_out = self._ways_out(text, request["isolation"])
-            raise ModelFailed("\n  ".join([text, *ways_out])) from error
+            problem = self._host.explained(error)
+            given = "with " + ", ".join(f"{name}={value!r}" for name, value in values.items())
+            lines = ["", given, *self._ways_out(problem, request["isolation"])]
+            raise ModelFailed(problem, advice="\n  ".join(lines)) from error
 
     def _ways_out(self, error: str, isolation: str) -> Iterator[str]:
         """Yield the settings that may help against an error of the model."""

@@ -30,3 +30,19 @@ def test_error_of_another_process_keeps_its_message():
     assert "no memory" in str(error)
     other = copy.copy(error)  # as between processes: by its arguments
     assert (type(other), str(other)) == (type(error), str(error))
+
+
+def test_error_of_another_process_keeps_its_fields():
+    error = errors.DataError("no x: did you mean y?", code="no-x", subjects=("x",), advice="Look")
+    other = copy.copy(error)
+    assert other.args == ("no x: did you mean y? Look",)
+    assert (other.code, other.subjects) == ("no-x", ("x",))
+    assert (other.problem, other.advice) == ("no x: did you mean y?", "Look")
+
+
+def test_message_of_a_plugin_may_have_fields_of_the_same_names():
+    class SolverEnded(errors.RunFailed):
+        message = "exit code {code:d}; {advice}"
+
+    error = SolverEnded(code=3, advice="try again")
+    assert (str(error), error.code) == ("exit code 3; try again", "solver-ended")
