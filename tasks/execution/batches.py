@@ -80,6 +80,7 @@ class Adaptation:
         made = {
             "seconds": round(self._checked - self._began, 1),
             "reason": shortages[0].text if shortages else "resources recovered",
+            "shortage": shortages[0].kind if shortages else None,
             "in_flight": self.in_flight,
             "batch_runs": self.batch_runs,
         }
