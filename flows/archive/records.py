@@ -65,8 +65,14 @@ class Records:
         if "appended" in details:
             details["appended"] = [n for n in details["appended"] if not self._names.is_hidden(n)]
         if "warnings" in details:
-            details["warnings"] = list(map(self.cleaned, details["warnings"]))
+            details["warnings"] = list(map(self._warning, details["warnings"]))
         return self._paths.removed(details)
+
+    def _warning(self, stored: Any) -> Any:
+        if not isinstance(stored, dict):
+            return self.cleaned(stored)
+        texts = {key: self.cleaned(stored[key]) for key in stored.keys() & {"message", "advice"}}
+        return stored | texts | {"subjects": list(map(self.cleaned, stored["subjects"]))}
 
     def _record(self, record: Record) -> Record:
         agreeing = [pair for pair in self._contents if pair[0].agrees_with(record)]

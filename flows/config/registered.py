@@ -49,7 +49,7 @@ FROM_FORMS = {
 """Other settings of a model name code or files. Version, binding and workspace are checked apart."""
 TABLES = "uncertainty.table"
 """Under `choices`, it lists tables of draws."""
-FOR_READERS = {"guessed", "trial", "source", "warnings", "if_untried"}
+FOR_READERS = {"guessed", "trial", "source", "doubts", "warnings", "if_untried"}
 """The parts of a binding that change no run."""
 
 

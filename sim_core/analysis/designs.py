@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from quorumlab.sim_core.config.design import GridDesign, ListDesign, SampledDesign
 from quorumlab.sim_core.config.factors import Factor, Range, bounded, values_at
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.text.doubts import Doubt
 
 MAX_ROWS = 1_000_000
 
@@ -122,14 +123,20 @@ def salib_problem(names: list[str]) -> dict[str, object]:
 
 
 def shared_seed_advice(config: Mapping[str, Any]) -> str:
+    """Return the sentence of `shared_seed_doubt`, or an empty text."""
+    return str(shared_seed_doubt(config) or "")
+
+
+def shared_seed_doubt(config: Mapping[str, Any]) -> Doubt | None:
     """Warn if stored settings sample many points, and give them all one and the same seed."""
     design, section = config.get("design", {}), config.get("experiment", {})
     is_sampled = design.get("kind") in ("random", "latin_hypercube", "sobol")
     is_single = section.get("replicates") == 1 and not section.get("until")
     is_exact = config.get("comparison", {}).get("deterministic")
     if not is_sampled or not is_single or is_exact or design.get("seed_per_point"):
-        return ""
-    return (
-        "All points have the same random numbers, so together they show one outcome of chance. "
-        "For a seed per point, set design.seed_per_point=true"
+        return None
+    return Doubt(
+        "shared-seed",
+        "All points have the same random numbers, so together they show one outcome of chance",
+        advice="For a seed per point, set design.seed_per_point=true",
     )

@@ -6,7 +6,7 @@ import math
 from collections.abc import Sequence
 from dataclasses import replace
 
-from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.records import Caveats, RunRecord
 from quorumlab.sim_core.runs.run_row import State
 
 
@@ -39,4 +39,9 @@ def _merged(runs: Sequence[RunRecord]) -> RunRecord:
         is_same = len(set(values)) == 1
         means[name] = values[0] if is_same else None if math.isnan(mean) else mean
     details = {key: value for run in runs for key, value in run.details.items()}
-    return replace(runs[0], metrics=means, details=details)
+    caveats = Caveats(
+        tuple(each for run in runs for each in run.caveats.of_model),
+        tuple(each for run in runs for each in run.caveats.of_settings),
+        tuple(each for run in runs for each in run.caveats.of_analysis),
+    )
+    return replace(runs[0], metrics=means, details=details, caveats=caveats)

@@ -5,11 +5,25 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
-from typing import Any
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.analysis.courses import Course
 from quorumlab.sim_core.metrics.meanings import Meanings, merged
 from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.text.doubts import Doubt, from_stored
+
+
+class Caveats(NamedTuple):
+    """The warnings of a run. Its `details` have their sentences."""
+
+    of_model: tuple[Doubt | str, ...] = ()
+    of_settings: tuple[tuple[str, Doubt | str], ...] = ()
+    """The key of each setting that may have no effect, with the reason."""
+    of_analysis: tuple[Doubt, ...] = ()
+    """They speak of all runs already."""
+
+
+NO_CAVEATS = Caveats()
 
 
 @dataclass(frozen=True)
@@ -47,8 +61,7 @@ class RunRecord:
     """Steps beyond the horizon that its times include, if a release before 0.4.0 has stored it."""
     scales: Mapping[str, Fraction | None] = field(default_factory=dict, repr=False)
     """What brings its stored series to the units of `metrics`, see `units.Scales`."""
-    caveats: tuple[str, ...] = field(default=(), repr=False)
-    """Those of its warnings that the analysis has added. They speak of all runs already."""
+    caveats: Caveats = field(default=NO_CAVEATS, repr=False)
     courses: Mapping[str, Course] = field(default_factory=dict, repr=False, compare=False)
     """For metrics that are the last value of a series. In a large experiment, only some runs have them."""
     draw: int | None = None
@@ -62,13 +75,28 @@ class RunRecord:
     cost_of_resources: float = field(default=0.0, repr=False)
     """The part of its `cost` that comes from time and memory."""
 
-    def with_warnings(self, warnings: Sequence[str]) -> RunRecord:
-        """Return the run with more sentences to show beside its results."""
+    def __post_init__(self) -> None:
+        """Move stored warnings to `caveats`, and leave their sentences in `details`."""
+        warnings, doubts = self.details.get("warnings", ()), self.details.get("doubts", {})
+        if any(self.caveats) or not (warnings or doubts):
+            return
+        of_model = tuple(map(from_stored, warnings))
+        of_settings = tuple((key, from_stored(each)) for key, each in doubts.items())
+        details = dict(self.details)
+        if warnings:
+            details["warnings"] = list(map(str, of_model))
+        if doubts:
+            details["doubts"] = {key: str(each) for key, each in of_settings}
+        object.__setattr__(self, "caveats", Caveats(of_model, of_settings))
+        object.__setattr__(self, "details", details)
+
+    def with_warnings(self, warnings: Sequence[Doubt]) -> RunRecord:
+        """Return the run with more warnings to show beside its results. They are never merged."""
         if not warnings:
             return self
-        every = [*self.details.get("warnings", ()), *warnings]
-        details = self.details | {"warnings": every}
-        return replace(self, details=details, caveats=(*self.caveats, *warnings))
+        every = [*self.details.get("warnings", ()), *map(str, warnings)]
+        caveats = self.caveats._replace(of_analysis=(*self.caveats.of_analysis, *warnings))
+        return replace(self, details=self.details | {"warnings": every}, caveats=caveats)
 
 
 def metric_names(records: Sequence[RunRecord]) -> list[str]:

@@ -44,6 +44,7 @@ __all__ = [
     "mean_cell",
     "metric_names",
     "point_intervals",
+    "run_doubts",
     "run_records",
     "run_warnings",
     "runs_frame",
@@ -79,14 +80,14 @@ class ExperimentResults:
         return steps_frame(self._ledger, self.records)
 
     @cached_property
-    def warnings(self) -> list[str]:
+    def doubts(self) -> list[Doubt]:
         """What the model's runs say against trusting the results."""
-        return run_warnings(self.records)
+        return run_doubts(self.records)
 
     @cached_property
-    def doubts(self) -> list[Doubt]:
-        """P."""
-        return run_doubts(self.records)
+    def warnings(self) -> list[str]:
+        """The sentences of `doubts`."""
+        return list(map(str, self.doubts))
 
     @property
     def labels(self) -> list[str]:

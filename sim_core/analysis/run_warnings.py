@@ -5,39 +5,46 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from quorumlab.sim_core.analysis.causes import as_sentence, one_for_each_cause
 from quorumlab.sim_core.analysis.chance import replicates_differ, uses_no_randomness
 from quorumlab.sim_core.analysis.events import are_events
 from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.compat.plain_warnings import as_doubts
+from quorumlab.sim_core.errors import as_sentence
 from quorumlab.sim_core.metrics.names import COST, RESOURCES
 from quorumlab.sim_core.model_interface.capabilities import SeedCheck
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.doubts import Doubt, merged
 
 
 def run_warnings(records: Sequence[RunRecord]) -> list[str]:
+    """Return the sentences of `run_doubts`."""
+    return list(map(str, run_doubts(records)))
+
+
+def run_doubts(records: Sequence[RunRecord]) -> list[Doubt]:
     """Return a warning for each cause that runs have met, and one if they are copies."""
-    caveats = dict.fromkeys(text for record in records for text in record.caveats)
-    every = (text for record in records for text in record.details.get("warnings", ()))
-    found = [*one_for_each_cause(text for text in every if text not in caveats), *caveats]
-    if doubts := one_for_each_cause(_open_doubts(records)):
-        found.append(" ".join([*map(as_sentence, doubts[:-1]), doubts[-1]]))
+    added = dict.fromkeys(each for record in records for each in record.caveats.of_analysis)
+    own = merged(as_doubts(each for record in records for each in record.caveats.of_model))
+    found = [*(each for each in own if each not in added), *added]
+    if doubts := _open_doubts(records):
+        *others, last = map(str, merged(as_doubts(doubts.values())))
+        found.append(Doubt("no-effect", " ".join([*map(as_sentence, others), last]), (*doubts,)))
     if cut_off := _cut_off(records):
-        found.append(
-            f"Some runs ended by themselves, but others were cut off at step {cut_off.horizon}, the "
-            "default. To choose the length, set simulation.steps."
-        )
+        text = f"Some runs ended by themselves, but others were cut off at step {cut_off.horizon}, the default"
+        found.append(Doubt("cut-off", text, advice="To choose the length, set simulation.steps."))
     if _vary_without_a_seed(records):
-        found.append(
-            f"The model gets no seed, so its runs cannot be repeated. {_seed_advice(records)}"
-        )
+        text = "The model gets no seed, so its runs cannot be repeated"
+        found.append(Doubt("no-seed", text, advice=_seed_advice(records)))
     if are_copies(records) and not uses_no_randomness(records):
         advice = _seed_advice(records)
         found.append(
-            "all replicates of each point gave identical results, so they say nothing about chance. "
-            f"If the model is random, {advice[0].lower()}{advice[1:]}"
+            Doubt(
+                "identical-replicates",
+                "all replicates of each point gave identical results, so they say nothing about chance",
+                advice=f"If the model is random, {advice[0].lower()}{advice[1:]}",
+            )
         )
     return found
 
@@ -61,12 +68,12 @@ def _seed_advice(records: Sequence[RunRecord]) -> str:
     return next(filter(None, (record.details.get("seed_advice") for record in records)), usual)
 
 
-def _open_doubts(records: Sequence[RunRecord]) -> list[str]:
+def _open_doubts(records: Sequence[RunRecord]) -> dict[str, Doubt | str]:
     """Return the doubts that a setting has an effect, unless the results show one."""
-    doubts = {key: text for r in records for key, text in r.details.get("doubts", {}).items()}
+    doubts = dict(pair for record in records for pair in record.caveats.of_settings)
     if any(record.details.get("reproducible") is False for record in records):
-        return list(doubts.values())  # its results differ anyway
-    return [text for key, text in doubts.items() if not _has_effect(key, records)]
+        return doubts  # its results differ anyway
+    return {key: doubt for key, doubt in doubts.items() if not _has_effect(key, records)}
 
 
 def _has_effect(key: str, records: Sequence[RunRecord]) -> bool:
@@ -107,8 +114,3 @@ def are_copies(records: Sequence[RunRecord]) -> bool:
     points = {record.label: record.metrics for record in finished}
     values = (v for own in points.values() for name, v in own.items() if name not in RESOURCES)
     return len(finished) > len(points) and not are_events(values)
-
-
-def run_doubts(records: Sequence[RunRecord]) -> list[Doubt]:
-    """P."""
-    return [Doubt("x", t) for t in run_warnings(records)]

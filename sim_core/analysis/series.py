@@ -29,6 +29,7 @@ from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.series import Series
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
 
 RUNS_AT_ONCE = 50
@@ -110,15 +111,19 @@ def with_expressions(
     needs_all = needs_length and not all(map(_knows_length, ended))
     needed = None if needs_all else {each.series for each in expressions.values()}
     values: dict[int, Metrics] = {}
-    caveats: dict[int, list[str]] = {}
+    caveats: dict[int, list[Doubt]] = {}
     for record, series in series_of(ledger, ended, needed):
         values[record.number], caveats[record.number] = _evaluate(expressions, record, series)
         if LENGTH in wanted:
             values[record.number][LENGTH] = float(length_of(record, series))
     counts = Counter(caveat for own in caveats.values() for caveat in own)
+    counted = {
+        c: replace(c, message=f"{c.message} in {n:,} of {len(ended):,} runs")
+        for c, n in counts.items()
+    }
     return [
         replace(record, metrics=record.metrics | values.get(record.number, {})).with_warnings(
-            [f"{c} in {counts[c]:,} of {len(ended):,} runs" for c in caveats.get(record.number, ())]
+            [counted[c] for c in caveats.get(record.number, ())]
         )
         for record in records
     ]
@@ -143,7 +148,7 @@ def _with_thresholds(
 
 def _evaluate(
     expressions: Mapping[str, Expression], record: RunRecord, series: Series
-) -> tuple[Metrics, list[str]]:
+) -> tuple[Metrics, list[Doubt]]:
     """Return the value of each expression for one run, and what a reader must know about them."""
     horizon = record.horizon if record.horizon > 1 else None
     found: Metrics = {}
@@ -159,11 +164,13 @@ def _evaluate(
         found[text] = expression.evaluate(values, horizon=horizon)
         if found[text] is None:
             reason = "meets the condition" if expression.condition else "has a value for it"
-            caveats.append(f"{text} is undefined: no step {reason}")
+            caveats.append(Doubt("undefined", f"{text} is undefined: no step {reason}", (text,)))
         elif expression.carries_forward(len(values), horizon):
-            caveats.append(f"{text} carries the final state forward after an early stop")
+            message = f"{text} carries the final state forward after an early stop"
+            caveats.append(Doubt("carried-forward", message, (text,)))
         elif np.count_nonzero(~np.isnan(values)) == 1:
-            caveats.append(f"{text} comes from a single value, not from a series,")
+            message = f"{text} comes from a single value, not from a series,"
+            caveats.append(Doubt("single-value", message, (text,)))
     return found, caveats
 
 

@@ -4,17 +4,16 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from itertools import chain
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.analysis.designs import shared_seed_advice
-from quorumlab.sim_core.analysis.measurements import (
-    resources_behind,
-)
+from quorumlab.sim_core.analysis.designs import shared_seed_doubt
+from quorumlab.sim_core.analysis.measurements import resources_behind
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.units import Scales, Units, common_units, converted
+from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.metrics import named_metrics
@@ -26,6 +25,7 @@ from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
+from quorumlab.sim_core.text.doubts import Doubt
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.ledger.store import Ledger
@@ -126,18 +126,8 @@ def run_records(
                 timed_by=(row.first_timed_by, row.timed_by),
             )
         )
-    if conflicts := units.warnings():
-        records = [record.with_warnings(conflicts) for record in records]
-    n_open = sum(row.state not in ENDED for row in rows)
-    if n_open and experiment.state == State.INTERRUPTED:
-        text = f"{name} lacks the result of {n_open:,} of its runs; to get them: quorumlab resume {name}"
-        records = [record.with_warnings([text]) for record in records]
-    model = Provenance.of(stored_model(experiment.config["model"]))
-    if caveats := model.caveats_of(experiment.config, (row.details for row in rows)):
-        records = [record.with_warnings(caveats) for record in records]
-    advice = shared_seed_advice(experiment.config)
-    if advice and not any(row.details.get("uses_no_randomness") for row in rows):
-        records = [record.with_warnings([advice]) for record in records]
+    doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
+    records = [record.with_warnings(doubts) for record in records]
     on_cost = [n for n in named if weights and (t := parse_threshold(n)) and t.metric == COST]
     records = with_expressions(
         ledger, records, [n for n in (*named, *parts) if n not in (COST, *on_cost)]
@@ -155,12 +145,31 @@ def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
     return common_units(rows, _declared(first, rows[0]) if first and rows else {})
 
 
+def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Doubt]:
+    """Yield the warnings about a whole experiment, and those that its uncertain inputs came with."""
+    name, config = experiment.name, experiment.config
+    n_open = sum(row.state not in ENDED for row in rows)
+    if n_open and experiment.state == State.INTERRUPTED:
+        text = f"{name} lacks the result of {n_open:,} of its runs; to get them: quorumlab resume {name}"
+        yield Doubt("unfinished", text, (name,))
+    model = Provenance.of(stored_model(config["model"]))
+    yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
+    shared = shared_seed_doubt(config)
+    if shared and not any(row.details.get("uses_no_randomness") for row in rows):
+        yield shared
+    yield from map(Doubt.from_json, config.get("uncertainty", {}).get("warnings", ()))
+
+
 def _with_infinities(records: Sequence[RunRecord]) -> list[RunRecord]:
     """Return runs with a warning for each infinite metric, which no mean includes."""
     infinite = [[m for m, value in r.metrics.items() if math.isinf(value or 0)] for r in records]
     n_runs = sum(bool(record.metrics) for record in records)
     warnings = {
-        metric: f"{metric} is infinite in {n:,} of {n_runs:,} runs. Its means leave these out"
+        metric: Doubt(
+            "infinite",
+            f"{metric} is infinite in {n:,} of {n_runs:,} runs. Its means leave these out",
+            (metric,),
+        )
         for metric, n in Counter(chain(*infinite)).items()
     }
     pairs = zip(records, infinite, strict=True)

@@ -16,6 +16,7 @@ from quorumlab.sim_core.models.external.worker.units import (
     quantity,
 )
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
 if TYPE_CHECKING:
@@ -48,19 +49,25 @@ class Units:
         return {**converted, **dict.fromkeys(self.conflicts)}
 
     def warnings(self) -> list[str]:
-        """Return one sentence on all metrics whose units do not convert, if there are any."""
+        """Return the sentences of `doubts`."""
+        return list(map(str, self.doubts()))
+
+    def doubts(self) -> list[Doubt]:
+        """Return one warning on all metrics whose units do not convert, if there are any."""
         if not self.conflicts:
             return []
         named = [
             f"{name} ({listed([unit or 'no unit' for unit in units])})"
             for name, units in self.conflicts.items()
         ]
-        text = (
-            "Left out, because the units differ between runs and cannot be converted: "
-            f"{listed(named)}. Let the model use one unit. If these words are no units, "
-            "declare the real one: metrics.NAME.unit=UNIT"
+        doubt = Doubt(
+            "units-differ",
+            f"Left out, because the units differ between runs and cannot be converted: {listed(named)}",
+            tuple(self.conflicts),
+            "Let the model use one unit. If these words are no units, "
+            "declare the real one: metrics.NAME.unit=UNIT",
         )
-        return [text]
+        return [doubt]
 
 
 def common_units(rows: Sequence[RunRow], declared: Mapping[str, Metric]) -> Units:

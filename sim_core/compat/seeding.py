@@ -6,10 +6,13 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-TWIN_STREAMS = (
+from quorumlab.sim_core.text.doubts import Doubt
+
+TWIN_STREAMS = Doubt(
+    "twin-streams",
     "These runs are from before quorumlab 0.3.0, which gave all of a model's random generators the "
-    "same seed. If the model uses more than one, the results may be wrong. "
-    "To find out: quorumlab replay RUN"
+    "same seed. If the model uses more than one, the results may be wrong",
+    advice="To find out: quorumlab replay RUN",
 )
 IN_PYTHON = re.compile(r"(.*\.py|[\w.]+):[\w.]+")
 """A function or class. Commands and programs seed themselves."""

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 from quorumlab.sim_core.compat.modules import moved_member
 from quorumlab.sim_core.model_interface.capabilities import Capability
 from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.text.doubts import Doubt
 
 Stored = Mapping[str, Any]
 """Settings as plain values, as the ledger stores them."""
@@ -74,7 +75,7 @@ class Provenance(Capability):
         """Return how a point drives the model. The report shows it."""
         return ()
 
-    def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[str]:
+    def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt | str]:
         """Return warnings about a whole experiment, given the `Progress.details` of its runs."""
         return ()
 

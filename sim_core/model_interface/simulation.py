@@ -53,11 +53,11 @@ class Progress:
 
     The engine reads these keys, if a model sets them:
 
-    - `warnings`: sentences that are shown wherever the results are.
+    - `warnings`: shown wherever the results are. Each is a `Doubt.to_json()` or a sentence.
     - `length`: the number of steps of a run that has ended by itself. `is_cut_off` is true if the
       run was still going at a horizon that the user did not choose.
     - `units`: the unit of each metric in this run, by name.
-    - `doubts`: a sentence for each setting that may have no effect, by its key.
+    - `doubts`: such a warning for each setting that may have no effect, by its key.
     - `reproducible`, `gets_no_seed` and `seed_advice`: see `SeedCheck`.
     - `uses_no_randomness`: if replicates then agree, their differences are facts.
     """

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
 from typing import Any
 
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.errors import as_sentence
+from quorumlab.sim_core.text.messages import MAX_NAMES, listed
 
 
 @dataclass(frozen=True)
@@ -20,20 +21,60 @@ class Doubt:
     code: str
     """Names the cause. It is stored, so it never changes."""
     message: str
-    """What is wrong. `{subjects}` stands for their list."""
+    """What is wrong. `{subjects}` stands for their list. `{subject}` stands for the first, and the
+    others then follow in a sentence of their own."""
     subjects: tuple[str, ...] = ()
     """The metrics, parameters, files or experiments that it is about."""
     advice: str = ""
+    has_more: bool = False
+    """Whether it has further subjects, which were too many to keep."""
 
     def __str__(self) -> str:
-        text = self.message.replace("{subjects}", listed(self.subjects))
-        return f"{text}. {self.advice}" if self.advice else text
+        text = self.message
+        if self.subjects:
+            text = text.replace("{subject}", self.subjects[0])
+            text = text.replace("{subjects}", self._listed(self.subjects))
+        if self.advice:
+            text = f"{as_sentence(text)} {self.advice}"
+        if self.subjects[1:] and "{subject}" in self.message:
+            text = f"{as_sentence(text)} Likewise for {self._listed(self.subjects[1:])}."
+        return text
+
+    def _listed(self, names: tuple[str, ...]) -> str:
+        return f"{listed(names[:MAX_NAMES])} and others" if self.has_more else listed(names)
 
     def to_json(self) -> dict[str, Any]:
         """Return its fields."""
-        return asdict(self) | {"subjects": list(self.subjects)}
+        fields = vars(self) | {"subjects": list(self.subjects)}
+        if not self.has_more:
+            del fields["has_more"]
+        return fields
 
     @classmethod
     def from_json(cls, fields: Mapping[str, Any]) -> Doubt:
         """Return the doubt that `to_json` was called on."""
         return cls(**{**fields, "subjects": tuple(fields["subjects"])})
+
+
+def from_stored(warning: Mapping[str, Any] | str) -> Doubt | str:
+    """Return a stored warning. Those of plug-ins and of earlier releases may be plain text."""
+    return Doubt.from_json(warning) if isinstance(warning, Mapping) else warning
+
+
+def merged(doubts: Iterable[Doubt]) -> list[Doubt]:
+    """Return one doubt for each code and message, with all subjects and the advice of the first.
+
+    >>> print(*merged(Doubt("late", "{subject} is late.", (name,)) for name in "abca"))
+    a is late. Likewise for b, c.
+    """
+    groups: dict[tuple[str, str], list[Doubt]] = {}
+    for doubt in doubts:
+        groups.setdefault((doubt.code, doubt.message), []).append(doubt)
+    return [
+        replace(
+            group[0],
+            subjects=tuple(dict.fromkeys(name for each in group for name in each.subjects)),
+            has_more=any(each.has_more for each in group),
+        )
+        for group in groups.values()
+    ]

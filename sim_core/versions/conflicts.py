@@ -8,11 +8,12 @@ from pathlib import Path
 
 from quorumlab.sim_core.folders.user_folders import private_folder
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Checkout
 from quorumlab.sim_core.versions.manifest import Opened
 
 
-def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[str]:
+def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[Doubt]:
     """Yield a warning for each earlier output that a run looked for, and went on without."""
     replaced = (checkout.root / name for name, was in checkout.version.outputs.items() if was)
     unlisted = {
@@ -22,13 +23,15 @@ def missed_outputs(checkout: Checkout, opened: Opened) -> Iterator[str]:
         is_hidden = os.path.relpath(path, checkout.root) in checkout.version.outputs
         if is_hidden and checkout.original(path).is_file():
             name = os.path.relpath(path, checkout.cwd)
-            yield (
-                f"The model did not find {name}, because runs do not see what earlier runs wrote. "
-                f"To read it, set inputs=[{name}]"
+            yield Doubt(
+                "output-not-seen",
+                "The model did not find {subject}, because runs do not see what earlier runs wrote",
+                (name,),
+                f"To read it, set inputs=[{name}]",
             )
 
 
-def collisions(checkout: Checkout, opened: Opened, began_ns: int) -> Iterator[str]:
+def collisions(checkout: Checkout, opened: Opened, began_ns: int) -> Iterator[Doubt]:
     """Yield a warning for each shared file whose last writer ended while this run was running."""
     for path in sorted(map(Path, opened.written.keys() - opened.appended.keys())):
         if path.is_file() and not checkout.is_private(path):
@@ -37,10 +40,12 @@ def collisions(checkout: Checkout, opened: Opened, began_ns: int) -> Iterator[st
                 last_end.touch(exist_ok=False)
             except FileExistsError:
                 if last_end.stat().st_mtime_ns > began_ns:
-                    yield (
-                        f"Runs wrote {checkout.original(path)} at the same time. If they read it "
-                        "too, their results are mixed up: give each run's file its own name, or "
-                        "run again with executor=inline fresh=true"
+                    yield Doubt(
+                        "written-at-once",
+                        "Runs wrote {subject} at the same time",
+                        (str(checkout.original(path)),),
+                        "If they read it too, their results are mixed up: give each run's file "
+                        "its own name, or run again with executor=inline fresh=true",
                     )
                 last_end.touch()
 

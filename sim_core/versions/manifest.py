@@ -14,6 +14,7 @@ from typing import Any
 from pathspec import GitIgnoreSpec
 
 from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.checkout import Checkout, outdated, stamp_of
 from quorumlab.sim_core.versions.fingerprints import (
@@ -169,7 +170,7 @@ class RunInputs:
         hashes |= {pattern: fingerprint(absolute(pattern, self._start)) for pattern in patterns}
         return dict(sorted(hashes.items()))
 
-    def warnings(self, manifest: Mapping[str, str]) -> list[str]:
+    def warnings(self, manifest: Mapping[str, str]) -> list[Doubt]:
         """Return what a reader of the results must know about these inputs.
 
         Raises:
@@ -188,13 +189,22 @@ class RunInputs:
         unchecked = [name for name, found in manifest.items() if found == TOO_MANY]
         return [
             *(
-                f"{name} changed while the experiment ran, so its runs may have read different "
-                "data. Run it again. If this is no input, add it to ignore=[...]"
+                Doubt(
+                    "input-changed",
+                    "{subject} changed while the experiment ran, so its runs may have read different data",
+                    (name,),
+                    "Run it again. If this is no input, add it to ignore=[...]",
+                )
                 for name in changed
             ),
             *(
-                f"{name} has more than {MAX_FILES:,} files, of which only those that Python opens "
-                "are checked before reuse. After a change to others, use fresh=true"
+                Doubt(
+                    "input-unchecked",
+                    f"{{subject}} has more than {MAX_FILES:,} files, of which only those that Python opens "
+                    "are checked before reuse",
+                    (name,),
+                    "After a change to others, use fresh=true",
+                )
                 for name in unchecked
             ),
         ]

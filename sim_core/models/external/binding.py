@@ -5,11 +5,13 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from collections.abc import Sequence
+from typing import Any, Literal
 
 from pydantic import Field
 
-from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.schema import Added, Frozen
+from quorumlab.sim_core.text.doubts import Doubt
 
 Kind = Literal["function", "method", "steps", "agentpy", "hydra", "script", "command", "program"]
 SeedType = Literal["int", "int31", "numpy", "random", "random_state"]
@@ -67,13 +69,20 @@ class Binding(Frozen):
     guessed: tuple[str, ...] = ()
     corrections: tuple[str, ...] = ()
     """The guesses that an earlier release may have made differently. Run keys contain them."""
+    doubts: Added[tuple[Doubt, ...]] = ()
     warnings: tuple[str, ...] = ()
+    """The sentences of `doubts`, for readers of config.yaml. Earlier releases have stored only these."""
     trial: Trial | None = None
 
     @property
     def is_stepwise(self) -> bool:
         """Whether `simulation.steps` says how long a run is."""
         return takes_steps(self.kind, self.method)
+
+
+def warning_fields(doubts: Sequence[Doubt]) -> dict[str, Any]:
+    """Return the fields of a binding that has these doubts."""
+    return {"doubts": tuple(doubts), "warnings": tuple(map(str, doubts))}
 
 
 def takes_steps(kind: Kind, method: str) -> bool:

@@ -8,6 +8,7 @@ from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
 from typing import Any
 
+from quorumlab.sim_core.compat.plain_warnings import as_doubt
 from quorumlab.sim_core.errors import ModelFailed, RunTimeout
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding
@@ -20,6 +21,7 @@ from quorumlab.sim_core.models.external.script.parts.reading import mean_of
 from quorumlab.sim_core.models.external.script.writer import script_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
 from quorumlab.sim_core.models.external.steps import one_by_one
+from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 
 Values = dict[str, Any]
@@ -64,7 +66,10 @@ class Check:
             limit = min(max(OWN_WAY_SECONDS, OWN_WAY_TIMES * seconds), REPEATED_SECONDS)
             warning = self._by_own_way(done, ask, limit)
             details["own_way"] = "doubted" if warning else "agrees"
-            details["warnings"] = [*details.get("warnings", ()), *filter(None, [warning])]
+            details["warnings"] = [
+                *details.get("warnings", ()),
+                *([warning.to_json()] if warning else ()),
+            ]
         return details
 
     def _by_script(self, done: Values, ask: Ask) -> Values:
@@ -73,16 +78,17 @@ class Check:
         except (ModelFailed, RunTimeout) as error:
             first, _, rest = error.problem.partition("\n")
             reason = "".join(LAST_ERROR.findall(rest)[-1:]) or first
-            return {
-                "warnings": [f"The seed could not be checked, because a repeat failed: {reason}"]
-            }
+            text = "The seed could not be checked, because a repeat failed: {subjects}"
+            return {"warnings": [Doubt("seed-unchecked", text, (reason,)).to_json()]}
         if not differences:
             return {"reproducible": True}
-        text = (
-            f"Two runs with the same seed differ in {_in_words(differences, 'and')}. {seed_advice(self._binding)} "
-            "To repeat one by hand: quorumlab replay RUN --script"
+        doubt = Doubt(
+            "not-reproducible",
+            f"Two runs with the same seed differ in {_in_words(differences, 'and')}",
+            tuple(differences)[:SHOWN],
+            f"{seed_advice(self._binding)} To repeat one by hand: quorumlab replay RUN --script",
         )
-        return {"reproducible": False, "warnings": [text]}
+        return {"reproducible": False, "warnings": [doubt.to_json()]}
 
     def _repeat(self, done: Values, ask: Ask) -> list[Values]:
         """Return the steps and the results of the script."""
@@ -109,7 +115,7 @@ class Check:
             }
             if "length" in done and done["length"] != last["length"]:
                 found["the number of steps"] = done["length"], last["length"]
-        if any("collect.again=false" in text for text in done["warnings"]):
+        if any(as_doubt(from_stored(w)).code == "collected-otherwise" for w in done["warnings"]):
             return found  # the run has said that its steps are not those of Mesa's table
         own = {each[STEP]: each for each in self.steps}
         for response in steps:
@@ -121,7 +127,7 @@ class Check:
             found = found or {f"{name} in step {number}": pair for name, pair in differing.items()}
         return found
 
-    def _by_own_way(self, done: Values, ask: Ask, seconds: float) -> str | None:
+    def _by_own_way(self, done: Values, ask: Ask, seconds: float) -> Doubt | None:
         """Return a warning, unless the class's own method gives the run's numbers."""
         settings, host, method = self._settings, self._host, self._binding.own_way
         steps, choice = settings.simulation.steps, own_way_advice(settings.program, str(method))
@@ -140,9 +146,11 @@ class Check:
             (response,) = ask(request | {"task": "own_way", "own_way": way})
         except (ModelFailed, RunTimeout) as error:
             reason = str(error).partition("\n")[0]
-            return f"The model's own {call} is not used, and a try failed: {reason}. {choice}"
+            text = f"The model's own {call} is not used, and a try failed: {reason}"
+            return Doubt("own-way-failed", text, (str(method),), choice)
         if not response["readings"]:
-            return f"The model's own {call} is not used, and takes too long to try. {choice}"
+            text = f"The model's own {call} is not used, and takes too long to try"
+            return Doubt("own-way-too-long", text, (str(method),), choice)
         ours = done["metrics"]
         differences = min(
             (_differing(each, ours, each.keys() & ours.keys()) for each in response["readings"]),
@@ -150,9 +158,12 @@ class Check:
         )
         if not differences:
             return None
-        return (
+        return Doubt(
+            "own-way-differs",
             f"The model's own {call} gives {_in_words(differences, 'where the run has')}. The results "
-            f"are those of {done['length']:,} x step(). {choice}"
+            f"are those of {done['length']:,} x step()",
+            (str(method),),
+            choice,
         )
 
 

@@ -15,6 +15,7 @@ from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.models.external.usage import usage_of
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Content
 from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
 from quorumlab.sim_core.versions.conflicts import collisions, missed_outputs
@@ -34,16 +35,17 @@ class Collected:
     files: dict[str, bytes] = field(default_factory=dict)
     large_files: dict[str, FilePlace] = field(default_factory=dict)
     outputs: Outputs | None = None
-    warnings: list[str] = field(default_factory=list)
+    warnings: list[Doubt] = field(default_factory=list)
 
     def add_tables(self, tables: Mapping[str, str]) -> None:
         """Add the tables that the model holds, as far as they fit."""
         room = MAX_SMALL_BYTES
         for name, text in tables.items():
             if len(text) > room:
-                self.warnings.append(
-                    f"{name} is not kept: a run's tables may take {MAX_SMALL_BYTES >> 20} MiB."
+                message = (
+                    f"{{subject}} is not kept: a run's tables may take {MAX_SMALL_BYTES >> 20} MiB."
                 )
+                self.warnings.append(Doubt("table-not-kept", message, (name,)))
             else:
                 self.files[name] = text.encode(errors="replace")
                 room -= len(text)

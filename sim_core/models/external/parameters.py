@@ -12,6 +12,7 @@ from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.signatures import names_of, nested, paths
 from quorumlab.sim_core.models.external.worker.arguments import NUMBER_KEYS, REPLACE, key_text
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import did_you_mean, expect_known, similar_names
 
 Values = dict[str, Any]
@@ -27,8 +28,8 @@ class Call(NamedTuple):
     """What a model is given, apart from its seeds."""
 
     parameters: Values
-    warnings: list[str]
-    doubts: dict[str, str]
+    warnings: list[Doubt]
+    doubts: dict[str, Doubt]
     """Why a parameter may have no effect, by its key. The results may show that it has."""
 
 
@@ -143,11 +144,15 @@ def call_of(settings: ExternalSettings, signature: Values, words: list[str]) -> 
         name = key.rpartition(".")[2]
         default = owner.get("parameters", {}).get(name)
         if value == "None" or (isinstance(value, str) and isinstance(default, bool)):
-            warnings.append(f"{key} is the text {value!r}. Did you mean true, false or null?")
+            text = f"{{subject}} is the text {value!r}"
+            warnings.append(
+                Doubt("text-for-flag", text, (key,), "Did you mean true, false or null?")
+            )
         if isinstance(value, str) and name in owner.get("callables", ()):
-            warnings.append(f"{key} is the text {value!r}, but its default is a function or class.")
+            text = f"{key} is the text {{subject}}, but its default is a function or class."
+            warnings.append(Doubt("text-for-function", text, (repr(value),)))
         if doubt := _doubt(name, owner, words):
-            doubts[key] = f"{key} may have no effect: {doubt}"
+            doubts[key] = Doubt("no-effect", f"{{subject}} may have no effect: {doubt}", (key,))
     return Call(given, warnings, doubts)
 
 

@@ -15,6 +15,7 @@ from quorumlab.sim_core.model_interface.provenance import Provenance, Source, St
 from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.store import changed_files, has_only_added_files, version_of
 from quorumlab.sim_core.versions.use import Contents
 
@@ -64,12 +65,13 @@ class ExternalProvenance(Provenance):
         """Return the binding in words."""
         return binding_notes(config)
 
-    def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[str]:
+    def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt]:
         """Warn of a way of its own to run that no run has tried, and of the seeds of earlier releases."""
         is_tried = any("own_way" in each for each in details)
-        untried = None if is_tried else (config.get("binding") or {}).get("if_untried")
-        twins = TWIN_STREAMS if may_have_twin_streams(config) else None
-        return [text for text in (untried, twins) if text]
+        binding, found = config.get("binding") or {}, []
+        if binding.get("if_untried") and not is_tried:
+            found.append(Doubt("own-way-untried", binding["if_untried"], (binding["own_way"],)))
+        return [*found, TWIN_STREAMS] if may_have_twin_streams(config) else found
 
 
 @lru_cache(maxsize=256)

@@ -19,6 +19,7 @@ from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.run import ExternalRun
 from quorumlab.sim_core.models.external.settings import ExternalSettings, isolation_of
+from quorumlab.sim_core.text.doubts import from_stored
 
 TINY_SECONDS = 0.02
 """Below this, a fork is a large part of a run."""
@@ -90,7 +91,10 @@ def _model_notes(settings: ExternalSettings) -> list[Note]:
 
 def _run_notes(results: Metrics, details: Mapping[str, Any], seed_note: Note) -> list[Note]:
     metrics = [f"{k} undefined" if v is None else f"{k} {v:.4g}" for k, v in results.items()]
-    warnings = [Note("note", text, is_warning=True) for text in details.get("warnings", ())]
+    warnings = [
+        Note("note", str(from_stored(each)), is_warning=True)
+        for each in details.get("warnings", ())
+    ]
     return [Note("results", ", ".join(metrics)), seed_note, *warnings]
 
 

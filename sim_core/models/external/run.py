@@ -27,7 +27,7 @@ from quorumlab.sim_core.models.external.settings import (
 )
 from quorumlab.sim_core.models.external.steps import Steps, by_name
 from quorumlab.sim_core.runs.run_files import PRINTED
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.versions.manifest import Opened
 
 Values = dict[str, Any]
@@ -39,6 +39,22 @@ KEPT_RESPONSES = 5
 """Steps that a resumed run repeats to check its seed."""
 MAX_SHOWN_PARAMETERS = 8
 """Of more parameters, an error shows only those that the user has set."""
+UNREAD_EDITS = Doubt(
+    "edits-not-read",
+    "Runs did not read their edited copy of {subjects}, so its parameters had no effect",
+    advice="The model must open it by a relative path.",
+)
+CANNOT_RESUME = Doubt("cannot-resume", "Interrupted runs start over: {subjects}.")
+NO_STEP = Doubt(
+    "no-step",
+    "The model took no step, because it was at its end from the start",
+    advice="If it was not, set stop_when=never.",
+)
+APPENDED_TWICE = Doubt(
+    "appended-twice",
+    "The check of the seed repeated one run, which appended to {subjects} again",
+    advice="To avoid that, set check_seed=false.",
+)
 
 
 class ExternalRun:
@@ -73,7 +89,8 @@ class ExternalRun:
         self._call = self._host.call(settings)
         self._folder = RunFolder(self._host, settings.parameters, self._saved, is_dry=is_dry)
         self._isolation = isolation_of(settings, self._host.description)
-        self._warnings = [*self._call.warnings, *self._binding.warnings]
+        self._warnings: list[Doubt | str] = [*self._call.warnings]
+        self._warnings += self._binding.doubts or self._binding.warnings
         self._saves = not is_dry and self._can_save()
         self._verdict, earlier = self._saved.verdict, self._saved.first_responses
         is_checked = earlier or (options.is_checked and not self._saved.step)
@@ -149,9 +166,8 @@ class ExternalRun:
         can_save = bool(wanted) if is_program else self._binding.is_stepwise
         if not (can_save or wanted is False or self._options.times_checkpoints):
             needed = "checkpoints=true" if is_program else "a class with step()"
-            self._warnings.append(
-                f"checkpoint.every needs {needed}, so interrupted runs start over."
-            )
+            text = f"checkpoint.every needs {needed}, so interrupted runs start over."
+            self._warnings.append(Doubt("no-checkpoints", text, ("checkpoint.every",)))
         return can_save and wanted is not False
 
     def _run(self) -> Generator[Values]:
@@ -165,9 +181,8 @@ class ExternalRun:
                     next(responses)  # comes when the recorded steps have been repeated
             except ModelFailed as error:
                 reason = str(error).partition("\n")[0]
-                self._warnings.append(
-                    f"Some runs started over, as their checkpoint failed: {reason}."
-                )
+                text = "Some runs started over, as their checkpoint failed: {subjects}."
+                self._warnings.append(Doubt("started-over", text, (reason,)))
             else:
                 yield from responses
                 return
@@ -208,7 +223,7 @@ class ExternalRun:
         details: Values = {"seed": self._seed, "used": self._folder.used}
         details |= {key: done[key] for key in ("source", "mesa_seed") if done.get(key) is not None}
         if self._call.doubts:
-            details["doubts"] = self._call.doubts
+            details["doubts"] = {key: each.to_json() for key, each in self._call.doubts.items()}
         if units := done.get("units"):
             details["units"] = {stored_name(name): unit for name, unit in units.items()}
         if self._folder.manifest:
@@ -219,34 +234,29 @@ class ExternalRun:
         if not self._answer and (printed := self._process.printed(MAX_PRINTED_BYTES)):
             collected.files[PRINTED] = printed
         collected.add_tables(done["tables"])
-        warnings = [*self._warnings, *done["warnings"], *collected.warnings]
+        warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
         if unread:
-            warnings.append(
-                f"Runs did not read their edited copy of {listed(unread)}, so its parameters had no "
-                "effect. The model must open it by a relative path."
-            )
+            warnings.append(replace(UNREAD_EDITS, subjects=tuple(unread)))
         if self._host.cannot_resume is not None:
-            warnings.append(f"Interrupted runs start over: {self._host.cannot_resume}.")
+            warnings.append(replace(CANNOT_RESUME, subjects=(self._host.cannot_resume,)))
         if (length := done.get("length", done.get("step"))) is not None:
             details["length"] = length
         if length == 0:
-            warnings.append(
-                "The model took no step, because it was at its end from the start. If it was not, set stop_when=never."
-            )
+            warnings.append(NO_STEP)
         if done.get("is_running") and "steps" in self._binding.guessed:
             details["is_cut_off"] = True
         if self._check is not None:
             if twice := self._folder.appended_in_place(opened):
-                warnings.append(
-                    f"The check of the seed repeated one run, which appended to {listed(twice)} "
-                    "again. To avoid that, set check_seed=false."
-                )
+                warnings.append(replace(APPENDED_TWICE, subjects=tuple(twice)))
             self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
         details |= self._verdict
         if self._check is not None and uses_no_randomness(self._binding, self._folder.sources()):
             details["uses_no_randomness"] = True
-        warnings += details.get("warnings", [])
-        return details | {"warnings": warnings} if warnings else details, collected
+        warnings += map(from_stored, details.get("warnings", ()))
+        # The checkpoint of an earlier release has the sentence of a warning that may come again.
+        distinct = {str(each): each for each in warnings}.values()
+        stored = [each if isinstance(each, str) else each.to_json() for each in distinct]
+        return details | {"warnings": stored} if stored else details, collected
 
     def _request(
         self, isolation: str, saved: Saved | None = None, *, saves: bool = False

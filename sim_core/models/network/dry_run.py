@@ -16,6 +16,7 @@ from quorumlab.sim_core.network.traffic import make_traffic
 from quorumlab.sim_core.network.traffic.features import describe_left_out
 from quorumlab.sim_core.network.traffic.replay import Replay
 from quorumlab.sim_core.network.traffic.side_by_side import SideBySide
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
 MAX_SMALL_NODES = 1_000
@@ -64,12 +65,12 @@ def _edges(config: NetworkConfig) -> float:
     return 0.0
 
 
-def changed_values(traffic: object) -> list[str]:
+def changed_values(traffic: object) -> list[Doubt]:
     """Return the reader's notes on values that it replaced and rows that it dropped."""
     traffic = traffic.first if isinstance(traffic, SideBySide) else traffic
     notes = traffic.recording.notes if isinstance(traffic, Replay) else ()
     changes = [note for note in notes if any(words in note for words in CHANGES)]
-    return [f"traffic: {'; '.join(changes)}"] if changes else []
+    return [Doubt("traffic-changed", f"traffic: {'; '.join(changes)}")] if changes else []
 
 
 def describe_traffic(config: NetworkConfig) -> Iterator[Note]:

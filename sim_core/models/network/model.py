@@ -261,7 +261,7 @@ class Networks:
         entries = {kind: by_replicate(parts) for kind, parts in steps.items() if parts}
         state = network.collect()
         metrics = summarise(state, network.traffic.targets, to_step)
-        warnings = changed_values(network.traffic)
+        warnings = [each.to_json() for each in changed_values(network.traffic)]
         return [
             Progress(
                 results=metrics[index],

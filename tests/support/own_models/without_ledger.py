@@ -11,6 +11,7 @@ from quorumlab.flows.config.overrides import choose_model
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import simulate
+from quorumlab.sim_core.text.doubts import from_stored
 
 SEEDS = (996108454, 1553053142)
 """Of the first two replicates."""
@@ -41,7 +42,7 @@ class Project:
 
 
 def warnings_of(segment):
-    return " ".join(segment.details.get("warnings", ()))
+    return " ".join(str(from_stored(each)) for each in segment.details.get("warnings", ()))
 
 
 def notebook(*cells):

@@ -6,7 +6,13 @@ from collections.abc import Mapping
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.models.external.binding import Binding, Kind, Trial, takes_steps
+from quorumlab.sim_core.models.external.binding import (
+    Binding,
+    Kind,
+    Trial,
+    takes_steps,
+    warning_fields,
+)
 from quorumlab.sim_core.models.external.detection.seeds import SeedGuess
 from quorumlab.sim_core.models.external.detection.trials import trial_of
 from quorumlab.sim_core.models.external.parameters import recorded
@@ -17,7 +23,7 @@ from quorumlab.sim_core.models.external.settings import (
     Seeding,
     name_of,
 )
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.text.doubts import Doubt
 
 Values = dict[str, Any]
 SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})
@@ -145,10 +151,16 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
     guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
     runs = [name for name in description["signatures"] if name != "step"]
     own_way = None if description["named_method"] else next(iter(runs), None)
-    warnings = [
-        f"{name}() is not called. If the model needs it, call it in __init__."
+    doubts = [
+        Doubt(
+            "setup-not-called",
+            "{subject} is not called",
+            (f"{name}()",),
+            "If the model needs it, call it in __init__.",
+        )
         for name in description["uncalled_setup"]
     ]
+    doubts += _about_reading(seen) if guesses_reading else ()
     return binding.model_copy(
         update={
             "stop_when": settings.stop_when or stop_when,
@@ -164,11 +176,7 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
                 *binding.corrections,
                 *(name for name, is_so in corrections.items() if is_so),
             ),
-            "warnings": (
-                *binding.warnings,
-                *warnings,
-                *(_about_reading(seen) if guesses_reading else ()),
-            ),
+            **warning_fields([*binding.doubts, *doubts]),
             "trial": trial,
         }
     )
@@ -180,15 +188,16 @@ def own_way_advice(program: str, method: str) -> str:
     return f"To use it, name {name}.{method} in --model, and otherwise {name}.step."
 
 
-def _about_reading(trial: Trial) -> list[str]:
+def _about_reading(trial: Trial) -> list[Doubt]:
     advice = "For values at the end of each step, set collect.again=true, and otherwise collect.again=false."
     if trial.changed_later:
-        reason = f"but it changes {listed(trial.changed_later)} later in the step"
+        reason = "but it changes {subjects} later in the step"
     elif trial.failure:
         reason = f"since a trial could not tell when it does ({trial.failure})"
     else:
         return []
-    return [f"The results are what the model collected, {reason}. {advice}"]
+    text = f"The results are what the model collected, {reason}"
+    return [Doubt("collected-early", text, trial.changed_later, advice)]
 
 
 def _steps(

@@ -7,9 +7,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.models.external.binding import warning_fields
 from quorumlab.sim_core.models.external.editing import value_at
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.signatures import names_of, paths
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
 
 Values = dict[str, Any]
@@ -64,12 +66,15 @@ class SeedGuess:
         further = {
             path: self._type_of(path) for path in self.further if value_at(given, path) is None
         }
-        fixed = [f"parameters.{first} is set, so all replicates get the same {first}."]
+        key = f"parameters.{first}"
+        fixed = [
+            Doubt("seed-is-set", f"{key} is set, so all replicates get the same {first}.", (key,))
+        ]
         return {
             "seed_parameter": None if is_fixed else first,
             "seed_type": self._settings.seed_type or self._type_of("" if is_fixed else first or ""),
             "further_seeds": further,
-            "warnings": fixed if is_fixed else list(self._unseeded(further)),
+            **warning_fields(fixed if is_fixed else list(self._unseeded(further))),
         }
 
     def _ranked(self, seed_words: list[str]) -> Iterator[tuple[int, int, str]]:
@@ -106,7 +111,7 @@ class SeedGuess:
         generators = self._owners.get(path, {}).get("generators", {})
         return str(generators.get(path.rpartition(".")[2], "int"))
 
-    def _unseeded(self, further: Values) -> Iterator[str]:
+    def _unseeded(self, further: Values) -> Iterator[Doubt]:
         """Yield a warning about parameters that look like seeds, and get none."""
         for path, owner in self._owners.items():
             items = owner.get("parameters", {}).get(path.rpartition(".")[2])
@@ -120,9 +125,12 @@ class SeedGuess:
                 for each in records
                 for key, v in each.items()
             ):
-                yield (
-                    f"The seeds in the list {path} are the same in all replicates. In a file, write {{{{seed}}}} and "
-                    "{{seed_2}} there, and set templates=[FILE] 'further_seeds=[seed_2]'."
+                yield Doubt(
+                    "seeds-in-list",
+                    "The seeds in the list {subject} are the same in all replicates",
+                    (path,),
+                    "In a file, write {{seed}} and {{seed_2}} there, and set "
+                    "templates=[FILE] 'further_seeds=[seed_2]'.",
                 )
         if self._settings.seed_parameter:
             return
@@ -138,11 +146,18 @@ class SeedGuess:
             and (LIKE_A_SEED.fullmatch(name) or (not self.first and REPLICATE_NAME.fullmatch(name)))
         ]
         if len(fixed) == 1 and not self.first:
-            yield f"{fixed[0]} is the same in all replicates. If it is the model's seed, set seed_parameter={fixed[0]}."
+            yield Doubt(
+                "constant-seed",
+                "{subject} is the same in all replicates",
+                (fixed[0],),
+                f"If it is the model's seed, set seed_parameter={fixed[0]}.",
+            )
         elif fixed and self._settings.further_seeds is None:
-            yield (
-                f"{', '.join(fixed)} {'is' if len(fixed) == 1 else 'are'} the same in all replicates. To give "
-                f"each run its own, set 'further_seeds=[{','.join([*further, *fixed])}]'."
+            yield Doubt(
+                "constant-further-seeds",
+                f"{{subjects}} {'is' if len(fixed) == 1 else 'are'} the same in all replicates",
+                tuple(fixed),
+                f"To give each run its own, set 'further_seeds=[{','.join([*further, *fixed])}]'.",
             )
 
     def _expect_valid(self) -> None:

@@ -16,12 +16,14 @@ from contextlib import contextmanager
 from typing import Any
 
 from .generators import state_of
-from .protocol import Values
+from .protocol import Values, doubt
 from .report import Report, attribute_of, summarise
 
-NOT_FIRST = (
-    "The reporters of {} are read again after each step, but the model collected other values than "
-    "those. To take what it collects, set collect.again=false."
+NOT_FIRST = doubt(
+    "collected-otherwise",
+    "The reporters of {subject} are read again after each step, but the model collected other "
+    "values than those",
+    advice="To take what it collects, set collect.again=false.",
 )
 
 
@@ -134,7 +136,7 @@ class Collector:
         if before != collected:
             after = numbers_of(self.current)  # a reporter of the step's number has its new value
             if any(v not in (before.get(name), after.get(name)) for name, v in collected.items()):
-                self.report.warn(NOT_FIRST.format(self.name))
+                self.report.warn(NOT_FIRST | {"subjects": [self.name]})
 
     def final(self) -> Values:
         """Return the values at the end of the run, and keep the collector's tables."""
@@ -163,9 +165,10 @@ class Collector:
             with undisturbed(self.model):
                 spare.collect(self.model)
         except Exception as error:  # noqa: BLE001 - the model itself never asks in this state
-            self.report.warn(
-                f"The reporters of {self.name} raised {type(error).__name__} at the end of a step, "
+            text = (
+                f"The reporters of {{subject}} raised {type(error).__name__} at the end of a step, "
                 "so the values that the model collected earlier are used."
             )
+            self.report.warn(doubt("reporters-failed", text, [self.name]))
             return self.collector
         return spare

@@ -22,7 +22,7 @@ from . import opened as files
 from .arguments import EMPTY, converted
 from .gathering import gathered
 from .libraries import library_versions
-from .protocol import MAX_LINE_BYTES, Unusable, Values
+from .protocol import MAX_LINE_BYTES, Unusable, Values, doubt
 from .report import Report
 from .seeds import with_seeds
 from .text import MAX_BYTES, ResultFile, parse_printed
@@ -163,7 +163,9 @@ def _run(command: str, variables: dict[str, str], report: Report) -> str:
     text = b"".join(chunks).decode(errors="replace")
     if kept == size:
         return text
-    report.warn(f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.")
+    report.warn(
+        doubt("output-cut", f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.")
+    )
     return text.partition("\n")[2]
 
 

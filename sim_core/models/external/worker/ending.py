@@ -14,10 +14,13 @@ import weakref
 from contextlib import suppress
 from typing import Any
 
+from .protocol import doubt
+
 THREAD_SECONDS = 5
-THREAD_STOPPED = (
-    f"A thread of the model was still running {THREAD_SECONDS} s after its run, and was stopped. "
-    "Join it in the model, or make it a daemon."
+THREAD_STOPPED = doubt(
+    "thread-stopped",
+    f"A thread of the model was still running {THREAD_SECONDS} s after its run, and was stopped",
+    advice="Join it in the model, or make it a daemon.",
 )
 
 

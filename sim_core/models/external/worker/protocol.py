@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import traceback
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ PRINTED = 2
 """Descriptor of the file that takes what the model prints."""
 MAX_ERROR = 2_000
 MAX_FRAMES = 20
+MAX_LISTED = 8
 
 
 class Unusable(Exception):
@@ -24,6 +26,13 @@ class Unusable(Exception):
 
 class NeedsWrapper(Unusable):
     """The worker does not know how to run the model, or where its results are."""
+
+
+def doubt(code: str, message: str, subjects: Sequence[str] = (), advice: str = "") -> Values:
+    """Return a warning as the JSON of quorumlab's `Doubt`, with its first few subjects."""
+    kept = list(subjects[:MAX_LISTED])
+    fields = {"code": code, "message": message, "subjects": kept, "advice": advice}
+    return {**fields, "has_more": len(subjects) > len(kept)}
 
 
 def is_own_file(file: str) -> bool:

@@ -21,14 +21,15 @@ from .ending import flush_files
 from .libraries import library_versions, may_use_numpy
 from .loading import forget, is_own_module
 from .notebooks import python_of
-from .protocol import PRINTED, Unusable, Values, is_own_file
+from .protocol import PRINTED, Unusable, Values, doubt, is_own_file
 from .report import Report, number_of
 from .seeds import Seeds
 from .text import ResultFile, read_printed
 
-FROM_VARIABLES = (
-    "The script prints no result, so the numbers that it computes at its top level are used. "
-    "Choose among them with collect.attributes=[NAME,...]."
+FROM_VARIABLES = doubt(
+    "from-variables",
+    "The script prints no result, so the numbers that it computes at its top level are used",
+    advice="Choose among them with collect.attributes=[NAME,...].",
 )
 
 

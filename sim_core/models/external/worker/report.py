@@ -9,14 +9,13 @@ from collections.abc import Iterator, Sequence
 from numbers import Real
 from typing import Any
 
-from .protocol import Unusable, Values
+from .protocol import MAX_LISTED, Unusable, Values, doubt
 from .units import Quantity, common_factors, in_one_unit, returned_quantity, scaled
 
 MAX_DEPTH = 5
 MAX_NESTED = 200
 """Entries of a nested mapping. A larger one is data, not a set of metrics."""
 MAX_SERIES = 1_000_000
-MAX_LISTED = 8
 
 
 def attribute_of(value: Any, name: str, default: Any = None) -> Any:
@@ -74,7 +73,8 @@ class Report:
     def __init__(self) -> None:
         self.series: dict[str, list[float]] = {}
         self.dropped: set[str] = set()
-        self.warnings: list[str] = []
+        self.warnings: list[Values | str] = []
+        """Those from the checkpoint of an earlier release are sentences."""
         self.tables: dict[str, str] = {}
         """CSV files to keep with the run, by name."""
         self.units: dict[str, str] = {}
@@ -87,10 +87,10 @@ class Report:
         """Return whether no metric was given as a number, so that results may be elsewhere."""
         return metrics.keys() <= self.units.keys()
 
-    def warn(self, text: str) -> None:
-        """Say something beside the results, once."""
-        if text not in self.warnings:
-            self.warnings.append(text)
+    def warn(self, warning: Values) -> None:
+        """Show a `doubt` beside the results, once."""
+        if warning not in self.warnings:
+            self.warnings.append(warning)
 
     def flatten(self, value: Any, *, has_series: bool = False) -> Values:
         """Return the numbers in a value by name. A series is kept, and gives its last value.
@@ -123,18 +123,19 @@ class Report:
         first = self.units[name] = self.units.get(name) or number.unit
         if found := common_factors([number], first):
             return scaled(number, found[number.unit])
-        self.warn(f"Steps whose unit does not convert to that of the first have no value: {name}.")
+        text = "Steps whose unit does not convert to that of the first have no value: {subjects}."
+        self.warn(doubt("units-of-steps-differ", text, [name]))
         return math.nan
 
     def done(self, metrics: Values) -> Values:
         """Return the last response of a run."""
         if dropped := sorted(self.dropped - metrics.keys()):
-            self.warn(f"Not kept, because they are not numbers or too many: {listed(dropped)}.")
+            text = "Not kept, because they are not numbers or too many: {subjects}."
+            self.warn(doubt("not-kept", text, dropped))
         if long := [name for name, values in self.series.items() if len(values) > 1]:
-            self.warn(
-                f"The name of a series stands for its last value: {listed(long)}. "
-                f"For all its values, ask for mean({long[-1]}) or max({long[-1]})."
-            )
+            text = "The name of a series stands for its last value: {subjects}"
+            advice = f"For all its values, ask for mean({long[-1]}) or max({long[-1]})."
+            self.warn(doubt("last-value", text, long, advice))
         extras = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
         units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
         return {"done": True, "metrics": metrics, "units": units, **extras}

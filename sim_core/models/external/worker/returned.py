@@ -10,7 +10,7 @@ from typing import Any
 from .attributes import all_attributes, named_attributes
 from .collectors import collectors_of, newest
 from .hooks import is_from
-from .protocol import NeedsWrapper, Unusable, Values
+from .protocol import NeedsWrapper, Unusable, Values, doubt
 from .report import MAX_SERIES, Report, attribute_of, dimensions_of
 from .stepping import FROM_ATTRIBUTES
 
@@ -81,7 +81,11 @@ def _held_by(model: Any, parameters: Collection[str], report: Report) -> Any:
         clocks = [(model, "steps"), (model, "time"), (getattr(model, "schedule", None), "steps")]
         if not any(getattr(owner, name, 0) for owner, name in clocks):
             report.warn(
-                "The Mesa model has taken no step. To have it stepped, name its class in --model."
+                doubt(
+                    "not-stepped",
+                    "The Mesa model has taken no step",
+                    advice="To have it stepped, name its class in --model.",
+                )
             )
     if callable(own := _metrics_method(model)):
         return own()

@@ -24,7 +24,7 @@ from . import global_state, opened, pickling, written
 from .generators import generator_states, set_generator_states, state_of
 from .libraries import copy
 from .loading import own_modules
-from .protocol import Unusable, Values
+from .protocol import Unusable, Values, doubt
 from .stepping import Driver
 
 CHECKED_STEPS = 3
@@ -33,7 +33,7 @@ FIRST_SECONDS = 10.0
 TIME_SHARE = 0.01
 """Share of a run's time that such checkpoints may take."""
 MAX_BYTES = 2**29
-STARTS_OVER = "Interrupted runs start over, or from an earlier checkpoint, because the model cannot be saved: {}."
+STARTS_OVER = "Interrupted runs start over, or from an earlier checkpoint, because the model cannot be saved: {subjects}."
 
 
 class Schedule:
@@ -74,7 +74,8 @@ def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
                 can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
                 snapshot, evidence = _in_fork(take) if can_fork else take(), []
             except Exception as error:  # noqa: BLE001 - any object can refuse in its own way
-                driver.report.warn(STARTS_OVER.format(f"{error!s:.200}" or type(error).__name__))
+                reason = f"{error!s:.200}" or type(error).__name__
+                driver.report.warn(doubt("cannot-save", STARTS_OVER, [reason]))
                 saves, due = False, None
             schedule.taken(now, time.monotonic())
         metrics = driver.step()

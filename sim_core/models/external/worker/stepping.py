@@ -9,26 +9,32 @@ from typing import Any
 from .attributes import all_attributes, named_attributes
 from .collectors import Collector, collectors_of, newest, random_state, undisturbed
 from .hooks import is_from
-from .protocol import NeedsWrapper, Values
+from .protocol import NeedsWrapper, Values, doubt
 from .recorders import recorded, recorder_of
 from .report import Report, summarise
 
-FROM_ATTRIBUTES = (
-    "The model reports no metrics, so its numeric attributes are used. "
-    "Choose among them with collect.attributes=[NAME,...]."
+FROM_ATTRIBUTES = doubt(
+    "from-attributes",
+    "The model reports no metrics, so its numeric attributes are used",
+    advice="Choose among them with collect.attributes=[NAME,...].",
 )
-ONLY_AGENTS = (
-    "The only metric is the number of agents. Add a DataCollector to the model, "
-    "or name its results with collect.attributes=[NAME,...]."
+ONLY_AGENTS = doubt(
+    "only-agents",
+    "The only metric is the number of agents",
+    advice="Add a DataCollector to the model, "
+    "or name its results with collect.attributes=[NAME,...].",
 )
 DRAWS_CHECKED_EVERY = 20
-DRAWING_METRICS = (
+DRAWING_METRICS = doubt(
+    "metrics-draw",
     "metrics() draws random numbers and is called after every step, so results differ from those "
-    "of a loop that calls it only at the end. Give it a generator of its own."
+    "of a loop that calls it only at the end",
+    advice="Give it a generator of its own.",
 )
-NO_FLAG = (
-    "`running` is not a boolean, so runs went on after it had become 0. If that means the end, "
-    "set stop_when='not running', and otherwise stop_when=never."
+NO_FLAG = doubt(
+    "running-not-boolean",
+    "`running` is not a boolean, so runs went on after it had become 0",
+    advice="If that means the end, set stop_when='not running', and otherwise stop_when=never.",
 )
 END_FLAGS = ("done", "finished", "terminated", "stopped", "is_done", "is_finished")
 
@@ -128,8 +134,13 @@ class Driver:
         """Warn if the model shows a sign of its end that the binding does not follow."""
         if len(self.signals) > 1:
             self.report.warn(
-                f"The model took steps after step() had returned {self.signals[1]}. If that means "
-                "the end, name an attribute that says so: stop_when=NAME. Otherwise set stop_when=never."
+                doubt(
+                    "steps-after-signal",
+                    "The model took steps after step() had returned {subject}",
+                    [str(self.signals[1])],
+                    "If that means the end, name an attribute that says so: stop_when=NAME. "
+                    "Otherwise set stop_when=never.",
+                )
             )
         for name in ("running", *END_FLAGS):
             try:
@@ -142,8 +153,12 @@ class Driver:
                 self.report.warn(NO_FLAG)
             elif name != "running" and is_boolean(value) and value:
                 self.report.warn(
-                    f"The model took steps after `{name}` was true. If that means the end, set "
-                    f"stop_when={name}, and otherwise stop_when=never."
+                    doubt(
+                        "steps-after-flag",
+                        "The model took steps after `{subject}` was true",
+                        [name],
+                        f"If that means the end, set stop_when={name}, and otherwise stop_when=never.",
+                    )
                 )
 
     def find_collectors(self) -> list[Collector]:

@@ -15,7 +15,7 @@ from typing import Any, Optional
 
 from . import opened
 from .ending import flush_files
-from .protocol import Unusable, Values
+from .protocol import Unusable, Values, doubt
 from .report import MAX_NESTED, Report
 from .tables import IS_NUMBER, blank_separated, csv_columns, numbers_in
 from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
@@ -60,7 +60,12 @@ def read_printed(descriptor: int, start: int, report: Report, patterns: Patterns
     first = max(start if start <= size else 0, size - MAX_BYTES)
     text = os.pread(descriptor, size - first, first).decode(errors="replace")
     if first != start:
-        report.warn(f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.")
+        report.warn(
+            doubt(
+                "output-cut",
+                f"Only the last {MAX_BYTES >> 20} MiB of the model's output were read.",
+            )
+        )
         text = text.partition("\n")[2]
     return parse_printed(text, report, patterns)
 
@@ -149,7 +154,12 @@ def _values(pairs: Iterable[tuple[str, str]], report: Report) -> Values:
         ].isdigit():  # unlike "status: ok", it may be meant as a number
             like_numbers.add(name)
     if len(series) > MAX_NESTED:
-        report.warn(f"The model prints many named numbers. Only the last {MAX_NESTED} are kept.")
+        report.warn(
+            doubt(
+                "many-numbers",
+                f"The model prints many named numbers. Only the last {MAX_NESTED} are kept.",
+            )
+        )
         series = dict(list(series.items())[-MAX_NESTED:])
     found = Values()
     for name, values in series.items():

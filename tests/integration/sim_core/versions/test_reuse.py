@@ -234,7 +234,8 @@ def test_outside_file_that_changes_between_runs_is_reported():
     spec = first_run("m.py:f", "parameters.path=../rate")
     assert "warnings" not in next(simulate(spec)).details
     write({"../rate": "9"})
-    assert "../rate changed while" in next(simulate(spec)).details["warnings"][0]
+    warning = next(simulate(spec)).details["warnings"][0]
+    assert (warning["code"], warning["subjects"]) == ("input-changed", ["../rate"])
 
 
 def test_library_that_is_imported_late_counts(tmp_path, monkeypatch):

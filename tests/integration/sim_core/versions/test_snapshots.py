@@ -250,7 +250,9 @@ def test_function_has_no_time_limit_and_says_that_it_has_no_checkpoints():
     write({"m.py": "def f(): return 1"})
     spec = first_run("m.py:f", *EVERY)
     assert spec.max_seconds == float("inf")
-    assert "checkpoint.every needs a class" in next(simulate(spec)).details["warnings"][0]
+    assert (
+        "checkpoint.every needs a class" in next(simulate(spec)).details["warnings"][0]["message"]
+    )
 
 
 def test_killed_mesa_model_with_scheduled_events_resumes():

@@ -12,12 +12,14 @@ from quorumlab.flows.api import load
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.analysis.comparison.cautions import resource_cautions
 from quorumlab.sim_core.analysis.curves import point_curves
+from quorumlab.sim_core.analysis.results import collect_results
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 from quorumlab.sim_core.model_interface.entries import EntryKind
 from quorumlab.sim_core.model_interface.simulation import Progress
+from quorumlab.sim_core.text.doubts import Doubt
 from tests.support.commands.inline import run_inline
 from tests.support.own_models.scripted_model import install, scripted
 
@@ -58,6 +60,16 @@ def test_descriptions_are_stored_and_older_experiments_use_their_models(tmp_path
     with opened(tmp_path) as (_, ledger):
         ledger.set_experiment("e", metrics=None)
     assert verdicts(tmp_path) == {"wait": "better"}
+
+
+def test_warnings_of_uncertain_inputs_are_inherited_unmerged(tmp_path, monkeypatch):
+    install(monkeypatch, rising("wait"))
+    run_inline(tmp_path, *scripted())
+    doubts = [Doubt("at-edge", "At the edge of its prior: {subjects}", (name,)) for name in "ab"]
+    with opened(tmp_path) as (_, ledger):
+        inputs = {"uncertainty": {"warnings": [doubt.to_json() for doubt in doubts]}}
+        ledger.set_experiment("e", config=ledger.experiment("e").config | inputs)
+        assert collect_results(ledger, "e").doubts == doubts
 
 
 def test_an_undefined_or_infinite_part_never_costs_nothing(tmp_path, monkeypatch):

@@ -2,7 +2,9 @@
 
 import pytest
 
-from quorumlab.sim_core.analysis.run_warnings import run_warnings
+from quorumlab.sim_core.analysis.run_warnings import run_doubts, run_warnings
+from quorumlab.sim_core.models.external.worker.report import Report
+from quorumlab.sim_core.text.doubts import Doubt
 from tests.support.statistics.run_records import record
 
 DROPPED = "Not kept, because they are not numbers or too many: {}."
@@ -39,6 +41,50 @@ def test_warnings_that_differ_in_names_are_one(form, names, expected):
 def test_other_causes_keep_their_warnings():
     texts = [DROPPED.format("a"), SERIES.format("a"), LATE.format("a"), "Note: x", "Note: y", ""]
     assert shown(*texts, *texts) == texts
+
+
+def of_worker(values):
+    report = Report()
+    (warning,) = report.done(report.flatten(values, has_series=True))["warnings"]
+    return warning
+
+
+def test_code_decides_what_is_merged():
+    pairs = [("late", "a"), ("other", "b"), ("late", "a name of many words, or more")]
+    assert shown(
+        *(Doubt(code, "{subject} is late", (n,), "Wait").to_json() for code, n in pairs)
+    ) == [
+        "a is late. Wait. Likewise for a name of many words, or more.",
+        "b is late. Wait",
+    ]
+
+
+def test_worker_names_eight_subjects():
+    many, one = of_worker(dict.fromkeys("abcdefghi", "text")), of_worker({"z": "text"})
+    assert shown(one, many) == [DROPPED.format("z, a, b, c, d, e, f, g, h and others")]
+
+
+def test_runs_of_two_releases_give_one_warning():
+    old, (a, b, c) = DROPPED.format("a"), (of_worker({name: "text"}) for name in "abc")
+    assert shown(old, a) == [old]
+    assert shown(b, c, old) == [DROPPED.format("b, c, a")]
+
+
+def test_last_value_has_its_code_in_any_release():
+    old, new = SERIES.format("a"), of_worker({"b": [1, 2]})
+    for stored in ([old], [new], [old, new], [old, SERIES.format("c")]):
+        (doubt,) = run_doubts([record("a", 0, {"y": 2}, details={"warnings": stored})])
+        assert doubt.code == "last-value"
+
+
+def test_added_warnings_stay_apart_and_details_have_sentences():
+    run = record("a", 0, {"y": 2}, details={"warnings": [of_worker({"a": "text"})]})
+    run = run.with_warnings([Doubt.from_json(of_worker({name: "text"})) for name in "bc"])
+    assert run_warnings([run]) == run.details["warnings"] == list(map(DROPPED.format, "abc"))
+
+
+def test_braces_in_plain_text_stay():
+    assert shown("pass {subjects}") == ["pass {subjects}"]
 
 
 def grid(result, **details):

@@ -172,9 +172,9 @@ class Notes:
     def __init__(self) -> None:
         self.dropped: set[str] = set()
 
-    def warn(self, text: str) -> None:
-        """Show a remark."""
-        print(text, file=sys.stderr)
+    def warn(self, remark: Any) -> None:
+        """Show a remark. Those of the readers have no subjects or advice."""
+        print(remark["message"], file=sys.stderr)
 
 
 def in_text(text: str, patterns: Any = None) -> Any:

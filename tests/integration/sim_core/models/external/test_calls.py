@@ -139,7 +139,7 @@ def test_series_are_kept_and_what_is_dropped_is_named(project):
 
 def test_name_that_kwargs_would_swallow_gets_a_warning(project):
     (doubt,) = project.run("m.py:typo", "parameters.infecton=0.9").details["doubts"].values()
-    assert "did you mean infection?" in doubt
+    assert "did you mean infection?" in doubt["message"]
     assert "doubts" not in project.run("m.py:typo", "parameters.extra=1").details
     with pytest.raises(ConfigurationError, match="did you mean beds"):
         project.run("m.py:one_run", "parameters.scenario.bed=2")

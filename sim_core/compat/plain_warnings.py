@@ -1,12 +1,20 @@
-"""Say once what several warnings say about different names."""
+"""Warnings that are plain text, as earlier releases have stored them and their plug-ins give them."""
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Sequence
 
+from quorumlab.sim_core.errors import as_sentence
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import listed
 
+PLAIN = "plain-text"
+CODES = {
+    "The name of a series stands for its last value": "last-value",
+    "are read again after each step, but the model collected other values": "collected-otherwise",
+}
+"""The words of releases for the causes that today's code asks about."""
 MIN_HEADING = 3
 """Words before a colon that name a cause, unlike "Warning:"."""
 MIN_SHARED = 6
@@ -18,21 +26,41 @@ COMMA = re.compile(r", (?![^()]*\))")
 MORE = re.compile(r" and (?:others|[\d,]+ more)$")
 
 
-def one_for_each_cause(warnings: Iterable[str]) -> list[str]:
-    """Return the warnings in order, with one for all that differ only in what they name.
+def as_doubt(warning: Doubt | str) -> Doubt:
+    """Return a warning with a code."""
+    if isinstance(warning, Doubt):
+        return warning
+    return Doubt(next((code for words, code in CODES.items() if words in warning), PLAIN), warning)
 
-    >>> one_for_each_cause(["Not kept for now: a, b.", "Not kept for now: b, c."])
-    ['Not kept for now: a, b, c.']
-    >>> one_for_each_cause(f"{name} was read twice in one step." for name in "abc")
-    ['a was read twice in one step. Likewise for b, c.']
+
+def as_doubts(warnings: Iterable[Doubt | str]) -> list[Doubt]:
+    """Return warnings in order. A plain one takes in all that differ from it only in what they name.
+
+    That includes doubts, since an experiment may have runs of several releases.
+
+    >>> print(*as_doubts(["Not kept for now: a, b.", "Not kept for now: b, c."]))
+    Not kept for now: a, b, c.
+    >>> print(*as_doubts(f"{name} was read twice in one step." for name in "abc"))
+    a was read twice in one step. Likewise for b, c.
     """
-    groups: list[list[str]] = []
-    for text in dict.fromkeys(warnings):
-        if group := next((each for each in groups if _have_one_cause(each[0], text)), None):
-            group.append(text)
-        else:
-            groups.append([text])
-    return [group[0] if len(group) == 1 else _as_one(group) for group in groups]
+    distinct = dict.fromkeys(warnings)
+    plain = [each for each in distinct if isinstance(each, str)]
+    groups: dict[Doubt | str, list[Doubt]] = {}
+    for warning in distinct:
+        first = next((text for text in plain if _have_one_cause(text, str(warning))), warning)
+        groups.setdefault(first, []).append(as_doubt(warning))
+    return [_joined(group) for group in groups.values()]
+
+
+def one_for_each_cause(warnings: Iterable[str]) -> list[str]:
+    """Return the sentences of `as_doubts`."""
+    return list(map(str, as_doubts(warnings)))
+
+
+def _joined(group: Sequence[Doubt]) -> Doubt:
+    known = next((each for each in group if each.code != PLAIN), group[0])
+    texts = list(dict.fromkeys(map(str, group)))
+    return known if len(texts) == 1 else Doubt(known.code, _as_one(texts))
 
 
 def _parts(text: str) -> tuple[str, str, str] | None:
@@ -49,7 +77,7 @@ def _same_heading(one: str, other: str) -> bool:
 
 
 def _have_one_cause(one: str, other: str) -> bool:
-    if _same_heading(one, other):
+    if one == other or _same_heading(one, other):
         return True
     subjects = _subjects([one, other])
     if not all(0 < len(name.split()) <= MAX_NAME for each in subjects for name in _names(each)):
@@ -92,8 +120,3 @@ def _as_one(texts: Sequence[str]) -> str:
     first, *others = map(_names, _subjects(texts))
     names = list(dict.fromkeys(name for own in others for name in own if name not in first))
     return f"{as_sentence(texts[0])} Likewise for {listed(names)}." if names else texts[0]
-
-
-def as_sentence(text: str) -> str:
-    """Return a text with a full stop, so that another can follow it."""
-    return text if text.endswith((".", "?", "!")) else f"{text}."
