@@ -192,7 +192,7 @@ def _values(cells: Cells, name: str, default: Any, source: str) -> list[Any]:
             return [cell or KEEP for cell in column]
         numbers = numbers_of(column, cells.decimal).tolist()
     except (UserError, ValueError) as error:
-        reason = str(error).partition(". Correct or")[0]
+        reason = error.problem if isinstance(error, UserError) else error
         raise ConfigurationError(f"{source}, column {shown(name)}: {reason}. Correct it") from error
     values: list[Any] = []
     for row, cell, number in zip(column.index, column, numbers, strict=True):

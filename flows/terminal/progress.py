@@ -219,7 +219,7 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
         lines.append(f"[dim]{utilisation}[/]")
     if outcome.effort.adjustments:
         reasons = ", ".join(
-            dict.fromkeys(a["reason"].split()[0] for a in outcome.effort.adjustments)
+            dict.fromkeys(filter(None, (a["shortage"] for a in outcome.effort.adjustments)))
         )
         lines.append(f"ran fewer runs at once for lack of {reasons}; see summary.json")
     return lines

@@ -96,6 +96,7 @@ MOVED = {
         "sim_core.models.external.reuse_notes",
     ],
     # Moved after 0.3.0.
+    "quorumlab.sim_core.analysis.causes": ["sim_core.compat.plain_warnings"],
     "quorumlab.sim_core.compat.wide_model": ["sim_core.model_interface.wide_model"],
     "quorumlab.sim_core.ledger.rules": ["sim_core.model_interface.rules"],
     "quorumlab.sim_core.analysis.calibration.approximate": [

@@ -183,7 +183,10 @@ def _other_inputs(
     """Return the changes that no study allows."""
     conflicts = []
     if files := _changed_files(existing, config):
-        are_added = all(file.endswith(" added") for file in files)
+        provenance = Provenance.of(load_model(config.model))
+        are_added = provenance.has_only_added_files(
+            config.workspace, existing.config, config.model_dump()
+        )
         advice = "; if the model does not use a file, list it in ignore=[...]" * are_added
         conflicts.append(f"its runs differ in code or data ({listed(files)}{advice})")
     if existing.environment.get("model_version") != load_model(config.model).version():

@@ -78,8 +78,7 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
         series = [each.metric for each in data if each.step is not None]
         expect_known("series", series, list(stored_series(ledger, records)), PLACE)
     except ConfigurationError as error:
-        end = "" if str(error).endswith(("?", ".")) else "."
-        raise ConfigurationError(f"{error}{end} {HOW_TO_CHOOSE}") from error
+        raise ConfigurationError(error, advice=HOW_TO_CHOOSE) from error
     values = simulated_values(ledger, records, data)
     for each, column in zip(data, values.T, strict=True):
         if each.step is not None and np.isnan(column).all() and len(records) > 1:
