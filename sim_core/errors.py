@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from enum import StrEnum
-from typing import ClassVar
+from typing import Any, ClassVar
 
 UNAVAILABLE = "the ledger is unavailable: {reason}. "
 RESUME_HINT = "Progress is saved. Run the same command again to continue"
@@ -85,6 +85,13 @@ class UserError(QuorumlabError):
 
 class ConfigurationError(UserError):
     """A configuration that cannot be run."""
+
+    key = ""
+    """The setting that is wrong. The text begins with it."""
+
+    def __init__(self, text: object = "", *, key: str = "", **fields: Any) -> None:
+        super().__init__(f"{key}: {text}" if key else text, **fields)
+        self.key = key
 
 
 class PluginError(ConfigurationError):

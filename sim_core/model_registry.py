@@ -72,7 +72,9 @@ def load_model(name: str) -> Model:
             available = {entry.name: entry for entry in entry_points(group=ENTRY_POINTS)}
         if name not in available:
             names = ", ".join(model_names())
-            raise ConfigurationError(f"model={name[:100]!r}: no such model. Choose one of: {names}")
+            raise ConfigurationError(
+                f"model={name[:100]!r}: no such model. Choose one of: {names}", subjects=("model",)
+            )
         loaded[name] = _checked(name, available[name])
     return loaded[name]
 
@@ -81,7 +83,7 @@ def _checked(name: str, entry: EntryPoint) -> Model:
     """Load an entry point, and check that it is a model that the engine can use as it is meant."""
     model: Model = entry.load()
     if (problem := _problem_of(model, name)) is not None:
-        raise ConfigurationError(f"model={name!r}: {entry.value} {problem}")
+        raise ConfigurationError(f"model={name!r}: {entry.value} {problem}", subjects=("model",))
     return model
 
 
@@ -145,7 +147,9 @@ class Absent(wide_model.Model):
 
     def start(self, settings: Any, *_: Any, **__: Any) -> NoReturn:
         """Refuse to simulate."""
-        raise ConfigurationError(f"model={settings.model!r} is not installed. Install its package")
+        raise ConfigurationError(
+            f"model={settings.model!r} is not installed. Install its package", subjects=("model",)
+        )
 
 
 class AnySteps(StepsSection, extra="allow", frozen=True):
@@ -177,7 +181,8 @@ def expect_storable(model: Model) -> None:
     if unknown := [kind.name for kind in OwnEntries.of(model).entries if kind not in entry_kinds()]:
         raise ConfigurationError(
             f"model={model.name}: the ledger has no table for its entries {listed(unknown)}. Remove "
-            "`entries` from the model, and return the values of each step in Progress.metrics"
+            "`entries` from the model, and return the values of each step in Progress.metrics",
+            subjects=("model",),
         )
 
 
@@ -192,8 +197,9 @@ def expect_metrics(config: ModelSettings, key: str, names: Collection[str]) -> N
     for name in filter(is_malformed, directed(names)):
         if name not in (*known, *metrics_of(found, config)):
             raise ConfigurationError(
-                f"{key}: cannot read {name!r}. {FORMS}. To add up metrics, use comparison.cost. "
-                "If the model reports a metric of this name, declare it under metrics"
+                f"cannot read {name!r}. {FORMS}. To add up metrics, use comparison.cost. "
+                "If the model reports a metric of this name, declare it under metrics",
+                key=key,
             )
     for text in directed(names) if found.metrics else ():
         name = text if text in known or not (passes := parse_threshold(text)) else passes.metric

@@ -65,10 +65,11 @@ class Records:
         if "appended" in details:
             details["appended"] = [n for n in details["appended"] if not self._names.is_hidden(n)]
         if "warnings" in details:
-            details["warnings"] = list(map(self._warning, details["warnings"]))
+            details["warnings"] = list(map(self.cleaned_warning, details["warnings"]))
         return self._paths.removed(details)
 
-    def _warning(self, stored: Any) -> Any:
+    def cleaned_warning(self, stored: Any) -> Any:
+        """Return a stored warning without the names of files that are left out."""
         if not isinstance(stored, dict):
             return self.cleaned(stored)
         texts = {key: self.cleaned(stored[key]) for key in stored.keys() & {"message", "advice"}}

@@ -80,6 +80,11 @@ def portable(experiment: Experiment, project: ProjectFiles, records: Records) ->
             rules = f"ignore={json.dumps(changes['ignore'])}"
             word = f" {shlex.quote(rules)}" if changes["ignore"] else ""
             changes["output"]["command"] = IGNORE.sub(lambda _: word, changes["output"]["command"])
+        if inherited := own.get("uncertainty", {}).get("warnings"):
+            cleaned = project.paths.removed(list(map(records.cleaned_warning, inherited)))
+            changes["uncertainty"] = changes.get("uncertainty", own["uncertainty"]) | {
+                "warnings": cleaned
+            }
         if trial := (changes.get("binding") or {}).get("trial"):
             trial["failure"] = records.cleaned(trial.get("failure"))
         return own | {key: value for key, value in changes.items() if key in own}

@@ -36,7 +36,9 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
         observed = observed_in(cells, settings, config.output.time)
     except UserError as error:
         place = "" if isinstance(error, DataError) else f"={settings.data}"
-        raise ConfigurationError(f"calibrate.data{place}: {error}") from error
+        raise ConfigurationError(
+            f"calibrate.data{place}: {error}", subjects=("calibrate.data",)
+        ) from error
     noise_model(observed.observations, settings.noise)
     content = observed.model_dump_json(exclude_none=True)
     return config.model_copy(update={"calibrate": settings.model_copy(update={"content": content})})

@@ -151,7 +151,8 @@ def _with_design(
     if config.design.kind in ("morris", "saltelli"):
         raise ConfigurationError(
             f"design={config.design.kind} makes all points of an experiment: leave out the sweep "
-            "(-m) and the points of the study, and put their keys into design.factors"
+            "(-m) and the points of the study, and put their keys into design.factors",
+            subjects=("design",),
         )
     points: list[Point] = []
     for scenario, own in zip(scenarios, overrides, strict=True):

@@ -112,18 +112,20 @@ def refuse_unfit(factors: Mapping[str, Factor], place: str) -> None:
     for key, factor in factors.items():
         if key == "simulation.steps":
             raise ConfigurationError(
-                f"{place}: simulation.steps cannot be a factor: a short run is the beginning "
-                "of a long one, and each step's figures are in steps.parquet"
+                "simulation.steps cannot be a factor: a short run is the beginning "
+                "of a long one, and each step's figures are in steps.parquet",
+                key=place,
             )
         top = key.split(".")[0]
         if top in ExperimentConfig.model_fields and top not in ModelSettings.model_fields:
             raise ConfigurationError(
-                f"{place}: {key} never changes a result, or is the same for the whole experiment"
+                f"{key} never changes a result, or is the same for the whole experiment", key=place
             )
         names = choices_of(key) if is_group(key) else []
         others = [f for f in factor if f not in names] if isinstance(factor, list) else [factor]
         if names and others:
             raise ConfigurationError(
-                f"{place}: {key} is a group and takes a list of its choices, not {shown(others[0])}. "
-                f"Choose from {', '.join(names)}"
+                f"{key} is a group and takes a list of its choices, not {shown(others[0])}. "
+                f"Choose from {', '.join(names)}",
+                key=place,
             )

@@ -106,9 +106,9 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
     texts = {key: text for key, text in leaves(composition.values) if isinstance(text, str)}
     for key, text in texts.items():
         if text == MISSING:
-            raise ConfigurationError(f"{key}: this needs a value. Pass {key}=VALUE")
+            raise ConfigurationError(f"this needs a value. Pass {key}=VALUE", key=key)
         if reason := not_data(f"{key}={text}"):
-            raise ConfigurationError(f"{key}: {reason}")
+            raise ConfigurationError(f"{reason}", key=key)
     if not any("${" in text for text in texts.values()):
         return composition.values
     # `${hydra:KEY}` needs a running Hydra job, so it becomes a plain reference.
@@ -231,7 +231,7 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
     settings = values.pop("hydra")
     for group in ("hydra/launcher", "hydra/sweeper"):
         if settings["runtime"]["choices"].get(group) != "basic":
-            raise ConfigurationError(f"{group}: {hydra_advice(group)}")
+            raise ConfigurationError(f"{hydra_advice(group)}", key=group)
     return Composition({str(key): value for key, value in values.items()}, settings)
 
 

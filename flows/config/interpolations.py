@@ -27,7 +27,7 @@ def refuse_large_interpolations(values: Mapping[str, Any]) -> None:
             whole.add(measure.extent((str(key),)))
         except ValueError as error:
             place = ".".join(measure.pending[-1]) if measure.pending else str(key)
-            raise ConfigurationError(f"{shortened(place)}: {error}") from None
+            raise ConfigurationError(f"{error}", key=shortened(place)) from None
 
 
 class _Measure:

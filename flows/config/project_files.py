@@ -13,15 +13,17 @@ from typing import Any
 from hydra._internal.core_plugins.file_config_source import FileConfigSource
 from hydra.core.config_search_path import ConfigSearchPath
 from hydra.core.plugins import Plugins
+from hydra.errors import HydraException
 from hydra.plugins.config_source import ConfigResult
 from hydra.plugins.search_path_plugin import SearchPathPlugin
 from omegaconf import OmegaConf
 from omegaconf.errors import OmegaConfBaseException
+from pydantic import ValidationError
 from yaml import YAMLError  # type: ignore[import-untyped]
 
 from quorumlab.flows.config.search_path import CONF, groups, in_project, is_config_path, own_folders
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.text.messages import MAX_REASON, shortened
+from quorumlab.sim_core.text.messages import MAX_REASON, invalid_keys, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
 
 BASE = "quorumlab"
@@ -165,17 +167,32 @@ def leaves(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
         yield from leaves(part, f"{key}.{name}" if key else str(name))
 
 
+def _causes(error: BaseException | None) -> Iterator[BaseException]:
+    while error is not None:
+        yield error
+        error = error.__cause__
+
+
+def _keys_in(error: BaseException, file: ProjectFile) -> Iterable[str]:
+    """Return the keys and groups that an error of ours, of pydantic or of Hydra is about."""
+    match error:
+        case ConfigurationError(code="unknown-parameter" | "misspelt-parameter"):
+            return [error.key, *(f"parameters.{name}" for name in error.subjects)]
+        case ConfigurationError(code="model-not-loaded"):
+            return ["program"] if file.values.get("program") in error.subjects else []
+        case ConfigurationError():
+            return [error.key.partition("=")[0]] if error.key else error.subjects
+        case ValidationError():
+            return invalid_keys(error)
+        case OmegaConfBaseException():
+            return [str(error.full_key)]
+    return re.findall(r"Could not find '(hydra/\w+|\w+)/", str(error))
+
+
 def _is_about(error: ConfigurationError, file: ProjectFile, typed: set[str]) -> bool:
-    """Return whether an error names the file, or a key that it sets: "KEY: problem"."""
-    message = str(error)
-    named = set(re.findall(r"(?:^|[:;] )([\w./-]+|points\.[^:]+)(?=[:=])", message))
-    named |= set(re.findall(r"Could not find '(\w+)/", message))
-    if error.code in ("unknown-parameter", "misspelt-parameter"):
-        named.update(f"parameters.{name}" for name in error.subjects)
-    elif error.code == "unknown-key":
-        named.update(error.subjects)
-    elif error.code == "model-not-loaded" and file.values.get("program") in error.subjects:
-        named.add("program")
+    """Return whether an error is about the file, or about a key that it sets."""
+    named = {key for cause in _causes(error) for key in _keys_in(cause, file) if key}
+    message = " ".join(str(cause) for cause in _causes(error) if isinstance(cause, HydraException))
     keys = [re.sub(r"^points\.\s+", "points.", f"{key}.") for key in file.values]
     keys += [key.removeprefix("hydra.sweeper.params.").lstrip("+") for key in keys]
     is_set = any(key.startswith(f"{name}.") for name in named - typed for key in keys)

@@ -88,7 +88,8 @@ class Registration:
             if is_text or is_path(defaults.get(key)) or key in self.choices or name in self.choices:
                 raise ConfigurationError(
                     f"parameters.{key}={shown(part)}: a form cannot choose this value. To allow it, list "
-                    f"it under choices.{key} in the model's file in conf/model"
+                    f"it under choices.{key} in the model's file in conf/model",
+                    subjects=(f"parameters.{key}",),
                 )
 
 
@@ -126,7 +127,8 @@ def registration(overrides: Sequence[str]) -> Registration:
             v and isinstance(v, list) for v in choices.values()
         ):
             raise ConfigurationError(
-                "choices: expected parameters with lists of values, such as `data: [a.csv, b.csv]`"
+                "expected parameters with lists of values, such as `data: [a.csv, b.csv]`",
+                key="choices",
             )
         tables = [str(name) for name in choices.pop(TABLES, ())]
         expect_known("parameter", choices, list(parameters | dict(leaves(parameters))), "choices")
@@ -156,13 +158,14 @@ def refuse_unregistered(config: ExperimentConfig, points: Iterable[Point] = ()) 
     """
     if named := {"program", "python", "code"} & config.optimise.factors.keys():
         raise ConfigurationError(
-            f"optimise.factors: {min(named)} is chosen on the command line only"
+            f"{min(named)} is chosen on the command line only", key="optimise.factors"
         )
     for program in set(map(_program, _settings(config, points))) - {(None, None)}:
         if not any(_models_of(program)):
             raise ConfigurationError(
                 f"program={shown(program[0])} is not registered in conf/model: only the command line can "
-                "run it"
+                "run it",
+                subjects=("program",),
             )
 
 

@@ -26,13 +26,15 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
     factors = config.optimise.factors
     if not factors:
         raise ConfigurationError(
-            "optimise.factors: name the settings to vary, for example "
-            "'optimise.factors={adversary.share: {low: 0, high: 0.5}}'"
+            "name the settings to vary, for example "
+            "'optimise.factors={adversary.share: {low: 0, high: 0.5}}'",
+            key="optimise.factors",
         )
     if config.experiment.until is not None:
         raise ConfigurationError(
-            "experiment.until: the points of an optimisation have the same number of replicates each: "
-            "set experiment.replicates"
+            "the points of an optimisation have the same number of replicates each: "
+            "set experiment.replicates",
+            key="experiment.until",
         )
     rows = _combinations(factors)
     maker = checked_maker(config, factors, rows, compose, PLACE)
@@ -54,7 +56,8 @@ def _combinations(factors: dict[str, Any]) -> list[tuple[Any, ...]]:
     n = math.prod(map(len, parts))
     if n > MAX_COMBINATIONS:
         raise ConfigurationError(
-            f"optimise.factors: {n:,} combinations of group choices exceed the limit of "
-            f"{MAX_COMBINATIONS}. Use fewer choices"
+            f"{n:,} combinations of group choices exceed the limit of "
+            f"{MAX_COMBINATIONS}. Use fewer choices",
+            key="optimise.factors",
         )
     return list(itertools.product(*parts))

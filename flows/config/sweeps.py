@@ -37,8 +37,9 @@ def expand(overrides: Sequence[str]) -> list[list[str]]:
             found[word if is_mapping else key_of(key)] = _alternatives(word)
     if len(seeds := found.get("experiment.seed", [])) > 1:
         raise ConfigurationError(
-            f"experiment.seed: use experiment.replicates={len(seeds)} instead of a sweep, which runs "
-            f"every point with the same {len(seeds)} seeds and compares them in pairs"
+            f"use experiment.replicates={len(seeds)} instead of a sweep, which runs "
+            f"every point with the same {len(seeds)} seeds and compares them in pairs",
+            key="experiment.seed",
         )
     parts = list(found.values())
     _check_size(found)

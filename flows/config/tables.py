@@ -66,7 +66,8 @@ def with_table_of_draws(
         columns[key] = values
     if both := sorted(columns.keys() & settings.factors.keys()):
         raise ConfigurationError(
-            f"uncertainty: {listed(both)} is both in factors and in {settings.table}. Remove one"
+            f"{listed(both)} is both in factors and in {settings.table}. Remove one",
+            key="uncertainty",
         )
     content = json.dumps(columns, separators=(",", ":"))
     filled = {"content": content, "warnings": [each.to_json() for each in warnings]}
@@ -84,7 +85,8 @@ def _draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
         return _read(file, place), inherited_warnings(fit, owner) if fit else []
     if (fit := _fit_of(name, folder)) is None or fit.draws is None:
         raise ConfigurationError(
-            f"{place}: there is no file {file}, and no finished calibration {shown(name)} in the workspace"
+            f"there is no file {file}, and no finished calibration {shown(name)} in the workspace",
+            key=place,
         )
     with tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary:
         file = Path(
@@ -136,7 +138,7 @@ def _read(file: Path, place: str, sheet: str | None = None) -> Cells:
     try:
         return read_table(str(file), (), file.parent, sheet, every_row=True)
     except UserError as error:
-        raise ConfigurationError(f"{place}: {error}") from error
+        raise ConfigurationError(f"{error}", key=place) from error
 
 
 def _keys(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
@@ -171,11 +173,14 @@ def _keys_of(names: Sequence[str], known: Mapping[str, Any], place: str) -> dict
             expect_known("key", [name], own or list(known), f"{place}, column {shown(name)}")
         if len(found) > 1 or found[0] in keys.values():
             raise ConfigurationError(
-                f"{place}: column {shown(name)} could be {listed(found)}, or repeats another. Write one full key"
+                f"column {shown(name)} could be {listed(found)}, or repeats another. Write one full key",
+                key=place,
             )
         keys[name] = found[0]
     if not keys:
-        raise ConfigurationError(f"{place}: it has no column with a key or the name of a parameter")
+        raise ConfigurationError(
+            "it has no column with a key or the name of a parameter", key=place
+        )
     return keys
 
 

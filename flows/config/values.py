@@ -82,12 +82,13 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
         )
     if not isinstance(values["model"], str):
         raise ConfigurationError(
-            "model: expected a file with the key `program`. quorumlab init writes one"
+            "expected a file with the key `program`. quorumlab init writes one", key="model"
         )
     is_loaded = values["model"] in MODELS or values["model"] in loaded
     if not is_loaded and values["model"] in files_of("model").keys() - model_names():
         raise ConfigurationError(
-            f"model: choose it in the file's defaults: [{{override /model: {values['model']}}}]"
+            f"choose it in the file's defaults: [{{override /model: {values['model']}}}]",
+            key="model",
         )
     known = [*load_model(values["model"]).experiment.model_fields, "choices", "points"]
     for key in [key for key in values if key not in known]:
@@ -96,8 +97,9 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             del values[key]
         elif (key in groups() and not (CONF / key).is_dir()) or key in ("study", "profile"):
             raise ConfigurationError(
-                f"{key}: nothing uses this group. Start its file with the line `# @package _global_`, "
-                f"or refer to its values as ${{{key}.KEY}}"
+                f"nothing uses this group. Start its file with the line `# @package _global_`, "
+                f"or refer to its values as ${{{key}.KEY}}",
+                key=key,
             )
         elif files_read():
             expect_known("key", [key], known, key)
@@ -111,7 +113,8 @@ def checked_points(study: Any) -> dict[str, list[str]]:
     """
     if not isinstance(study, dict) or not all(isinstance(v, list) for v in study.values()):
         raise ConfigurationError(
-            "points: expected labels with lists of overrides, such as `few: [parameters.boats=10]`"
+            "expected labels with lists of overrides, such as `few: [parameters.boats=10]`",
+            key="points",
         )
     for label, settings in study.items():
         with in_point(str(label)):
@@ -129,7 +132,7 @@ def in_point(label: str) -> Iterator[None]:
         if not label:
             raise
         reason = describe_validation(error) if isinstance(error, ValidationError) else error
-        raise ConfigurationError(f"points.{shortened(label)}: {reason}") from error
+        raise ConfigurationError(f"{reason}", key=f"points.{shortened(label)}") from error
 
 
 def _read_list(file: Path) -> Any:
@@ -137,4 +140,7 @@ def _read_list(file: Path) -> Any:
     try:
         return OmegaConf.to_container(OmegaConf.load(open_yaml(file)))
     except (OSError, ValueError, YAMLError, OmegaConfBaseException) as error:
-        raise ConfigurationError(f"validation.expectations={unreadable(file, error)}") from error
+        raise ConfigurationError(
+            f"validation.expectations={unreadable(file, error)}",
+            subjects=("validation.expectations",),
+        ) from error

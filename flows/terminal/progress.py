@@ -221,7 +221,7 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
         reasons = ", ".join(
             dict.fromkeys(filter(None, (a["shortage"] for a in outcome.effort.adjustments)))
         )
-        lines.append(f"ran fewer runs at once for lack of {reasons}; see summary.json")
+        lines.append(f"ran fewer runs at once to spare the machine ({reasons}); see summary.json")
     return lines
 
 

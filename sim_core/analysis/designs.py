@@ -87,7 +87,9 @@ def ends_of(factor: Factor) -> list[Any]:
 
 def _check_size(n_rows: int) -> None:
     if n_rows > MAX_ROWS:
-        raise ConfigurationError(f"design: up to {n_rows:,} points. The maximum is {MAX_ROWS:,}")
+        raise ConfigurationError(
+            f"up to {n_rows:,} points. The maximum is {MAX_ROWS:,}", key="design"
+        )
 
 
 def draw_unit_cube(design: SampledDesign, seed: int) -> NDArray[np.float64]:

@@ -107,14 +107,14 @@ def intervals(
     panel = alt.layer(*layers, data=table).properties(width=165, height=ROW * len(labels))
     kind, what = ("range", "draws") if has_draws else ("interval", "runs")
     single = f"single {what}" if len(dots) == len(values) else f"the first {MAX_DOTS} {what}"
-    note = f"mean with 95 % {kind}; small dots: {single}"
-    note += f"; the first {len(labels)} of {len(every)} points" if len(labels) < len(every) else ""
+    notes = [f"mean with 95 % {kind}", f"small dots: {single}"]
+    notes += [f"the first {len(labels)} of {len(every)} points"] * (len(labels) < len(every))
     chart: alt.FacetChart = (
         panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=5)
         .resolve_scale(x="independent")
         .properties(
             title=alt.Title(
-                "Results by point", subtitle=note.split("; ") if len(metrics) == 1 else [note]
+                "Results by point", subtitle=notes if len(metrics) == 1 else ["; ".join(notes)]
             )
         )
     )

@@ -72,8 +72,9 @@ def translate_settings(given: Mapping[str, Any]) -> Values:
     """
     if len(_listed(_section(given, "optimise").get("metric"))) > 1:
         raise ConfigurationError(
-            "optimise.metric: a search has one metric. Bound the others with optimise.constraints, "
-            "or weigh them in comparison.cost and set optimise.metric=cost"
+            "a search has one metric. Bound the others with optimise.constraints, "
+            "or weigh them in comparison.cost and set optimise.metric=cost",
+            key="optimise.metric",
         )
     values, notes = _upgraded(given)
     for text in notes:
@@ -131,7 +132,7 @@ def _join_direction(values: Values) -> Iterator[str]:
     directions = _listed(search.pop("direction", None))
     if directions and search.get("metric"):
         if str(directions[0]) not in DIRECTIONS:
-            raise ConfigurationError("optimise.direction: expected maximise or minimise")
+            raise ConfigurationError("expected maximise or minimise", key="optimise.direction")
         search["metric"] = f"{search['metric']}:{DIRECTIONS[directions[0]]}"
         yield f"optimise.direction is now part of the metric: optimise.metric={search['metric']}"
 

@@ -16,7 +16,7 @@ from pydantic import (
 )
 
 from quorumlab.sim_core.schema import Frozen, Positive
-from quorumlab.sim_core.text.messages import describe_validation, shown
+from quorumlab.sim_core.text.messages import shown, validation_problems
 
 DIGITS, DRAWN_DIGITS = 6, 10
 """Values are rounded to so many significant digits. Shown and simulated values then agree, on every machine."""
@@ -195,7 +195,7 @@ def _factor(value: Any) -> Any:
         try:
             return (Distribution if "distribution" in value else Range).model_validate(value)
         except ValidationError as error:
-            reason = describe_validation(error).removeprefix("invalid configuration: ")
+            reason = validation_problems(error)
             raise ValueError(reason) from error
     if isinstance(value, Range | Distribution):
         return value

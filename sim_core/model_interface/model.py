@@ -115,7 +115,8 @@ def _version_of_package(module: str, model: str) -> str:
     except (OSError, SyntaxError, UnicodeError) as error:
         raise PluginError(
             f"model={model}: its sources cannot be read to compute run keys: {error}. Install it "
-            "as files, or give it a method version()"
+            "as files, or give it a method version()",
+            subjects=("model",),
         ) from error
     top = module.partition(".")[0]
     entries = entry_points(group=ENTRY_POINTS)

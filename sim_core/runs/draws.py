@@ -123,11 +123,12 @@ def check_draws(
             near = similar_names(last, known if isinstance(known, dict) else (), most=3)
             hint = did_you_mean([f"{above}.{name}".lstrip(".") for name in near], "; ") or "."
             raise ConfigurationError(
-                f"{place}: no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job"
+                f"no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job",
+                key=place,
             )
         if any(value != given[0] for value in given):
             raise ConfigurationError(
-                f"{place}: {key} is drawn, but the points also differ in it. Do one or the other"
+                f"{key} is drawn, but the points also differ in it. Do one or the other", key=place
             )
         _expect_drawable(key, given[0], configs[0], place)
     distinct = list({id(drawn): drawn for drawn in draws}.values())
@@ -138,8 +139,9 @@ def check_draws(
             except ConfigurationError as error:
                 values = listed([f"{key}={value}" for key, value in drawn.items()])
                 raise ConfigurationError(
-                    f"{place}: draw {number} ({values}) is not allowed at point {label}: {error}. "
-                    "Give its distribution bounds with low and high, or integer: true"
+                    f"draw {number} ({values}) is not allowed at point {label}: {error}. "
+                    "Give its distribution bounds with low and high, or integer: true",
+                    key=place,
                 ) from error
 
 
@@ -148,4 +150,4 @@ def _expect_drawable(key: str, value: Any, config: ModelSettings, place: str) ->
     is_name = isinstance(value, str) or key.endswith((".kind", "path"))
     is_choice = isinstance(value, dict) or (is_name and not _are_free(config, {key: value}))
     if key == "simulation.steps" or is_choice:
-        raise ConfigurationError(f"{place}: {key} cannot be drawn. Sweep it with -m instead")
+        raise ConfigurationError(f"{key} cannot be drawn. Sweep it with -m instead", key=place)

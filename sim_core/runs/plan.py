@@ -216,7 +216,7 @@ def _check_uncertainty(config: ExperimentConfig) -> None:
     settings = config.uncertainty
     if settings.table and not settings.content:
         raise ConfigurationError(
-            "uncertainty.table: a table is read by quorumlab run and forms only"
+            "a table is read by quorumlab run and forms only", key="uncertainty.table"
         )
 
 

@@ -85,7 +85,7 @@ class PointMaker:
                     whole = any(each["type"] == "int_from_float" for each in found)
                     advice = ". Add integer: true to its range" if whole else ""
                     reason = describe_validation(error)
-                    raise ConfigurationError(f"{self._place}: {reason}{advice}") from error
+                    raise ConfigurationError(f"{reason}{advice}", key=self._place) from error
 
     def point(self, label: str, row: Sequence[Any]) -> Point:
         """Return the point of a row.
@@ -130,7 +130,8 @@ def _set(values: dict[str, Any], key: str, value: Any, source: str) -> None:
         near = similar_names(last, place if isinstance(place, dict) else (), most=3)
         hint = did_you_mean([f"{above}.{name}".lstrip(".") for name in near], "; ") or "."
         raise ConfigurationError(
-            f"{source}: no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job"
+            f"no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job",
+            key=source,
         )
     place[last] = value
 

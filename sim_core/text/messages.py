@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from itertools import pairwise
 from typing import Any, get_args
 
@@ -23,19 +24,26 @@ MAX_NAMES = 20
 
 def describe_validation(error: ValidationError) -> str:
     """Return pydantic's errors as one paragraph, each with its key, problem and given value."""
+    return f"invalid configuration: {validation_problems(error)}"
+
+
+def invalid_keys(error: ValidationError) -> list[str]:
+    """Return the dotted key of each of pydantic's errors."""
     choices = set(_choices(Frozen))
+    places = (pairwise([None, *item["loc"]]) for item in error.errors())
+    return [".".join(str(pair[1]) for pair in place if pair not in choices) for place in places]
+
+
+def validation_problems(error: ValidationError) -> str:
+    """Return what `describe_validation` lists."""
     problems = []
-    for item in error.errors():
-        parts = [
-            part for above, part in pairwise([None, *item["loc"]]) if (above, part) not in choices
-        ]
-        key = ".".join(map(str, parts))
+    for key, item in zip(invalid_keys(error), error.errors(), strict=True):
         message = shortened(item["msg"].removeprefix("Value error, "), MAX_REASON)
         is_hidden = isinstance(item["input"], dict) or "password" in message
         given = "" if is_hidden else f" (given: {shown(item['input'])})"
         problems.append(f"{shortened(key)}: {message}{given}" if key else message)
     more = f"; and {len(problems) - MAX_ERRORS} more" if len(problems) > MAX_ERRORS else ""
-    return "invalid configuration: " + "; ".join(problems[:MAX_ERRORS]) + more
+    return "; ".join(problems[:MAX_ERRORS]) + more
 
 
 def shown(value: object) -> str:
@@ -130,9 +138,9 @@ def expect_known(what: str, asked: Iterable[str], known: Sequence[str], key: str
         if name not in known:
             similar = similar_names(name, known, most=3, likeness=0.5)
             hint = did_you_mean(similar) or f"available: {listed(known) or 'none'}"
-            kind, place = (ConfigurationError, f"{key}: ") if key else (UserError, "")
+            kind = partial(ConfigurationError, key=key) if key else UserError
             code = "-".join(["misspelt" if similar else "unknown", *what.split()])
-            raise kind(f"{place}no {what} {name!r}: {hint}", code=code, subjects=(name,))
+            raise kind(f"no {what} {name!r}: {hint}", code=code, subjects=(name,))
 
 
 def listed(texts: Sequence[str]) -> str:

@@ -203,8 +203,9 @@ def _declared(project: Project) -> set[Path]:
         files = set(files_at(absolute(os.path.expanduser(pattern), project.start)))
         if not files:
             raise ConfigurationError(
-                f"inputs: {pattern!r} matches no file from {project.start}. Name a file, a folder "
-                "or a pattern with * and **"
+                f"{pattern!r} matches no file from {project.start}. Name a file, a folder "
+                "or a pattern with * and **",
+                key="inputs",
             )
         declared |= {file for file in files if not file.is_relative_to(project.workspace)}
     return declared

@@ -114,6 +114,7 @@ def _numbers(cells: Cells, column: str) -> list[float]:
     try:
         return numbers_of(cells.frame[column], cells.decimal).tolist()
     except UserError as error:
+        advice = "Correct or empty the cells with text, or choose other columns with calibrate.columns=[...]"
         raise ConfigurationError(
-            str(error).replace("--metric", "calibrate.columns=[...]")
+            error.problem, advice=advice if error.code == "not-a-number" else error.advice
         ) from error

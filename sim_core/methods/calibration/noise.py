@@ -133,7 +133,7 @@ def noise_model(
     for metric in metrics:
         if (noise := settings.get(metric, settings.get(EVERY_METRIC))) is None:
             raise ConfigurationError(
-                f"{PLACE}: {metric} has none. Give every metric a noise, or none of them"
+                f"{metric} has none. Give every metric a noise, or none of them", key=PLACE
             )
         columns = np.flatnonzero([each.metric == metric for each in data])
         own = [data[column] for column in columns.tolist()]
@@ -156,8 +156,9 @@ def _spread_of(
         given = np.array([each.trials or noise.trials or np.nan for each in own], dtype=float)
         if np.isnan(given).any():
             raise ConfigurationError(
-                f"{PLACE}: binomial noise needs the number of trials for each value of {metric}. Give "
-                "the data a column trials, or set 'calibrate.noise={kind: binomial, trials: N}'"
+                f"binomial noise needs the number of trials for each value of {metric}. Give "
+                "the data a column trials, or set 'calibrate.noise={kind: binomial, trials: N}'",
+                key=PLACE,
             )
         return given, None
     is_normal = noise.kind == "normal"
@@ -170,8 +171,9 @@ def _spread_of(
         return given, spread or USUAL_DISPERSION
     if n_open < max(FEWEST_FOR_SPREAD, len(own)) or values.std() == 0:
         raise ConfigurationError(
-            f"{PLACE}: {n_open} of {len(own)} values of {metric} have no sd, and it cannot be fitted "
-            "from them. Give them an sd in the data, or set 'calibrate.noise={kind: normal, sd: ...}'"
+            f"{n_open} of {len(own)} values of {metric} have no sd, and it cannot be fitted "
+            "from them. Give them an sd in the data, or set 'calibrate.noise={kind: normal, sd: ...}'",
+            key=PLACE,
         )
     return given, Distribution(distribution="exponential", mean=float(values.std()))
 
@@ -183,6 +185,7 @@ def _expect_counts(kind: str, own: Sequence[Observation], given: Array) -> None:
             when = "" if each.time is None else f" at {each.time:g}"
             span = f"from 0 to its {most:g} trials" if kind == "binomial" else "of 0 or more"
             raise ConfigurationError(
-                f"calibrate.data: {each.metric} is {each.value:g}{when}, but {kind} noise is for counts: "
-                f"whole numbers {span}. Correct it, or use calibrate.noise=normal"
+                f"{each.metric} is {each.value:g}{when}, but {kind} noise is for counts: "
+                f"whole numbers {span}. Correct it, or use calibrate.noise=normal",
+                key="calibrate.data",
             )

@@ -49,7 +49,9 @@ def _expect_nothing_else(config: ExperimentConfig, n_points: int) -> None:
             "into calibrate.factors"
         )
     if not config.calibrate.content:
-        raise ConfigurationError("calibrate.data: it is read by commands and study files only")
+        raise ConfigurationError(
+            "it is read by commands and study files only", key="calibrate.data"
+        )
 
 
 def _expect_data_fits(config: ExperimentConfig, n_steps: int) -> None:
@@ -59,6 +61,7 @@ def _expect_data_fits(config: ExperimentConfig, n_steps: int) -> None:
     last = max(each.step or 0 for each in data.observations)
     if 1 < n_steps <= last:  # a function of one step returns its series whole
         raise ConfigurationError(
-            f"calibrate.data: it has {data.reading}. But the runs have only {n_steps} steps. Set "
-            f"simulation.steps={last + 1}, or the length of a step with calibrate.per_step"
+            f"it has {data.reading}. But the runs have only {n_steps} steps. Set "
+            f"simulation.steps={last + 1}, or the length of a step with calibrate.per_step",
+            key="calibrate.data",
         )

@@ -83,14 +83,16 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
     for each, column in zip(data, values.T, strict=True):
         if each.step is not None and np.isnan(column).all() and len(records) > 1:
             raise ConfigurationError(
-                f"{PLACE}: the model reports no {each.metric} at step {each.step} ({fit.data.time} "
-                f"{each.time:g}). Let it run longer, leave the row out, or set calibrate.start and per_step"
+                f"the model reports no {each.metric} at step {each.step} ({fit.data.time} "
+                f"{each.time:g}). Let it run longer, leave the row out, or set calibrate.start and per_step",
+                key=PLACE,
             )
     for part in fit.noise.parts if fit.noise else ():
         if part.kind == "binomial" and (own := values[:, part.columns] > 1.001).any():
             raise ConfigurationError(
-                f"calibrate.noise: binomial noise needs a share from 0 to 1, but the model's {part.metric} "
-                f"is {values[:, part.columns][own][0]:g}. Report a share, or use poisson"
+                f"binomial noise needs a share from 0 to 1, but the model's {part.metric} "
+                f"is {values[:, part.columns][own][0]:g}. Report a share, or use poisson",
+                key="calibrate.noise",
             )
 
 

@@ -91,11 +91,12 @@ class SearchMethod(Method):
         if n_trials * n_each > config.limits.max_runs:
             raise ConfigurationError(
                 f"optimise.trials={n_trials} with {n_each} replicates each are "
-                f"{n_trials * n_each:,} runs, more than limits.max_runs={config.limits.max_runs}"
+                f"{n_trials * n_each:,} runs, more than limits.max_runs={config.limits.max_runs}",
+                subjects=("optimise.trials",),
             )
         if config.uncertainty.seeds > 1:
             raise ConfigurationError(
-                "uncertainty.seeds: a search takes one run per draw. Leave it out"
+                "a search takes one run per draw. Leave it out", key="uncertainty.seeds"
             )
         return Round(points or search.first_points())
 

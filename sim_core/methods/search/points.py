@@ -74,7 +74,7 @@ class Search:
         n_more = max(0, min(settings.batch, settings.trials) - len(points))
         points += self.next_points(self.trials(points, []), n_more)
         if not points:
-            raise ConfigurationError(f"{PLACE}: no combination of their values is valid")
+            raise ConfigurationError("no combination of their values is valid", key=PLACE)
         return points
 
     def _start_row(self, given: Mapping[str, Any]) -> Row:
@@ -88,7 +88,7 @@ class Search:
         row = tuple(map(given.get, keys, defaults))
         if self.space.params(row) is None:
             values = ", ".join(f"{key}={value}" for key, value in zip(keys, row, strict=True))
-            raise ConfigurationError(f"optimise.start: {values} lies outside {PLACE}")
+            raise ConfigurationError(f"{values} lies outside {PLACE}", key="optimise.start")
         return row
 
     def next_points(self, trials: Sequence[Trial], n: int) -> list[Point]:

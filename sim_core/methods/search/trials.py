@@ -82,8 +82,8 @@ def aim_of(config: ExperimentConfig, meanings: Meanings | None = None) -> Aim:
     better = named or meanings.of(metric).better
     if better == Direction.NEITHER:
         raise ConfigurationError(
-            f"optimise.metric: {metric} has no default direction. Write "
-            f"{metric}:higher or {metric}:lower"
+            f"{metric} has no default direction. Write {metric}:higher or {metric}:lower",
+            key="optimise.metric",
         )
     return Aim(metric, better, constraints, meanings.of(metric))
 
@@ -100,8 +100,9 @@ def parse_constraint(text: str) -> Constraint:
     match = CONSTRAINT.fullmatch(text)
     if match is None:
         raise ConfigurationError(
-            f"optimise.constraints: {shown(text)} is not a valid constraint. Write METRIC <= NUMBER or METRIC "
-            ">= NUMBER, for example 'optimise.constraints=\"benign_blocked_share <= 0.01\"'"
+            f"{shown(text)} is not a valid constraint. Write METRIC <= NUMBER or METRIC "
+            ">= NUMBER, for example 'optimise.constraints=\"benign_blocked_share <= 0.01\"'",
+            key="optimise.constraints",
         )
     return Constraint(match[1], match[2] == "<=", float(match[3]))
 

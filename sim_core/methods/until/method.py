@@ -46,8 +46,9 @@ class UntilMethod(Method):
             _check_selection(config, until.best, len(points))
         if config.uncertainty.is_set and (until.best or config.uncertainty.seeds > 1):
             raise ConfigurationError(
-                "experiment.until: with uncertain inputs, it takes only a target width, and "
-                "uncertainty.seeds=1. The chance of being best needs every draw at every point"
+                "with uncertain inputs, it takes only a target width, and "
+                "uncertainty.seeds=1. The chance of being best needs every draw at every point",
+                key="experiment.until",
             )
         return self._design.first_round(points)
 
@@ -119,6 +120,8 @@ def _check_selection(config: ExperimentConfig, best: str, n_points: int) -> None
     ((name, better),) = directed([best]).items()
     meaning = Meanings(declared, has_cost=bool(config.comparison.cost)).of(name)
     if (better or meaning.better) == Direction.NEITHER:
-        raise ConfigurationError(f'{key}: say which is better, "{name}:higher" or "{name}:lower"')
+        raise ConfigurationError(
+            f'{key}: say which is better, "{name}:higher" or "{name}:lower"', subjects=(key,)
+        )
     if n_points < 2:
-        raise ConfigurationError(f"{key}: there is only one point. Sweep a parameter with -m")
+        raise ConfigurationError("there is only one point. Sweep a parameter with -m", key=key)

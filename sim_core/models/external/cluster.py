@@ -66,15 +66,16 @@ def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:
         try:
             text = (project / entry).read_text("utf-8-sig") if entry.endswith(".txt") else entry
         except (OSError, UnicodeError) as error:
-            raise ConfigurationError(f"requirements: cannot read {entry}: {error}") from error
+            raise ConfigurationError(f"cannot read {entry}: {error}", key="requirements") from error
         lines += [
             re.sub(r"(^|\s)#.*", "", line).strip()
             for line in text.replace("\\\n", " ").splitlines()
         ]
     if local := next(filter(NOT_FOR_NODES.match, lines), None):
         raise ConfigurationError(
-            f"requirements: a node cannot follow {shown(local)}. List each file in requirements=[...]; "
-            "the project's own code is sent anyway"
+            f"a node cannot follow {shown(local)}. List each file in requirements=[...]; "
+            "the project's own code is sent anyway",
+            key="requirements",
         )
     return [line for line in lines if line and not re.match(r"quorumlab(?![\w.-])", line)]
 

@@ -101,7 +101,7 @@ def _edited_files(source: ExternalSettings, start: Path) -> list[Path]:
     named |= {source.parameter_file: "parameter_file"} if source.parameter_file else {}
     for name, key in named.items():
         if not (start / name).is_file():
-            raise ConfigurationError(f"{key}: there is no file {absolute(name, start)}")
+            raise ConfigurationError(f"there is no file {absolute(name, start)}", key=key)
     script = _script_of(source.program, start)
     return [*(absolute(name, start) for name in named), *filter(None, [script])]
 
@@ -116,7 +116,9 @@ def _explore(program: str, start: Path) -> tuple[Path, Mentions]:
         return start, find_mentions(module_files(parts[0], start), start)
     file = absolute(parts[0], start)
     if not file.is_file():
-        raise ConfigurationError(f"program={program}: there is no file {file}")
+        raise ConfigurationError(
+            f"program={program}: there is no file {file}", subjects=("program",)
+        )
     if not file.is_relative_to(start):
         file = file.parent.resolve() / file.name
     root = start if file.is_relative_to(start) else file.parent

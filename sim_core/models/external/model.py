@@ -121,7 +121,9 @@ class External(
             ConfigurationError: the model cannot be loaded, or a parameter is unknown.
         """
         if not values.get("program"):
-            raise ConfigurationError("model=external needs a model. Pass --model FILE.py:NAME")
+            raise ConfigurationError(
+                "model=external needs a model. Pass --model FILE.py:NAME", subjects=("model",)
+            )
         given = _settings_in(values)
         version = todays_version(given, values.get("experiment", {}).get("name"))
         given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})

@@ -26,7 +26,6 @@ COPIES = 2
 BYTES_PER_EDGE = 100
 """Lower bound on NetworkX's memory per edge while it builds a graph."""
 MIB = 1 << 20
-CHANGES = ("became 0", "rows dropped", "lines skipped")
 
 
 def estimated_mb(config: NetworkConfig) -> float:
@@ -68,8 +67,7 @@ def _edges(config: NetworkConfig) -> float:
 def changed_values(traffic: object) -> list[Doubt]:
     """Return the reader's notes on values that it replaced and rows that it dropped."""
     traffic = traffic.first if isinstance(traffic, SideBySide) else traffic
-    notes = traffic.recording.notes if isinstance(traffic, Replay) else ()
-    changes = [note for note in notes if any(words in note for words in CHANGES)]
+    changes = traffic.recording.changes if isinstance(traffic, Replay) else ()
     return [Doubt("traffic-changed", f"traffic: {'; '.join(changes)}")] if changes else []
 
 

@@ -100,13 +100,13 @@ files:
 
   traffic/profiles.py: 43cac5abdcce11f2926b8c611e6f4103
 
-  traffic/reading.py: d4cf237e2ca90614197f689e7b2c7673
+  traffic/reading.py: 31e8616a4df294889604b8b4fe1abd01
 
   traffic/replay.py: 05be1f84d6f5311d226e74c8ad038e83
 
-  traffic/rows.py: b2ee3ed6394b5243444bc61b74292a8f
+  traffic/rows.py: 72f7cf737d25086fad600ead5608844f
 
-  traffic/scaling.py: bccf65504f46b0131cad9302b43a4c22
+  traffic/scaling.py: e7f6595eec71c109a6201b0ef49541fa
 
   traffic/side_by_side.py: 2f9b6d899c78a49fe6cbfb642c5ebd2c
 
@@ -116,7 +116,7 @@ files:
 
   traffic/synthetic.py: 065af4b9661e2ef86b0431222d244a5a
 
-  traffic/tables.py: 726cc57c141690d7113206e2f1465a5d
+  traffic/tables.py: e6adc808506fc3b6dcd7aad720cfb1f6
 
   traffic/user_table.py: f43766e3bd0aa48dcabae5ff7099d746
 

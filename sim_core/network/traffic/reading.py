@@ -119,7 +119,7 @@ def _load(directory: Path) -> Rows:
     with np.load(directory / "arrays.npz", allow_pickle=False) as arrays:
         fields |= dict(arrays)
     codes = [fields.pop(f"codes{k}") for k in range(len(fields["symbols"]))]
-    texts = {name: tuple(fields[name]) for name in ("families", "notes", "numeric")}
+    texts = {name: tuple(fields[name]) for name in ("families", "notes", "changes", "numeric")}
     fields |= {
         **texts,
         "path": Path(fields["path"]),

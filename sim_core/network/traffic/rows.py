@@ -52,6 +52,8 @@ class Records:
     """Columns that are not features, each with the reason."""
     notes: tuple[str, ...] = field(default=())
     """Notes for the user on what was detected or dropped."""
+    changes: tuple[str, ...] = field(default=())
+    """Those of the notes that tell of replaced values and dropped rows."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -123,7 +125,7 @@ def rows_of(
             np.nan_to_num(features[name], copy=False)
     if (size := columns.bytes_transferred) is not None and size not in gaps:
         zeroed.setdefault(size, np.isnan(table.numbers(size)))
-    notes += [
+    changes = [
         f"{gap.sum():,} of {gap.size:,} values of {name} are not numbers and became 0"
         for name, gap in zeroed.items()
         if gap.any()
@@ -131,7 +133,8 @@ def rows_of(
     is_complete = _complete_rows(table, gaps, missing)
     if (n_dropped := int((~is_complete).sum())) > 0:
         counts = ", ".join(f"{name} {int(gap.sum()):,}" for name, gap in gaps.items() if gap.any())
-        notes.append(f"rows dropped for missing values: {n_dropped:,} ({counts})")
+        changes.append(f"rows dropped for missing values: {n_dropped:,} ({counts})")
+    notes += changes
     index = np.arange(table.n_rows) if order is None else order
     index = index[is_complete[index]]
     if index.size == 0:
@@ -156,6 +159,7 @@ def rows_of(
         protocol=_protocols(table, columns.protocol)[index],
         number=index + (2 if table.has_header else 1),
         notes=(*table.notes, *notes),
+        changes=(*table.changes, *changes),
     )
 
 

@@ -129,6 +129,7 @@ def prepare(
         **{"owner": None, "timestamp": None, **arrays},
         left_out=left_out,
         notes=tuple(notes),
+        changes=rows.changes,
         warnings=tuple(warnings),
         feature_names=tuple(features),
         values=values.T,

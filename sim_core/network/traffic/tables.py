@@ -59,6 +59,8 @@ class Table:
     """DuckDB connection with the table `flows`."""
     types: dict[str, str]
     """Type of each column, by its name in the file's order."""
+    changes: list[str] = field(default_factory=list, kw_only=True)
+    """Those of the notes that tell of skipped lines."""
     notes: list[str] = field(default_factory=list)
     """Notes for the user on what was detected or skipped."""
     has_header: bool = False
@@ -424,6 +426,7 @@ def _read_text(
             "are malformed. Check that this is the right file and that it is not damaged"
         )
     table.notes.append(f"malformed lines skipped: {len(rejected):,}, the first is line {line}")
+    table.changes.append(table.notes[-1])
 
 
 def _split_last(connection: Any, part: str, name: str) -> None:

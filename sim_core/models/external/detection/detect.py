@@ -111,7 +111,8 @@ def _way_of(
         return form if trial.answers is False else "program", "", trial
     if settings.run_as is not None:
         raise ConfigurationError(
-            f"run_as={settings.run_as} is for commands, but {name_of(settings.program)} runs in Python. Leave it out"
+            f"run_as={settings.run_as} is for commands, but {name_of(settings.program)} runs in Python. Leave it out",
+            subjects=("run_as",),
         )
     if form != "class":
         return form, next(iter(description.get("signatures", ())), ""), None
@@ -209,13 +210,15 @@ def _steps(
         if steps not in (None, 1):
             raise ConfigurationError(
                 f"simulation.steps={steps}: {name_of(settings.program)} has no steps that quorumlab "
-                "takes. Set the length of a run through the model's own parameters"
+                "takes. Set the length of a run through the model's own parameters",
+                subjects=("simulation.steps",),
             )
         return 1
     own = parameters.get("steps") if kind == "agentpy" else None
     if own and steps and own != steps:
         raise ConfigurationError(
-            f"parameters.steps={own}, but simulation.steps={steps}: set only one"
+            f"parameters.steps={own}, but simulation.steps={steps}: set only one",
+            subjects=("parameters.steps",),
         )
     return steps or own or DEFAULT_STEPS
 

@@ -164,7 +164,8 @@ class SeedGuess:
         settings, first = self._settings, self.first
         if first in settings.parameters and (settings.seed_parameter or first in RESERVED_SEEDS):
             raise ConfigurationError(
-                f"parameters.{first}: the seed is set per replicate. Use experiment.seed instead"
+                "the seed is set per replicate. Use experiment.seed instead",
+                key=f"parameters.{first}",
             )
         if self._signature.get("takes_any"):
             return

@@ -110,7 +110,7 @@ class Document(ABC):
 
 def unreadable(place: str, reason: str) -> ConfigurationError:
     """Return the error for a file that is not what its suffix says."""
-    return ConfigurationError(f"{place}: {reason}. Correct the file, or {USE_TEMPLATE}")
+    return ConfigurationError(f"{reason}. Correct the file, or {USE_TEMPLATE}", key=place)
 
 
 def value_at(values: Any, path: Path) -> Any:
