@@ -9,6 +9,6 @@ A seed gives a sequence (`machine`) of `rules`. They edit a project (`projects`)
 of `studies` into a `terminal`. The `judge` compares `readings` of each experiment with earlier ones,
 and with the right `answers`. It knows only what a user can see.
 
-To add a command, write a function in `rules`. Another kind of experiment, such as a search, also needs
-its command line in `studies` and its expected runs in `answers`.
+To add a command, write a function in `rules`. Some sequences mix sweeps with a `search` or a
+`calibration`. Each of these has a folder with its own `studies`, `answers` and `rules`.
 """

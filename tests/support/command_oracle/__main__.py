@@ -9,7 +9,7 @@ from collections import Counter, defaultdict
 from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 
-from tests.support.command_oracle.machine import try_sequence
+from tests.support.command_oracle.machine import STARTS, try_sequence
 from tests.support.command_oracle.terminal import FORKS
 from tests.support.command_oracle.warm_process import warm_up
 from tests.support.commands.inline import own_environment
@@ -25,6 +25,7 @@ def read_options():
     parser.add_argument("first_seed", type=int)
     parser.add_argument("--processes", type=int, default=3, help="each waits part of its time")
     parser.add_argument("--length", type=int, default=4, help="rules in a sequence")
+    parser.add_argument("--kind", choices=STARTS, help="by default, it follows from the seed")
     parser.add_argument("--show", action="store_true", help="also print the sequences that pass")
     return parser.parse_args()
 
@@ -59,7 +60,9 @@ def main():
         os.environ["HYPOTHESIS_STORAGE_DIRECTORY"] = scratch
         warm_up()
         with ProcessPoolExecutor(options.processes, FORKS) as pool:
-            verdicts = pool.map(partial(try_sequence, length=options.length), seeds)
+            verdicts = pool.map(
+                partial(try_sequence, length=options.length, kind=options.kind), seeds
+            )
             return 0 if report(verdicts, options) else 1
 
 

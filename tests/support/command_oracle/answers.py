@@ -8,7 +8,7 @@ from itertools import accumulate
 from tests.support.command_oracle.projects import NOISE, SIZES
 from tests.support.command_oracle.readings import COSTS, WITH_RESULT, differences, read
 from tests.support.command_oracle.studies import MAX_REPLICATES, TOO_SHORT, Study
-from tests.support.command_oracle.terminal import empty_folder
+from tests.support.command_oracle.terminal import Terminal, empty_folder
 from tests.support.commands.inline import call
 from tests.support.model_oracle.cases import seed_of
 
@@ -41,6 +41,24 @@ def checked_values(study):
         runs = _in_empty_workspace(study.project, study.steps, study.detail)
         return sorted(runs[key][study.checked_metric] for key in study.runs)
     return sorted(_moves_by_hand(study, key)[-1] for key in study.runs)
+
+
+def walk_by_hand(project, steps, replicate, **parameters):
+    """Return the last metrics of a walk in plain Python."""
+    walk = _imported(project)["Walk"](**parameters, seed=seed_of(1, replicate))
+    for _ in range(steps):
+        walk.step()
+    return walk.metrics()
+
+
+def read_alone(study):
+    """Run a study in an empty workspace, and return its reading."""
+    with empty_folder():
+        terminal = Terminal()
+        terminal.write(study.project.files() | study.files())
+        done = terminal.call(study.command())
+        assert done.code in (0, 1), done.err
+        return read(study.name)
 
 
 def _fails(study, key):

@@ -54,16 +54,35 @@ class Judge:
 
     def __init__(self):
         self.experiments = {}
+        """The sweeps, by name."""
+        self.watched = {}
+        """The searches, calibrations and scenarios. Their own rules judge their answers."""
         self.set_aside = {}
         """The readings of failed extensions that have become experiments of their own."""
         self.seen = Counter()
         """The situations that have occurred, to show what the sequences cover."""
 
+    @property
+    def known(self):
+        """The experiments of all kinds, by name."""
+        return self.experiments | self.watched
+
+    def watch(self, study):
+        """Check that only this study has changed. Remember its reading, and return it."""
+        self.check_unchanged([study.name])
+        self.watched[study.name] = Experiment(study, reading := read(study.name))
+        return reading
+
+    def forget(self, name):
+        """Check that nothing but a deleted experiment has changed."""
+        del (self.watched if name in self.watched else self.experiments)[name]
+        self.check_unchanged()
+
     def check_unchanged(self, but=()):
         """Check invariant 1 for all experiments `but` those that the command has named."""
         found = (
             f"{name}: {change}"
-            for name, known in self.experiments.items()
+            for name, known in self.known.items()
             if name not in but and known.reading is not None
             for change in changes(known.reading, read(name))
         )
@@ -76,7 +95,7 @@ class Judge:
             [request.study.name for request, done in ended if done.code != REFUSED]
         )
         self.experiments |= {each.study.name: self._after(each, done) for each, done in ended}
-        readings = filter(None, (each.reading for each in self.experiments.values()))
+        readings = filter(None, (each.reading for each in self.known.values()))
         keys = [run["run_id"] for reading in readings for run in reading.runs.values()]
         self.seen["shared runs"] += len(set(keys)) < len(keys)
 

@@ -10,29 +10,38 @@ from hypothesis import Verbosity, settings, stateful
 from hypothesis import strategies as st
 
 from tests.support.command_oracle import rules
+from tests.support.command_oracle.calibration import rules as calibration
 from tests.support.command_oracle.judge import Violation
+from tests.support.command_oracle.search import rules as search
 from tests.support.command_oracle.terminal import empty_folder
 from tests.support.command_oracle.user import User
 
 MAX_SECONDS = 180
 MAX_DETAILS = 12
+STARTS = {"sweep": rules.start, "search": search.start, "calibration": calibration.start}
+KINDS = ("sweep",) * 12 + ("search", "calibration", "search") + ("sweep", "sweep", "search") * 5
+"""The kind of study for the seeds from 1 on, in a cycle. Calibrations are slow, so they are rare."""
 
 
 class Commands(stateful.RuleBasedStateMachine):
     """Hypothesis cannot give its rules weights, so its one rule chooses among ours."""
 
-    def __init__(self, user):
+    def __init__(self, user, kind):
         super().__init__()
-        self.user = user
+        self.user, self.kind = user, kind
 
     @stateful.initialize(data=st.data())
     def start(self, data):
-        self.user.begin(data.draw)
-        rules.start(self.user)
+        if self.kind == "sweep":
+            self.user.begin(data.draw)
+        else:
+            self.user.begin_with_walk(data.draw)
+            rules.start(self.user)  # so that the rules for sweeps apply too
+        STARTS[self.kind](self.user)
 
     @stateful.rule()
     def act(self):
-        user, known = self.user, self.user.judge.experiments.values()
+        user, known = self.user, self.user.judge.known.values()
         possible = [rule for rule in rules.RULES if any(map(rule.fits, known))]
         rule = user.choose(rule for rule in possible for _ in range(rule.weight))
         user.judge.seen[rule.act.__name__] += 1
@@ -58,13 +67,14 @@ class Hung(BaseException):
     """It is no `Exception`, so that the command does not catch it."""
 
 
-def try_sequence(seed, length):
+def try_sequence(seed, length, kind=None):
     """Return the verdict on a seed's sequence of `length` rules."""
+    kind = kind or KINDS[(seed - 1) % len(KINDS)]
     user, problem, details = User(), None, []
     options = settings(
         stateful_step_count=length, deadline=None, database=None, verbosity=Verbosity.quiet
     )
-    test = stateful.get_state_machine_test(lambda: Commands(user), settings=options)
+    test = stateful.get_state_machine_test(lambda: Commands(user, kind), settings=options)
     with empty_folder():
         try:
             with _time_limit():

@@ -3,7 +3,9 @@
 from dataclasses import dataclass
 
 SIZES = (1, 2, 3)
-"""The values of the one parameter. Each is a point."""
+"""The values of the parameter that sweeps vary. Each is a point."""
+TARGET = 2
+"""The default of the size at which a walk has the smallest `gap`."""
 SOURCE = """\
 import random
 
@@ -40,8 +42,8 @@ def jump(size=1, seed=0):
 
 
 class Walk:
-    def __init__(self, size=1, seed=0):
-        self.size, self.rng = size, random.Random(seed)
+    def __init__(self, size=1, target={target}, seed=0):
+        self.size, self.target, self.rng = size, target, random.Random(seed)
         self.t, self.x, self.move = 0, 0.0, 0.0
 
     def step(self):
@@ -50,7 +52,8 @@ class Walk:
         self.x += self.move
 
     def metrics(self):
-        return dict(x=self.x, move=self.move)
+        gap = abs(self.size - self.target) + self.move / 2
+        return dict(x=self.x, move=self.move, gap=gap, load=self.size)
 """
 NOISE, EDIT = 0.001, 0.125
 """What a noisy point adds to a move at most, and what an edit adds. Noise cannot hide an edit."""
@@ -84,5 +87,5 @@ class Project:
         """Return the text of each file, by name."""
         if self.is_built_in:
             return {}
-        source = SOURCE.format(**vars(self), noise=NOISE)
+        source = SOURCE.format(**vars(self), noise=NOISE, target=TARGET)
         return {"model.py": source, "large.txt": f"{self.large}\n", "late.txt": f"{self.late}\n"}

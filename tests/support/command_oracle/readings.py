@@ -1,9 +1,11 @@
 """All that a user can read of an experiment, and how two such readings differ."""
 
 import hashlib
+import json
 import re
 from dataclasses import dataclass
 from itertools import zip_longest
+from pathlib import Path
 
 import quorumlab
 from tests.support.commands.inline import call
@@ -25,6 +27,10 @@ class Reading:
     """The lines of `quorumlab status NAME`."""
     folder: dict
     """The hash of each file in the experiment's folder."""
+    search: dict
+    """The content of `optimisation.json`, if there is one."""
+    posterior: list
+    """The draws in `posterior.csv`, if there is one."""
 
     @property
     def results(self):
@@ -54,7 +60,18 @@ def read(name):
     lines = [" ".join(line.replace("─", "").split()) for line in status.out.splitlines()]
     lines = [re.sub(r" step \d+$", "", line) for line in lines]  # where a run would resume today
     points = {(row["label"], row["metric"]): row for row in _rows(found.points)}
-    return Reading(found.state, runs, points, found.warnings, lines, folder)
+    search = json.loads(_text(found.folder / "optimisation.json") or "{}")
+    posterior = list(map(float, _text(found.folder / "posterior.csv").splitlines()[1:]))
+    return Reading(found.state, runs, points, found.warnings, lines, folder, search, posterior)
+
+
+def names():
+    """Return the names of the experiments that have a folder."""
+    return {folder.name for folder in Path("workspace/experiments").glob("[!.]*")}
+
+
+def _text(file):
+    return file.read_text() if file.exists() else ""
 
 
 def _rows(frame):

@@ -7,7 +7,7 @@ from typing import NamedTuple
 from tests.support.command_oracle.judge import expect_code, expect_none
 from tests.support.command_oracle.projects import EDIT
 from tests.support.command_oracle.readings import read
-from tests.support.command_oracle.studies import LONG_ENOUGH, TOO_SHORT, resume, run
+from tests.support.command_oracle.studies import LONG_ENOUGH, TOO_SHORT, Study, resume, run
 from tests.support.command_oracle.terminal import KILLED, Kill
 
 DURING_RUNS = (
@@ -28,11 +28,11 @@ class Rule(NamedTuple):
 RULES = []
 
 
-def rule(weight, fits=lambda _: True):
-    """Add a function of the user and an existing experiment to the rules."""
+def rule(weight, fits=lambda _: True, kind=Study):
+    """Add a function of the user and an existing experiment of one kind to the rules."""
 
     def add(act):
-        RULES.append(Rule(act, weight, fits))
+        RULES.append(Rule(act, weight, lambda known: isinstance(known.study, kind) and fits(known)))
         return act
 
     return add
@@ -184,9 +184,7 @@ def clean(user, _):
 def delete(user, known):
     if len(user.judge.experiments) == 1:  # another one has to survive it
         run_another(user, known)
-    expect_code(user.terminal.call(["clean", known.study.name, "--yes"]), 0)
-    del user.judge.experiments[known.study.name]
-    user.judge.check_unchanged()
+    user.delete(known.study.name)
 
 
 def finish(user):
@@ -194,7 +192,7 @@ def finish(user):
     for known in list(filter(was_killed, user.judge.experiments.values())):
         resume_killed(user, known)
     done = user.terminal.call(["verify"])
-    readings = [each.reading for each in user.judge.experiments.values()]
+    readings = [each.reading for each in user.judge.known.values()]
     runs = (
         run for each in (*readings, *user.judge.set_aside.values()) for run in each.runs.values()
     )

@@ -15,6 +15,19 @@ CHECKS = "../checks.yaml"
 """It lies outside the project, so that another expectation is no edit of the project."""
 
 
+def overrides_for(settings):
+    """Return the arguments for the settings that have a value."""
+    return [f"{key}={value}" for key, value in settings.items() if value is not None]
+
+
+def checks_file(column, side, bound):
+    """Return the text of the user's check by its file name, or nothing if there is no bound."""
+    if bound is None:
+        return {}
+    arguments = f"{{column: {column}, {side}: {bound}}}"
+    return {CHECKS: f"- {{type: expect_column_values_to_be_between, kwargs: {arguments}}}\n"}
+
+
 @dataclass(frozen=True)
 class Study:
     """The settings of an experiment, and the files with which it is started."""
@@ -57,15 +70,11 @@ class Study:
             "limits.max_seconds": self.max_seconds,
             "validation.expectations": None if self.max_value is None else CHECKS,
         }
-        overrides = [f"{key}={value}" for key, value in settings.items() if value is not None]
-        return ["run", *model, *overrides, *self.options, *QUICK]
+        return ["run", *model, *overrides_for(settings), *self.options, *QUICK]
 
     def files(self):
         """Return the text of each file that its command needs besides the project, by name."""
-        if self.max_value is None:
-            return {}
-        arguments = f"{{column: {self.checked_metric}, max_value: {self.max_value}}}"
-        return {CHECKS: f"- {{type: expect_column_values_to_be_between, kwargs: {arguments}}}\n"}
+        return checks_file(self.checked_metric, "max_value", self.max_value)
 
     def _point(self, size):
         is_built_in = self.project.is_built_in

@@ -1,11 +1,12 @@
 """A user who makes random choices, most of which lead to experiments that share runs."""
 
 from dataclasses import replace
+from itertools import count
 
 from hypothesis import strategies as st
 
 from tests.support.command_oracle.answers import checked_values
-from tests.support.command_oracle.judge import Judge
+from tests.support.command_oracle.judge import Judge, expect_code
 from tests.support.command_oracle.projects import NOISE, SIZES, Project
 from tests.support.command_oracle.studies import (
     DETAILS,
@@ -15,7 +16,7 @@ from tests.support.command_oracle.studies import (
     TOO_SHORT,
     Study,
 )
-from tests.support.command_oracle.terminal import Terminal
+from tests.support.command_oracle.terminal import KILLED, Terminal
 
 POINTS = ((1,), (1, 2), (1, 2), (1, 3), (2, 1), (2, 3), SIZES)
 NAMES = "abcdefghijklmnopqrstuvwxyz"
@@ -56,6 +57,13 @@ class User:
         sizes, replicates = self.choose(POINTS), self.choose([1, 1, 2])
         self._first = Study("", project, sizes, replicates, steps, options=tuple(options))
 
+    def begin_with_walk(self, draw):
+        """Like `begin`, with a walk that is repeatable and never fails."""
+        self.draw = draw
+        self.save(Project("Walk"))
+        options = ("checkpoint.every=2",) * self.one_in(2)
+        self._first = Study("", self.project, self.choose(POINTS), 1, STEPS[0], options=options)
+
     def save(self, project):
         self.project = project
         self.terminal.write(project.files())
@@ -67,6 +75,27 @@ class User:
         done = self.terminal.call(request.arguments, kill)
         self.judge.check((request, done))
         return done
+
+    def enter(self, study, *overrides, kill=None):
+        """Execute the command of a study with its own files. The caller judges how it has ended."""
+        self.save(study.project)
+        self.terminal.write(study.files())
+        return self.terminal.call([*study.command(), *overrides], kill)
+
+    def interrupt(self, study, kill):
+        """Like `enter`, but kill the command, and then repeat or resume it."""
+        done = self.enter(study, kill=kill)
+        if done.code != KILLED:
+            return done
+        self.judge.seen[f"killed {type(study).__name__.lower()}"] += 1
+        return self.enter(study) if self.one_in(2) else self.terminal.call(["resume", study.name])
+
+    def delete(self, name):
+        expect_code(self.terminal.call(["clean", name, "--yes"]), 0)
+        self.judge.forget(name)
+
+    def free_name(self, stem):
+        return next(f"{stem}{n}" for n in count(1) if f"{stem}{n}" not in self.judge.known)
 
     def new_study(self, like=None):
         """Return the runs of an earlier study under a free name, with today's files."""

@@ -1,0 +1,1 @@
+"""Calibrations and their scenarios: commands, right answers, and what a user does with them."""
