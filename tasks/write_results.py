@@ -74,6 +74,8 @@ def write_results(
         words = [outcome.answer and outcome.answer.texts, outcome.warnings]
         made = GeneratedFiles(session.folder, _hash([origin, words]))
         are_current = made.are_current()
+        if session.config.output.tables or _has_other_runs(session.folder, outcome):
+            _withdraw(session.folder, outcome.conclusion.documents)
         write_summary(session, outcome)
         _write_documents(session.folder, outcome.conclusion.documents)
         _write_details(session, outcome, report)
@@ -83,13 +85,27 @@ def write_results(
 
 
 def _write_documents(folder: Path, documents: Mapping[str, Any]) -> None:
-    """Write the files of the findings. With one that is withdrawn go the pictures of that result."""
+    """Write the files of the findings."""
     keep_first_optimisation(folder)
     for name, content in documents.items():
         if isinstance(content, str):
             write_whole(folder / name, content)
         elif content is not None:
             write_json(folder / name, content)
+
+
+def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
+    """Return whether the files in a folder were made from other results, as far as they tell."""
+    try:
+        runs = json.loads((folder / "summary.json").read_bytes())["runs"]
+        before = {(run["state"], run["ledger_head"]) for run in runs}
+    except (FileNotFoundError, ValueError, KeyError):
+        return False
+    return before != {(run.state, run.ledger_head) for run in outcome.results.records}
+
+
+def _withdraw(folder: Path, documents: Mapping[str, Any]) -> None:
+    """Remove the files of findings that no longer hold, and the pictures of that result."""
     withdrawn = [folder / name for name, content in documents.items() if content is None]
     if any(path.exists() for path in withdrawn):
         for path in ResultFolder(folder).own_files():

@@ -16,6 +16,7 @@ from quorumlab.flows.commands.clean import cleaning_afterwards
 from quorumlab.flows.commands.extend import extended, read_keys
 from quorumlab.flows.config.calibration import change_of_data
 from quorumlab.flows.config.command_line import of_the_study, with_more_command
+from quorumlab.flows.config.tables import with_state_of_fit
 from quorumlab.flows.environment import (
     TABLES_FOLDER,
     is_in_flow,
@@ -198,11 +199,12 @@ def resume_experiment(
         expect_finished(show_report(name, config, console))
         return
     config, points = renewed(*stored_experiment(workspace, name))
+    config, is_unnamed = with_state_of_fit(config), name in generated_names(config, stored.key)
     if keys:
         config, points = extended(config, points, keys)
         if config.output.command and (more := of_the_study(overrides)):
             config = with_more_command(config, ["quorumlab", "resume", name, *more])
-    if keys and name in generated_names(config, stored.key):
+    if keys and is_unnamed:
         # A name made from the settings stays with them, so that their command can be repeated.
         config = with_name(config, None)
     launch_experiment(config, [] if method_of(config).chooses_points else points, console=console)

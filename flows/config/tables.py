@@ -20,7 +20,7 @@ from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
-from quorumlab.sim_core.methods.conclusion import inherited_warnings, stored_findings
+from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
 from quorumlab.sim_core.runs.draws import part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.text.doubts import Doubt
@@ -74,26 +74,45 @@ def with_table_of_draws(
     return config.with_settings({"uncertainty": settings.model_dump() | filled})
 
 
+def with_state_of_fit(config: ExperimentConfig) -> ExperimentConfig:
+    """Return a stored configuration, with a warning while the calibration of its draws has no fit."""
+    settings = config.uncertainty
+    if settings.table is None:
+        return config
+    name, fit = _calibration(settings.table, config.workspace)
+    if fit is None:
+        return config
+    kept = [each for each in settings.warnings if each["code"] != NO_FIT]
+    new = [each.to_json() for each in inherited_warnings(fit, name) if each.code == NO_FIT]
+    return config.with_settings({"uncertainty": settings.model_dump() | {"warnings": kept + new}})
+
+
+def _calibration(table: str, workspace: Path) -> tuple[str, Findings | None]:
+    """Return the name and the findings of the experiment that a table of draws comes from, if any."""
+    file = project_folder() / Path(table).expanduser()
+    folder = Workspace(workspace.expanduser().absolute())
+    owner = file.resolve().parent.name
+    if file.name == POSTERIOR and file.resolve().parent == folder.experiment(owner).resolve():
+        return owner, _fit_of(owner, folder)
+    return table, None if file.is_file() else _fit_of(table, folder)
+
+
 def _draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
     """Return the draws of a file or a calibration, and the warnings of the calibration."""
     file = project_folder() / Path(name).expanduser()
-    folder = Workspace(workspace.expanduser().absolute())
+    owner, fit = _calibration(name, workspace)
     if file.is_file():
-        owner = file.resolve().parent.name
-        is_posterior = file.resolve() == (folder.experiment(owner) / POSTERIOR).resolve()
-        fit = _fit_of(owner, folder) if is_posterior else None
         return _read(file, place), inherited_warnings(fit, owner) if fit else []
-    if (fit := _fit_of(name, folder)) is None or fit.draws is None:
+    if fit is None or fit.draws is None:
         raise ConfigurationError(
             f"there is no file {file}, and no finished calibration {shown(name)} in the workspace",
             key=place,
         )
     with tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary:
-        file = Path(
-            temporary, POSTERIOR
-        )  # read as any table, so that its values get the same types
+        # Read as any table, so that its values get the same types.
+        file = Path(temporary, POSTERIOR)
         file.write_text("".join(csv_lines(fit.draws)), "utf-8", newline="")
-        return _read(file, place), inherited_warnings(fit, name)
+        return _read(file, place), inherited_warnings(fit, owner)
 
 
 def _fit_of(name: str, workspace: Workspace) -> Findings | None:

@@ -200,8 +200,20 @@ def without_row_limit(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
     try:
         chart.to_dict(validate=False)
     except alt.MaxRowsError:
-        plain = {k: v for k, v in _specification(chart).items() if k not in ("$schema", "config")}
-        return alt.Chart.from_dict(plain, validate=False)
+        return _with_plain_rows(chart)
+    return chart
+
+
+def _with_plain_rows(chart: Any) -> Any:
+    """Return a copy of a chart and its parts, with rows in place of data frames."""
+    chart = chart.copy(deep=False)
+    if isinstance(chart.data, pd.DataFrame):
+        chart.data = alt.InlineData(**_as_rows(chart.data))
+    if isinstance(chart, alt.FacetChart):
+        chart.spec = _with_plain_rows(chart.spec)
+    for kind in ("layer", "concat", "hconcat", "vconcat"):
+        if isinstance(parts := getattr(chart, kind, None), list):
+            chart[kind] = list(map(_with_plain_rows, parts))
     return chart
 
 

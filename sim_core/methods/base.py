@@ -108,6 +108,11 @@ class Method(ABC):
             for key, old in self.changes(before).items()
         ]
 
+    def continued_points(self, before: ExperimentConfig, points: Sequence[Point]) -> list[Point]:
+        """Return the points that it chose under a stored configuration, as points of this one."""
+        del before
+        return list(points)
+
     def plan(self, asked: Round) -> Plan:
         """Return the runs of a round, with their keys.
 

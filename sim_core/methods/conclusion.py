@@ -16,7 +16,7 @@ from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.text.doubts import Doubt
 
-UNFINISHED = "unfinished"
+UNFINISHED, NO_FIT = "unfinished", "no-fit"
 
 
 def findings_of(method: Method, so_far: History) -> Findings:
@@ -41,7 +41,7 @@ def inherited_warnings(found: Findings, name: str) -> list[Doubt]:
     """Return the warnings of a calibration as those of an experiment that draws from it."""
     warnings = list(found.warnings)
     if found.draws is None:
-        warnings.append(Doubt("no-fit", "there is no valid fit any more", advice="Repeat it"))
+        warnings.append(Doubt(NO_FIT, "there is no valid fit any more", advice="Repeat it"))
     return [replace(w, message=f"in the calibration {name}, {w.message}") for w in warnings]
 
 

@@ -68,7 +68,7 @@ class Growth:
         rows = self._ledger.runs_of(plan.name)
         registered = Counter(row.point for row in rows)
         if method.chooses_points:
-            points = self._stored[1]
+            points = method.continued_points(*self._stored)
             return method.plan(Round(points, [registered[index] for index in range(len(points))]))
         had = {row.run_key: registered[row.point] for row in rows}
         asked = Counter(run.point for run in plan.runs)
@@ -154,7 +154,8 @@ class Growth:
     def _conflicts(self) -> list[str]:
         existing, config = self._existing, self._config
         if existing.key == self.plan.key:
-            return self._other_steering if self._method.is_adaptive else []
+            was_chosen = method_of(readable_config(existing)).chooses_points
+            return self._other_steering if self._method.is_adaptive or was_chosen else []
         before, points = self._stored
         conflicts = _other_inputs(existing, before, config) or self._other_steering
         if not conflicts and before.simulation.steps > config.simulation.steps:

@@ -264,7 +264,7 @@ class Comparison:
     def _pairs(self) -> str:
         """Words for the runs that the figures are of, if a point has others."""
         has_others = self.sample is not None and self.sample.stored_means is not None
-        return f", in their {self.found.n:,} pairs" if has_others else ""
+        return f", in their {self.found.n:,} pair{'s' * (self.found.n != 1)}" if has_others else ""
 
     def _predicate(self) -> str:
         found, p = self.found, probability(self.p_adjusted)

@@ -70,6 +70,13 @@ class SearchMethod(Method):
         differing = {key: value for key, value in old.items() if new.get(key, value) != value}
         return super().changes(before) | differing
 
+    def continued_points(self, before: ExperimentConfig, points: Sequence[Point]) -> list[Point]:
+        """Keep the values of a trial that had a factor's default, if that has changed."""
+        old, new = (each.model_dump(mode="json") for each in (before, self.config))
+        sections = (key.partition(".")[0] for key in self.config.optimise.factors)
+        changed = {key: old[key] for key in sections if old[key] != new[key]}
+        return [Point(label=each.label, settings=changed | each.settings) for each in points]
+
     def name_key(self, key: str) -> str:
         """Return the hash of all releases. More trials leave it as it is."""
         del key

@@ -47,6 +47,8 @@ class Optimisation:
     search."""
     comparison: Report | None
     """Comparison of the best and starting points on fresh replicates."""
+    n_lost: int = 0
+    """Fresh replicates of the best point that failed or are quarantined."""
 
     @property
     def failed(self) -> list[Trial]:
@@ -104,9 +106,10 @@ def optimisation_of(
             is_deterministic=config.comparison.deterministic or uses_no_randomness(records),
         )
         comparison = compare([r for r in fresh_runs if r.label in fresh], list(fresh), question)
-    return Optimisation(
-        tuple(config.optimise.factors), first, aim, tuple(trials), best, start, fresh, comparison
-    )
+    own = (r for r in records if best is not None and r.label == best.label)
+    n_lost = sum(r.state in ("failed", "quarantined") for r in own if r.replicate >= first)
+    keys = tuple(config.optimise.factors)
+    return Optimisation(keys, first, aim, tuple(trials), best, start, fresh, comparison, n_lost)
 
 
 def start_of(config: ExperimentConfig, trials: Sequence[Trial]) -> Trial | None:
@@ -166,6 +169,11 @@ def verdict(found: Optimisation, name: Callable[[Trial], str] = attrgetter("labe
         lines.append(f"The start violates {violations}.")
     if violations := _violations(found.aim, found.fresh.get(found.best.label, {})):
         lines.append(f"On fresh replicates {found.best.label} violates {violations}.")
+    if found.n_lost:
+        lines.append(
+            f"{found.best.label} is not confirmed: {found.n_lost} of its fresh replicates "
+            "failed or did not pass a check."
+        )
     return lines
 
 
@@ -199,16 +207,20 @@ def _describe_best(found: Optimisation, trial: Trial, name: str) -> str:
     if found.comparison is None:
         return f"{headline}: {_describe_value(found, trial, metric)}."
     (comparison,) = found.comparison.comparisons
-    replicates = f"{comparison.found.n} fresh replicates"
+    replicates = _fresh_replicates(comparison.found.n)
     if comparison.is_finding or comparison.verdict in EXPLAINED:
         return f"{headline}. On {replicates}, {comparison.sentence}."
     if comparison.verdict == Verdict.TOO_FEW:
-        return f"{headline}, but {replicates} are too few to distinguish it from the start. {comparison.sentence}."
+        return f"{headline}, but {replicates} {'is' if comparison.found.n == 1 else 'are'} too few to distinguish it from the start. {comparison.sentence}."
     return f"{headline}, but not better than the start on {replicates}: {comparison.sentence}."
+
+
+def _fresh_replicates(n: int) -> str:
+    return f"{n} fresh replicate{'s' * (n != 1)}"
 
 
 def _describe_value(found: Optimisation, trial: Trial, metric: str) -> str:
     fresh = found.fresh.get(trial.label, {}).get(metric)
     if fresh is not None and fresh.mean is not None:
-        return f"{metric} is {in_words(fresh)} on {fresh.n} fresh replicates"
+        return f"{metric} is {in_words(fresh)} on {_fresh_replicates(fresh.n)}"
     return f"{metric} is {in_words(trial.means[metric])} on the replicates used in the search"

@@ -27,6 +27,7 @@ from quorumlab.sim_core.runs.run_row import State
 MAX_COMPARISONS = 2_000
 """Most comparisons made at the end of an experiment. This many take a few seconds."""
 MAX_METRICS = 4
+COMPARISON = "comparison.json"
 NO_RESULT = Answer("Results", (Statement("no run has a valid result"),), ())
 
 
@@ -65,12 +66,13 @@ class SweepMethod(Method):
                 *on_replicates(so_far, config),
                 *on_uncertain_inputs(so_far, config),
             ],
+            documents={COMPARISON: None},
             main_files={"plot": "plots/intervals.png"},
             next_steps=list(self._next_steps(so_far, is_compared=report is not None)),
         )
         if report is not None:
             how = on_comparison(report, has_fixed_size=config.experiment.until is None)
-            documents = {"comparison.json": {"experiments": [so_far.name], **report.to_json()}}
+            documents = {COMPARISON: {"experiments": [so_far.name], **report.to_json()}}
             found = replace(found, methods=[*found.methods, *how], documents=documents)
         elif self._is_sampled:
             found = replace(found, charts=lambda _: self._design_charts(results))

@@ -5,6 +5,7 @@ import json
 import random
 from pathlib import Path
 
+import altair as alt
 import pytest
 
 from quorumlab import UserError, calibrate, load, optimise, run
@@ -90,6 +91,45 @@ def test_search_with_more_steps_starts_over_and_keeps_the_old_one():
     assert [load(name).config.simulation.steps for name in (old.name, "s")] == [1, 2]
 
 
+def test_search_continues_when_the_default_of_a_factor_changes():
+    start = "optimise.start=[{script.x: 2}]"
+    before = search(start, "script.x=1")
+    for default in 4, 7:
+        assert search(start, f"script.x={default}").trials.equals(before.trials)
+
+
+def test_generated_name_stays_with_a_search_that_is_extended():
+    first = search(name="null")
+    assert call("resume", first.name, "experiment.replicates=2").code == 0
+    assert load(first.name).config.experiment.replicates == 1
+    assert search(name="null").name == first.name
+
+
+def test_plain_run_cannot_replace_a_search_with_the_same_runs():
+    study = *QUICK, "experiment.name=s"
+    optimise(*study, "optimise.confirm=0", metric="far:lower", factors=X, trials=1)
+    with pytest.raises(UserError, match="it is a search"):
+        run(*study)
+
+
+def test_winner_whose_fresh_replicates_fail_a_check_is_not_confirmed(monkeypatch):
+    install(monkeypatch, lambda x, replicate: {"y": replicate, "far": (x - 4) ** 2})
+    found = search(at_most(3))  # the fresh ones are 1 to 5
+    assert "is not confirmed: 2 of its fresh replicates" in found.answer
+
+
+@pytest.mark.parametrize(
+    "change", [[at_most(0)], ["experiment.replicates=3", "output.tables=false"]]
+)
+def test_comparison_that_no_longer_holds_is_removed(change):
+    study = *QUICK, "script.x=1,2", "experiment.name=e", "experiment.replicates=2"
+    file = run(*study).folder / "comparison.json"
+    run(*study, "output.tables=false")
+    assert file.exists()
+    run(*study, *change)
+    assert not file.exists()
+
+
 def test_search_sees_only_runs_that_pass_the_checks():
     found = search(at_most(2), "comparison.deterministic=true")
     assert (found.state, winner(found)) == ("failed", 2)
@@ -109,7 +149,10 @@ def test_point_that_fails_a_check_gets_no_more_replicates():
 def test_failed_calibration_has_no_posterior_until_it_passes_again():
     first = fit()
     assert first.estimates["mean"].item() == pytest.approx(5, abs=0.4)
+    run(*QUICK, "uncertainty.table=fit", "experiment.name=after", "experiment.replicates=2")
     failed = fit(at_most(6))
+    assert call("resume", "after", "experiment.replicates=3").code == 0
+    assert "there is no valid fit any more" in load("after").warnings[-1]
     assert (failed.state, (failed.folder / "posterior.csv").exists()) == ("failed", False)
     assert "there is no fit" in (failed.folder / "report.html").read_text()
     with pytest.raises(UserError, match="no finished calibration 'fit'"):
@@ -168,6 +211,9 @@ def test_outputs_agree_and_the_report_opens_with_the_answer(kind, monkeypatch, c
     for text in capsys.readouterr().out, opening, done._repr_html_():
         assert all(line in html.unescape(text) for line in lines)
     assert done.plot().properties(title="mine").to_dict()["title"] == "mine"
+    if kind in ("sweep", "search"):
+        with alt.data_transformers.enable(max_rows=1):
+            assert len((done.plot() | done.plot()).to_dict()["hconcat"]) == 2
     with pytest.raises(UserError, match="no chart 'nothing'"):
         done.plot("nothing")
     if kind == "morris":  # y rises by 10 over the range

@@ -39,7 +39,7 @@ def test_any_folder_can_hold_a_workspace(
     name: str, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(tmp_path / name))
-    monkeypatch.setattr(api, "launch_experiment", stop)
+    monkeypatch.setattr(api, "launch_study", stop)
     monkeypatch.setattr(deployed, "check_before_start", stop)
     config, _ = compose_experiment(["simulation.nodes=8"])
     assert config.workspace == tmp_path / name

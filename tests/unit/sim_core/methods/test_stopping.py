@@ -20,7 +20,9 @@ BATCH = 3
 def rows(values: list[float | None], point: int = 0):
     """Return runs as the ledger gives them; None is a run without a result."""
     return [
-        record("a", r, {} if v is None else {"f1": v}, point_index=point)
+        record("a", r, {}, point_index=point, state="pending")
+        if v is None
+        else record("a", r, {"f1": v}, point_index=point)
         for r, v in enumerate(values)
     ]
 

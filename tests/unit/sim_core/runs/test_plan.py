@@ -8,14 +8,15 @@ import pytest
 from pydantic import ValidationError
 
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.models.network.model import NetworkExperiment
-from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.runs.plan import Plan, Point
 
 BASE: dict[str, Any] = {"simulation": {"nodes": 5, "steps": 7}, "experiment": {"replicates": 3}}
 
 
 def plan(*points: Point, **settings: Any) -> Plan:
-    return plan_runs(NetworkExperiment.model_validate({**BASE, **settings}), points)
+    return first_plan(NetworkExperiment.model_validate({**BASE, **settings}), points)
 
 
 def point(label: str, **settings: Any) -> Point:

@@ -11,11 +11,11 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.machine.operating_system import MIB
+from quorumlab.sim_core.methods.choice import first_plan
 from quorumlab.sim_core.models.network.dry_run import COPIES, estimated_mb
 from quorumlab.sim_core.models.network.model import NetworkExperiment
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
-from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.tasks.execution.capacity import n_workers, refuse_what_does_not_fit
 
 
@@ -71,6 +71,6 @@ def test_partitioned_network_uses_several_workers_for_one_run() -> None:
 
 def test_more_runs_than_the_limit_are_refused() -> None:
     settings = {"simulation": {"steps": 30}, "experiment": {"replicates": 4}}
-    plan_runs(NetworkExperiment.model_validate(settings | {"limits": {"max_runs": 4}}), [])
+    first_plan(NetworkExperiment.model_validate(settings | {"limits": {"max_runs": 4}}), [])
     with pytest.raises(ConfigurationError, match=r"limits\.max_runs"):
-        plan_runs(NetworkExperiment.model_validate(settings | {"limits": {"max_runs": 3}}), [])
+        first_plan(NetworkExperiment.model_validate(settings | {"limits": {"max_runs": 3}}), [])
