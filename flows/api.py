@@ -21,7 +21,8 @@ from quorumlab.flows.config.compose import compose_experiment, compose_optimisat
 from quorumlab.flows.config.model_objects import model_overrides
 from quorumlab.flows.config.overrides import override_value
 from quorumlab.flows.environment import is_in_flow, worker_overrides
-from quorumlab.flows.results import Results, chosen_workspace, load
+from quorumlab.flows.load_results import chosen_workspace, load
+from quorumlab.flows.results import Results
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.runs.plan import Point

@@ -3,30 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import asdict, dataclass, field, replace
-from functools import cache
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.flows.commands.compare import expect_sample
-from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.analysis.bands import LEVELS
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
-from quorumlab.sim_core.analysis.results import ExperimentResults, collect_results, runs_frame
+from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.analysis.series import expect_named, stored_series, with_expressions
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import ComparisonConfig
 from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.ledger.access import find_experiment, opened
-from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.findings import Calibration
-from quorumlab.sim_core.methods.conclusion import findings_of, reading_method
-from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.models.network.sources import Source, top_sources
 from quorumlab.sim_core.runs.run_files import RunFiles
@@ -367,57 +362,3 @@ class Results:
         with opened(self.folder.parents[1]) as (_, ledger):
             found = top_sources(ledger, run_id, run.attempt, first_step=first_step, last_step=last)
         return pd.DataFrame(found, columns=Source._fields)
-
-
-def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[str] = ()) -> Results:
-    """Return the results of an experiment so far.
-
-    `metrics` are expressions to add to `runs` and `points`, such as `"max(ill)"` or `"length"`.
-
-    Raises:
-        UserError: there is no such experiment or metric, or no workspace.
-
-    Examples:
-        >>> done = load("tills", metrics=["max(queue)"])
-        >>> done.state, done.runs["max(queue)"].size
-        ('finished', 30)
-    """
-    import pandas as pd
-
-    with opened(chosen_workspace(workspace)) as (place, ledger):
-        experiment = find_experiment(ledger, name)
-        config = readable_config(experiment)
-        found = collect_results(ledger, name, metrics=metrics)
-        expect_named(ledger, found.records, metrics)
-        method = reading_method(config)
-
-        @cache
-        def conclude() -> Findings:
-            try:
-                return findings_of(method, History(ledger, experiment, found))
-            finally:
-                ledger.dispose()  # it connects again if series are read
-
-        if not method.is_sample:  # its tables come from series, which may be deleted later
-            conclude()
-        points = [
-            {"label": label, "metric": metric, **asdict(interval)}
-            for label, intervals in zip(found.labels, found.points, strict=True)
-            for metric, interval in intervals.items()
-        ]
-        return Results(
-            name,
-            experiment.state,
-            place.experiment(name),
-            config,
-            runs_frame(found.records),
-            found.steps,  # read while the ledger is open
-            pd.DataFrame(points),
-            found,
-            conclude,
-        )
-
-
-def chosen_workspace(workspace: Path | str | None) -> Path:
-    """Return the folder that an argument names, by default the usual one."""
-    return Path(workspace).expanduser().absolute() if workspace else workspace_folder()

@@ -356,3 +356,7 @@ class MlflowUndeleted(ServiceUnavailable):
         "not deleted from MLflow at {place}: {reason}. Delete the runs in MLflow; find them by the tag "
         "quorumlab.experiment"
     )
+
+
+class HasPassword(ValueError):
+    """A validator refuses a value that no message may repeat."""

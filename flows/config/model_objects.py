@@ -11,7 +11,7 @@ import os
 import sys
 import threading
 import traceback
-from functools import partial, reduce
+from functools import partial
 from importlib.machinery import PathFinder
 from pathlib import Path
 from types import ModuleType
@@ -97,7 +97,9 @@ def _home_of(model: Any) -> tuple[ModuleType, str]:
         module, name = sys.modules.get(getattr(layer, "__module__", "")), layer.__qualname__
         if module is None or not _is_importable(module) or "<" in name:
             continue
-        present = reduce(lambda owner, part: getattr(owner, part, None), name.split("."), module)
+        present: object = module
+        for part in name.split("."):
+            present = getattr(present, part, None)
         is_updated = has_autoreload() and _code_of(present) == _code_of(model)
         if present is model or is_updated:
             return module, name

@@ -25,7 +25,7 @@ from typer import BadParameter, Option
 
 from quorumlab.flows.services.heartbeats import register_crash_detection
 from quorumlab.flows.services.project_deployments import project_deployments
-from quorumlab.flows.services.start_stop import POOL, REPORT
+from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
 from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 
 PACKAGE = Path(__file__).parents[2]
@@ -97,7 +97,7 @@ def register_project() -> None:
 
 
 def _warn(text: str) -> None:
-    print(f"{REPORT}warning: {shortened(text, 2 * MAX_REASON)}")
+    print(f"{REPORT}{WARNING}{shortened(text, 2 * MAX_REASON)}")
 
 
 def _prefect(*argv: str) -> None:

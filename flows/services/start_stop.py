@@ -49,7 +49,7 @@ from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.mlflow.database import DATABASE
 
 POOL = "quorumlab"
-REPORT = "project: "
+REPORT, WARNING = "project: ", "warning: "
 """Start of the lines in which registration reports on the user's deployments."""
 WORKER_PORT = 4280
 PAGES = {
@@ -120,9 +120,7 @@ def _start_all(
     _await_answer(running[PREFECT], console)
     with console.status("registering deployments"):
         for line in _register(programs[WORKER].environment):
-            console.out(
-                line, style="yellow" if line.startswith("warning") else None, highlight=False
-            )
+            console.out(line, style="yellow" if line.startswith(WARNING) else None, highlight=False)
     start(WORKER)
     for name in (MLFLOW, WORKER, DASHBOARD):
         _await_answer(running[name], console)

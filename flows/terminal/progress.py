@@ -175,8 +175,8 @@ class Terminal(ProgressListener):
         self.console.print(places, markup=False, highlight=False, soft_wrap=True)
         for step in outcome.conclusion.next_steps:
             command = f" {_command(session, *step.command)}" if step.command else ""
-            text = Text.assemble(for_terminal(step.text), for_terminal(command, "bold"))
-            self.console.print(text, soft_wrap=True)
+            hint = Text.assemble(for_terminal(step.text), for_terminal(command, "bold"))
+            self.console.print(hint, soft_wrap=True)
 
 
 def _unreported(outcome: Outcome, session: Session) -> Iterator[str]:

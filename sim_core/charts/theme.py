@@ -200,7 +200,7 @@ def without_row_limit(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:
     try:
         chart.to_dict(validate=False)
     except alt.MaxRowsError:
-        return _with_plain_rows(chart)
+        chart = _with_plain_rows(chart)
     return chart
 
 

@@ -19,7 +19,7 @@ from quorumlab.sim_core.config.design import (
 )
 from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, SqliteLedger
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, HasPassword
 from quorumlab.sim_core.schema import Frozen, ModelSettings, Name, Positive
 from quorumlab.sim_core.text.messages import describe_validation
 
@@ -231,7 +231,7 @@ class TrackingConfig(Frozen):
     @classmethod
     def _has_no_password(cls, uri: str | None) -> str | None:
         if re.search(r"//[^/]*:.*@|password=", uri or ""):
-            raise ValueError(
+            raise HasPassword(
                 "contains a password, which would be stored with the experiment. Put the address "
                 "in MLFLOW_TRACKING_URI, or set MLFLOW_TRACKING_USERNAME and MLFLOW_TRACKING_PASSWORD"
             )

@@ -6,6 +6,7 @@ from typing import Annotated, Literal, get_args
 
 from pydantic import Field, field_validator
 
+from quorumlab.sim_core.errors import HasPassword
 from quorumlab.sim_core.schema import Frozen, Positive
 
 Detail = Literal["decisions", "votes", "alerts", "all"]
@@ -79,7 +80,7 @@ def checked_url(text: str) -> str:
     if url.drivername not in ("postgresql", "postgresql+psycopg") or not url.database:
         raise ValueError("must have the form postgresql://USER@HOST:PORT/DATABASE")
     if url.password is not None or "password" in url.query:
-        raise ValueError(
+        raise HasPassword(
             "contains a password, which would be stored with the experiment. Remove it and set the "
             "environment variable PGPASSWORD, or use ~/.pgpass"
         )

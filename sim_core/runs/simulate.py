@@ -216,8 +216,13 @@ def simulate_replicates(
         if step == spec.steps:
             return
         if spec.memory_mb is not None and (used_mb := resident()) > spec.memory_mb:
-            location = {"run": spec.run_key[:12], "step": step, "steps": spec.steps}
-            raise RunTooLarge(**location, held=f"{used_mb:,.0f}", limit=spec.memory_mb)
+            raise RunTooLarge(
+                run=spec.run_key[:12],
+                step=step,
+                steps=spec.steps,
+                held=f"{used_mb:,.0f}",
+                limit=spec.memory_mb,
+            )
         now = clock()
         deadline += now - mark - seconds  # time spent in the consumer does not count
         mark, cpu_mark, start_seconds = now, time.process_time(), 0.0

@@ -11,7 +11,7 @@ from typing import Any, get_args
 
 from pydantic import ValidationError
 
-from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.errors import ConfigurationError, HasPassword, UserError
 from quorumlab.sim_core.schema import Frozen
 
 MAX_SHOWN = 80
@@ -39,7 +39,8 @@ def validation_problems(error: ValidationError) -> str:
     problems = []
     for key, item in zip(invalid_keys(error), error.errors(), strict=True):
         message = shortened(item["msg"].removeprefix("Value error, "), MAX_REASON)
-        is_hidden = isinstance(item["input"], dict) or "password" in message
+        is_secret = isinstance(item.get("ctx", {}).get("error"), HasPassword)
+        is_hidden = is_secret or isinstance(item["input"], dict)
         given = "" if is_hidden else f" (given: {shown(item['input'])})"
         problems.append(f"{shortened(key)}: {message}{given}" if key else message)
     more = f"; and {len(problems) - MAX_ERRORS} more" if len(problems) > MAX_ERRORS else ""

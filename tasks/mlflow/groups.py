@@ -109,8 +109,9 @@ def save_view(
     title = _view_name(client, group, owner) if owner else name
     view = {"name": title, "createdAt": points[0].start_ms, "state": json.dumps(state)}
     client.set_experiment_tag(group, f"{VIEW}{title}", json.dumps(view))
-    note = client.get_experiment(group).tags.get(NOTE)
-    if not note or note == _link(group, note.removeprefix(f"{LINK}[").partition("]")[0]):
+    tags = client.get_experiment(group).tags
+    links = [_link(group, key.removeprefix(VIEW)) for key in tags if key.startswith(VIEW)]
+    if tags.get(NOTE, "") in ("", *links):
         client.set_experiment_tag(group, NOTE, _link(group, title))
 
 

@@ -71,7 +71,8 @@ class Source:
         content = cache.read_bytes() if (cache := self.cache()) else b""
         if not content.startswith(MAGIC_NUMBER):
             return None
-        code: CodeType = marshal.loads(content[PYC_HEADER_BYTES:])  # noqa: S302 - as the import did
+        # The import has executed this very file.
+        code: CodeType = marshal.loads(content[PYC_HEADER_BYTES:])  # noqa: S302  # nosec B302
         return code
 
     def is_cache_trusted(self) -> bool:
