@@ -65,7 +65,7 @@ def test_more_runs_continue_and_give_what_they_would_have_given_at_once():
     slope, start = np.polyfit(range(5), Y, 1)
     assert found.estimates["mean"].tolist() == pytest.approx([start, slope], abs=0.15)
     assert "already" in calibrate("line", "once", NOISE, "calibrate.runs=300").err
-    assert "had other data" in calibrate("line", "once", "calibrate.noise=normal").err
+    assert "had other calibrate.noise" in calibrate("line", "once", "calibrate.noise=normal").err
     before = posterior("once")
     Path("workspace/experiments/once/posterior.csv").unlink()
     Path("m.py").unlink()

@@ -1,6 +1,7 @@
 """Every command works on every kind of model, and those that only read work without the model."""
 
 import json
+import re
 import shutil
 import sys
 from pathlib import Path
@@ -210,7 +211,7 @@ def test_publish(name, workspace):
 
 
 def test_resume_reconcile_and_clean(name):
-    assert "t2 is the best of 2 trials" in succeeds("resume", f"{name}-search")
+    assert re.search(r"t2 \(.+\) is the best of 2 trials", succeeds("resume", f"{name}-search"))
     succeeds("reconcile")
     succeeds("clean")
     succeeds("clean", f"{name}-search", "--yes")

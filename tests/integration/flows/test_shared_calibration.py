@@ -70,7 +70,7 @@ def fit(tmp_path, monkeypatch):
 def test_more_steps_are_refused_and_another_name_gives_their_posterior(fit):
     for done in call("resume", "fit", "simulation.steps=8"), calibrate("fit", 8):
         assert done.code == 2
-        assert "rounds were chosen with simulation.steps=4" in " ".join(done.err.split())
+        assert "simulation.steps was 4" in " ".join(done.err.split())
     assert {row.horizon for row in ledger_rows()} == {4}
     assert calibrate("longer", 8).code == 0
     assert quorumlab.load("longer").estimates["mean"].tolist() == pytest.approx([1], abs=0.05)

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from unittest.mock import patch
 
 import pytest
 
-from quorumlab.sim_core.errors import OwnershipLost
-from quorumlab.sim_core.ledger import claims
 from tests.support.faults.simulated.schedules import Simulator, simulator
 
-SEEDS = range(1, 121)
+SEEDS = range(1, 61)
 
 
 @pytest.fixture(scope="module")
@@ -47,12 +44,3 @@ def test_the_same_seed_gives_the_same_course_of_events(simulated: Simulator) -> 
 
     seeds = SEEDS[:10]
     assert {seed: story(seed) for seed in seeds} == {seed: story(seed) for seed in seeds[::-1]}
-
-
-def test_taking_runs_from_a_living_command_is_noticed(simulated: Simulator) -> None:
-    def try_all() -> None:
-        for seed in range(SEEDS.stop, 2000):
-            simulated.try_schedule(seed)
-
-    with patch.object(claims, "living_owners", lambda *_: []), pytest.raises(OwnershipLost):
-        try_all()

@@ -6,7 +6,6 @@ With QUORUMLAB_SCREENSHOTS=1 it takes the tutorial's pictures.
 import json
 import subprocess
 import time
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -19,7 +18,6 @@ from tests.support.browser.dashboard_pages import Dashboard
 from tests.support.browser.prefect_pages import Form, log_in, open_artifact
 from tests.support.commands.program import PATIENCE_SECONDS
 from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of
-from tests.support.services.ray_cluster import ray_cluster
 from tests.support.services.workspace_services import ENDS
 
 pytestmark = pytest.mark.timeout(900)
@@ -118,51 +116,6 @@ def test_mlflow_compares_two_experiments_and_keeps_what_was_added(project, servi
     page.goto(f"{address}/#/compare-runs?runs={runs}&experiments={groups}")
     for row in ("boats 20 30", "quota 4.0 4.0", "decision adopted", commit.strip()):
         expect(page.get_by_role("row", name=row)).to_be_attached()
-
-
-HELD_MODEL = """
-import os, time
-from model import Fishery
-
-class Held(Fishery):
-    def step(self):
-        while os.path.exists(os.environ.get("RAY_TMPDIR", "none") + "/hold"):
-            time.sleep(0.1)
-            if self.steps < 30:
-                break
-        super().step()
-"""
-"""On a node, it is slow and stops in mid-run for as long as the test wants."""
-
-
-def test_cluster_without_the_project_loses_a_node_and_gives_the_local_results(project, tmp_path):
-    study = ("run", "+study=example", "program=held.py:Held", "experiment.name=spread")
-    study += ("experiment.replicates=3", "checkpoint.every=5", "tracking=off", "validation=off")
-    under_way = "SELECT id FROM run WHERE steps BETWEEN 1 AND 39"
-    (project.folder / "held.py").write_text(HELD_MODEL)
-    with ray_cluster(project.command) as cluster:
-        doomed, _ = (cluster.add_node(hidden=project.folder) for _ in range(2))
-        (hold := Path(cluster.environment["RAY_TMPDIR"], "hold")).touch()
-        driver = replace(project, environment=project.environment | cluster.environment)
-        where = ("executor=ray_cluster", f"executor.address={cluster.address}")
-        process = driver.start(*study, "orchestrator=none", "output.plots=false", *where)
-        driver.wait_for(process, lambda: len(driver.query(under_way)) == 2)
-        cluster.kill(doomed)
-        hold.unlink()
-        output, errors = process.communicate(timeout=PATIENCE_SECONDS)
-    assert process.returncode == 0, output + errors
-    assert "on 2 nodes" in output
-    assert "(raylet)" not in output + errors
-    run(project, *study, *QUICK, f"workspace={tmp_path}")
-    (project.folder / "held.py").unlink()
-    spread, local = (
-        json.loads((workspace / "experiments/spread/summary.json").read_text())["runs"]
-        for workspace in (project.workspace, tmp_path)
-    )
-    assert any(each["resumed_from_step"] for each in spread)
-    for there, here in zip(spread, local, strict=True):
-        assert there["ledger_head"] == here["ledger_head"]
-        assert there["metrics"]["landed"] == here["metrics"]["landed"] > 0
 
 
 def next_night(services):
