@@ -73,9 +73,9 @@ def write_results(
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
         words = [outcome.answer and outcome.answer.texts, outcome.warnings]
         made = GeneratedFiles(session.folder, _hash([origin, words]))
-        are_current = made.are_current()
         if session.config.output.tables or _has_other_runs(session.folder, outcome):
             _withdraw(session.folder, outcome.conclusion.documents)
+        are_current = made.are_current()
         write_summary(session, outcome)
         _write_documents(session.folder, outcome.conclusion.documents)
         _write_details(session, outcome, report)
@@ -107,8 +107,11 @@ def _has_other_runs(folder: Path, outcome: Outcome) -> bool:
 def _withdraw(folder: Path, documents: Mapping[str, Any]) -> None:
     """Remove the files of findings that no longer hold, and the pictures of that result."""
     withdrawn = [folder / name for name, content in documents.items() if content is None]
-    if any(path.exists() for path in withdrawn):
-        for path in ResultFolder(folder).own_files():
+    if not any(path.exists() for path in withdrawn):
+        return
+    own = ResultFolder(folder).own_files()
+    if any(path in own for path in withdrawn):
+        for path in own:
             if path in withdrawn or path.relative_to(folder).parts[0] in ("plots", "paper", PAGE):
                 path.unlink(missing_ok=True)
 

@@ -1,4 +1,4 @@
-"""What a method is told about the runs so far, and how it asks for more."""
+"""What a method knows about the runs so far, and how it asks for more."""
 
 from __future__ import annotations
 

@@ -17,7 +17,7 @@ def remove_files(
 ) -> None:
     """Delete the files of attempts from the workspace. What is pending of them is never delivered.
 
-    Files that may be the user's stay, and `note` is told where.
+    Files that may be the user's stay, and `note` gets their location.
     """
     record, attempts = DeliveryRecord(workspace), [(a.run_key, a.attempt) for a in unused]
     names = {attempt_name(*each) for each in attempts}

@@ -130,6 +130,14 @@ def test_comparison_that_no_longer_holds_is_removed(change):
     assert not file.exists()
 
 
+def test_users_file_with_the_name_of_a_finding_removes_nothing():
+    folder = run(*QUICK).folder
+    (folder / "comparison.json").write_text("mine")
+    run(*QUICK)
+    assert (folder / "comparison.json").read_text() == "mine"
+    assert (folder / "report.html").exists()
+
+
 def test_search_sees_only_runs_that_pass_the_checks():
     found = search(at_most(2), "comparison.deterministic=true")
     assert (found.state, winner(found)) == ("failed", 2)
