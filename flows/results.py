@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
+from warnings import warn
 
 from quorumlab.flows.commands.compare import expect_sample
 from quorumlab.sim_core.analysis.bands import LEVELS
@@ -159,6 +160,7 @@ class Results:
         metrics: Sequence[str] = (),
         alpha: float | None = None,
         smallest_effect: float | None = None,
+        group: str | None = None,
     ) -> pd.DataFrame:
         """Return a row per point and metric: difference from a baseline, interval, p, verdict.
 
@@ -168,6 +170,8 @@ class Results:
                 or the main ones.
             alpha: Family-wise error rate; by default the configuration's.
             smallest_effect: Smallest relevant difference, as a share of the baseline's mean.
+            group: A column of a table. Metrics such as `"money.mean"` are then compared within
+                each of its values.
 
         Raises:
             UserError: there is no such point or metric, or nothing to compare.
@@ -180,6 +184,11 @@ class Results:
         """
         import pandas as pd
 
+        if group is not None:
+            from quorumlab.sim_core.analysis.table_metrics import TableMetrics
+
+            tables = TableMetrics(self.folder.parents[1], self._results.records)
+            metrics = tables.by_group(metrics, group)
         report = self.report(
             baseline, metrics=metrics, alpha=alpha, smallest_effect=smallest_effect
         )
@@ -310,6 +319,49 @@ class Results:
                 columns |= {"difference": band.mean, "low": band.low, "high": band.high}
             parts.append(pd.DataFrame({"label": label, "step": found.steps.astype(int), **columns}))
         return pd.concat(parts, ignore_index=True)
+
+    def table(
+        self,
+        name: str,
+        *,
+        columns: Sequence[str] | None = None,
+        points: Sequence[str] | None = None,
+        steps: Iterable[float] | float | None = None,
+    ) -> pd.DataFrame:
+        """Return a table of all finished runs, with `label`, the swept parameters and `replicate`.
+
+        Args:
+            name: `"agents"`, `"model"`, or the name of a table that the model fills or returns.
+            columns: Those to read; by default all.
+            points: Labels of the points to read; by default all.
+            steps: Those to read, as the model numbers them. -1 is the last one of each run.
+
+        Raises:
+            UserError: there is no such table, column or point.
+
+        Examples:
+            >>> hours = load("tills").table("hours", points=["tills-2"])
+            >>> hours.groupby("hour")["arrivals"].count().to_dict()
+            {'first': 10, 'second': 10}
+        """
+        from quorumlab.sim_core.analysis.run_tables import RunTables
+
+        columns, points = ([each] if isinstance(each, str) else each for each in (columns, points))
+        expect_known("point", points or (), self._results.labels)
+        tables = RunTables(self.folder.parents[1], self._results.records, name)
+        if n := sum(points is None or run.label in points for run in tables.lacking):
+            warn(
+                f"{n:,} finished runs have no table {name}. If they are from before quorumlab 0.4.0, "
+                "run them again with fresh=true",
+                stacklevel=2,
+            )
+        chosen = None if steps is None else list(steps if isinstance(steps, Iterable) else [steps])
+        return tables.frame(columns, points, chosen)
+
+    @property
+    def agents(self) -> pd.DataFrame:
+        """A row per run, step and agent: short for `table("agents")`. Each access reads it anew."""
+        return self.table("agents")
 
     def files(self, run_id: str) -> dict[str, Path]:
         """Return what a run of your own model printed and wrote, and its tables, by name.

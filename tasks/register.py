@@ -15,10 +15,13 @@ from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.metrics.meanings import as_json
 from quorumlab.sim_core.model_interface.capabilities import Preparation, metrics_of
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.model_interface.recording import Recording
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.project_versions import ProjectVersions
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import ENDED, State
+from quorumlab.tasks.disk_space import note_on_tables, without_result
 from quorumlab.tasks.history.deleted_files import remove_files
 from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 from quorumlab.tasks.monitoring.environment import describe_environment
@@ -37,6 +40,10 @@ def register(session: Session, plan: Plan) -> Plan:
     """
     ledger, config = session.ledger, session.config
     _await_turn(session)
+    tables = ""
+    if any(map(Recording.of(load_model(config.model)).may_have_tables, plan.configs)):
+        with planning_cache(config.workspace):
+            tables = note_on_tables(config, without_result(ledger, plan))
     existing = experiment_to_continue(ledger, plan, config)
     if existing is not None and existing.key != session.experiment().key:
         go_back(ledger, plan.name)
@@ -58,6 +65,8 @@ def register(session: Session, plan: Plan) -> Plan:
     write_plan(session, plan, existing, began)
     for note in (*unused, *versions.notes_after_registering(ledger, plan.name)):
         session.note(note)
+    if tables:
+        session.note(f"tables   {tables}")
     return plan
 
 

@@ -18,6 +18,7 @@ from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
 from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.records.stored import descriptions
 from quorumlab.sim_core.text.escaping import for_json, yaml_text
 from quorumlab.tasks.monitoring.sampling import read_resources
 from quorumlab.tasks.monitoring.utilisation import trace
@@ -67,7 +68,16 @@ def write_results(
         fault_point("write.begin")
         config, points = session.config.model_dump(mode="json"), outcome.results.point_descriptions
         runs = [  # the ledger head covers the steps
-            [r.run_id, r.state, r.horizon, r.ledger_head, r.ledger_rows, r.metrics, r.error]
+            [
+                r.run_id,
+                r.state,
+                r.horizon,
+                r.ledger_head,
+                r.ledger_rows,
+                r.metrics,
+                r.error,
+                r.attempt,
+            ]
             for r in outcome.results.records
         ]
         origin = [outcome.name, config, points, runs, outcome.environment, outcome.validation]
@@ -171,7 +181,13 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
     runs, steps = session.folder / "runs.parquet", session.folder / STEPS
     write_whole(runs, outcome.results.runs.to_parquet(index=False))
     write_steps(steps, partial(steps_in_parts, session.ledger, outcome.results.records))
-    return [runs, steps]
+    records, tables = outcome.results.records, []
+    if any(descriptions(record.details) for record in records):
+        from quorumlab.tasks.report.data_sets import write_data_sets
+
+        tables = write_data_sets(session.workspace.folder, session.folder, records)
+        ResultFolder(session.folder).keep_data_sets(set(tables))
+    return [runs, steps, *tables]
 
 
 def _pictures(session: Session, outcome: Outcome) -> dict[str, list[Picture]]:

@@ -33,6 +33,7 @@ collect:
   file: null # CSV or JSON file of results that each run writes
   patterns: {} # regular expressions for numbers in printed text or in the file, such as {ill: '(\d+) ill'}
   again: null # read Mesa's reporters again after each step; null: if the model collects first
+  every: null # tables keep every Nth collection and the last; null: the last of agents, all of the model
 
 simulation:
   steps: null # null: 100, or 1 for a function

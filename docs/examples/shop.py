@@ -20,4 +20,8 @@ def shop(tills=2, arrivals=1.8, speed=1.0, seed=0):
         "cost": 40 * tills + 0.3 * sum(lengths),
         "customers": customers,
         "queue": lengths,
+        "hours": [
+            {"hour": "first", "arrivals": arriving[:60].sum()},
+            {"hour": "second", "arrivals": arriving[60:].sum()},
+        ],
     }

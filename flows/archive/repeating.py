@@ -19,7 +19,10 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.records.checks import differing_tables
+from quorumlab.sim_core.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.batch import RunError
+from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
@@ -139,6 +142,10 @@ def _compared(
                 agreement, how = max(
                     _of_values(_as_lists(row.summary or {}), _as_lists(item.metrics)),
                     _of_values({k: v.tolist() for k, v in stored.items()}, series.pop(row.run_key)),
+                    *(
+                        _of_table(ledger, row, item, n)
+                        for n in differing_tables(row.details, item.details)
+                    ),
                     key=lambda each: each[0],
                 )
                 if not agreement and not has_series and item.head.hex() != row.summary_head:
@@ -147,6 +154,25 @@ def _compared(
                         "same results, but other steps",
                     )
                 yield agreement, row, how
+
+
+def _of_table(ledger: Ledger, row: RunRow, last: Segment, name: str) -> tuple[Agreement, str]:
+    """Return how a table with another hash agrees. Only small ones are compared by their numbers."""
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    file, different = table_file(name, descriptions(row.details)), f"its table {name} differs"
+    stored = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt) / file
+    if file not in last.files or not stored.is_file():
+        return Agreement.DIFFERENT, different
+    then, now = (
+        pq.ParquetFile(each).read() for each in (stored, pa.BufferReader(last.files[file]))
+    )
+    numbers = [each.name for each in then.schema if pa.types.is_floating(each.type)]
+    if then.schema != now.schema or then.drop_columns(numbers) != now.drop_columns(numbers):
+        return Agreement.DIFFERENT, different
+    agreement, _ = _of_values(*({n: each[n].to_numpy() for n in numbers} for each in (then, now)))
+    return max(agreement, Agreement.EQUAL_WITHIN_ROUNDING), different
 
 
 def _as_lists(metrics: Mapping[str, float | None]) -> dict[str, list[float]]:

@@ -101,6 +101,13 @@ def compare(
     csv_file: Annotated[Path | None, Option("--csv", help="Write one row per comparison.")] = None,
     html_file: Annotated[Path | None, Option("--html", help="Write a report with plots.")] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+    group: Annotated[
+        str | None,
+        Option(
+            metavar="COLUMN",
+            help="Compare within each group of agents, or of another table's rows.",
+        ),
+    ] = None,
 ) -> None:
     """Find the best point, and test which points differ from a baseline.
 
@@ -130,6 +137,8 @@ def compare(
         are_files = (is_table(n, workspace) and not n.startswith(MLFLOW) for n in experiments)
         if len(experiments) > 1 and not all(are_files):
             raise UserError("a table cannot be combined with experiments, only with other files")
+        if group:
+            raise UserError("--group needs an experiment. For a table, add the column to --point")
         if bands:
             raise UserError("--bands needs an experiment. For a table, use --metric 'NAME[STEP]'")
         if experiments[0].startswith(MLFLOW):
@@ -149,7 +158,7 @@ def compare(
         expect_unix(f"there is no file {experiments[0]}, and comparing experiments")
         from quorumlab.sim_core.ledger.access import opened
 
-        asked |= {"across_versions": across_versions, "bands": bands}
+        asked |= {"across_versions": across_versions, "bands": bands, "group": group}
         with opened(workspace) as (_, ledger):
             report, about = compare_experiments(
                 ledger, experiments, Console(highlight=False), **asked

@@ -47,6 +47,7 @@ def compare_experiments(
     percentiles: Sequence[float] = (),
     tradeoff: TradeOffConfig | None = None,
     bands: bool | None = None,
+    group: str | None = None,
     html_file: Path | None = None,
 ) -> tuple[Report, dict[str, Any]]:
     """Print a comparison with a baseline, and return the report and its metadata.
@@ -76,6 +77,11 @@ def compare_experiments(
         expect_sample(name, config)
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
+    if group is not None:
+        from quorumlab.sim_core.analysis.table_metrics import TableMetrics
+
+        every = [r for n in names for r in collect_results(ledger, n, with_series=False).records]
+        metrics = TableMetrics(ledger.workspace, every).by_group(metrics, group)
     asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
     found = {name: collect_results(ledger, name, metrics=asked, units=units) for name in names}
     named = merged(results.meanings for results in found.values()).named
@@ -122,6 +128,8 @@ def compare_experiments(
     if configs[names[0]].has_bands if bands is None else bands:
         report = with_bands(report, ledger, records, time)
     notes += _notes(records, report)
+    if group is not None:
+        notes.append(f"each run gives one value for each {group}; agents count as last collected")
     title = ", ".join(names)
     show_report(report, console, title=title, notes=notes)
     if html_file is not None:

@@ -20,8 +20,6 @@ from quorumlab.sim_core.analysis.uncertainty.inputs import column_in_words, fact
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
-from quorumlab.sim_core.ledger.attempts import attempts_at
-from quorumlab.sim_core.ledger.choice import with_result
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.model import SEED_HAS_NO_EFFECT, Note
@@ -30,6 +28,7 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Plan, PlannedRun, Point
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.disk_space import note_on_tables, without_result
 from quorumlab.tasks.history.generated_names import named_apart
 
 DESCRIBED_POINTS = 4
@@ -53,6 +52,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         runs[run.point].append(run.spec.resolved())
     say_what_is_shared(plan.configs[0], "the dry run", console)
     with console.status("estimating") as status, planning_cache(config.workspace):
+        tables = note_on_tables(config, missing)
         with watching(psutil.Process()) as usage:
             trials = try_points(runs, lambda label: status.update(f"trying {label}"))
         status.update("estimating")
@@ -60,6 +60,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         lines = [
             *_plan_lines(config, plan, len(missing)),
             *_model_lines(plan, trials),
+            *(Note("tables", text) for text in filter(None, [tables])),
             *_trial_lines(plan, trials),
             *_cost_lines(totals, is_complete=all(trial.segments for trial in trials.values())),
         ]
@@ -71,9 +72,8 @@ def _without_result(config: ExperimentConfig, plan: Plan) -> list[PlannedRun]:
     """Return the runs that no experiment in the workspace has finished."""
     if not Workspace(config.workspace.expanduser().absolute()).has_ledger:
         return list(plan.runs)
-    with opened(config.workspace) as (_, ledger), ledger.reading() as connection:
-        found = attempts_at(connection, plan.name, [run.spec for run in plan.runs])
-    return [run for run in plan.runs if not with_result(run.spec, found.get(run.spec.run_key, ()))]
+    with opened(config.workspace) as (_, ledger):
+        return without_result(ledger, plan)
 
 
 def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterator[Note]:

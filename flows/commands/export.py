@@ -27,6 +27,7 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import BLOCKS, entry_table
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.records.stored import TABLES, descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.versions.written import note_own_files
@@ -55,6 +56,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         UserError: there is no such experiment, or the folder is not empty.
     """
     from quorumlab.sim_core.analysis.steps_file import write_steps  # imports pandas
+    from quorumlab.tasks.report.data_sets import export_tables
 
     if target.exists() and (not target.is_dir() or any(target.iterdir())):
         raise UserError(f"{target} exists and is not empty. Choose another folder")
@@ -69,6 +71,7 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         write_whole(target / "experiment.json", json.dumps(described, indent=2, allow_nan=False))
         write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
         write_steps(target / "steps.parquet", partial(steps_in_parts, ledger, results.records))
+        export_tables(place.folder, target, results.records)
         for file in COPIED:
             if (place.experiment(name) / file).is_file():
                 shutil.copyfile(place.experiment(name) / file, target / file)
@@ -76,7 +79,8 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         kept = RunFiles(place.folder)
         for run in (each for each in runs if each.has_result):
             for file, path in kept.paths(run.run_key, run.horizon, run.attempt).items():
-                write_whole(target / "run_files" / run.run_key / file, path.read_bytes())
+                if not (descriptions(run.details) and file.startswith(f"{TABLES}/")):
+                    write_whole(target / "run_files" / run.run_key / file, path.read_bytes())
         tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
         for kind in track(tables, "ledger", console=console, transient=True):
             path = target / "ledger" / f"{kind}.parquet"

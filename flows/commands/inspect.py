@@ -11,12 +11,14 @@ from pathlib import Path
 from rich.box import SIMPLE_HEAD
 from rich.console import Console
 from rich.markup import escape
+from rich.progress import track
 from rich.table import Table
 
 from quorumlab.flows.failed_extension import way_back
 from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.errors import CheckpointMismatch, UserError
+from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
@@ -27,7 +29,10 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import ABSENT, stored_model
+from quorumlab.sim_core.records.checks import damaged_tables
+from quorumlab.sim_core.records.stored import descriptions
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
+from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow, State, is_damage
 from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -198,6 +203,7 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
             broken.append(f"{place}: {found.message}")
         n_steps = sum(row.steps for row in rows.values())
         console.print(f"{len(rows)} chains recomputed over {n_steps:,} blocks")
+        broken += _broken_tables(workspace, uses, chosen, console)
         for model in sorted({r.config["model"] for r in rows.values() if model_of(r) is ABSENT}):
             note = f"the model {model} is not installed: rules of its own, if any, are not checked"
             console.print(for_terminal(note))
@@ -220,6 +226,26 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
     else:
         console.print("[green]ledger verified[/]")
     return not broken
+
+
+def _broken_tables(
+    workspace: Workspace, uses: Sequence[RunRow], experiments: Sequence[str], console: Console
+) -> Iterator[str]:
+    """Compare the tables of runs with their hashes, and the experiments' data sets with their records."""
+    files = RunFiles(workspace.folder)
+    results = {(row.id, row.horizon): row for row in uses if descriptions(row.details)}
+    if not results:
+        return
+    for row in track(
+        results.values(), "tables", console=console, transient=True, disable=not console.is_terminal
+    ):
+        folder = files.of(row.run_key, row.horizon, row.attempt)
+        for name, problem in damaged_tables(folder, row.details).items():
+            yield f"run {row.run_key[:12]}: its table {name} {problem}"
+    console.print(f"the tables of {len(results):,} runs hashed again")
+    for name in experiments:
+        for file in ResultFolder(workspace.experiment(name)).changed_data_sets():
+            yield f"{name}: {file} has changed. To write it anew: quorumlab resume {name}"
 
 
 def spec_of(ledger: Ledger, run_key: str, names: Sequence[str] = ()) -> RunSpec:

@@ -18,6 +18,7 @@ from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.sim_core.compat.seeding import has_no_binding, may_have_twin_streams
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.restoring import give_up, horizons_in_use, restore
 from quorumlab.sim_core.ledger.row_checks import model_of, stored_points
@@ -26,6 +27,8 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.records.checks import damaged_tables, differing_tables
+from quorumlab.sim_core.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
@@ -62,8 +65,15 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
 
 
 def _to_compare(uses: Sequence[Use]) -> list[Use]:
-    """Return the longest result of each attempt, and then the run without one if that is longer."""
-    results = {row.id: (experiment, row) for experiment, row in uses if row.has_result}
+    """Return the longest result of each attempt, and then the run without one if that is longer.
+
+    A shorter result counts too if it has tables, which are not part of the longer one's.
+    """
+    results = {
+        (row.id, row.horizon * bool(descriptions(row.details))): (experiment, row)
+        for experiment, row in uses
+        if row.has_result
+    }
     return [*results.values(), *([] if uses[-1][1].has_result else uses[-1:])]
 
 
@@ -105,6 +115,9 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     agrees = head == row.ledger_head or (
         (is_older or is_read_anew) and _has_same_results(row, last, console)
     )
+    if differing := differing_tables(row.details, last.details):
+        console.print(f"these tables differ: {listed(differing)}", markup=False)
+        agrees = False
     if row.has_result and not agrees:
         console.print("the replay is different. The stored result stays as it is")
     if agrees and may_have_twin_streams(experiment.config):
@@ -213,8 +226,10 @@ def _has_same_results(row: RunRow, last: Segment, console: Console) -> bool:
 
 
 def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console) -> None:
-    """Deliver the outputs that the user's folder lacks."""
-    if last.outputs is None or not os.access(ledger.workspace, os.W_OK):
+    """Restore damaged tables, and deliver the outputs that the user's folder lacks."""
+    own = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+    tables = damaged_tables(own, row.details).keys() - differing_tables(row.details, last.details)
+    if not (last.outputs or tables) or not os.access(ledger.workspace, os.W_OK):
         return
     with (
         tempfile.TemporaryDirectory(prefix="quorumlab-") as folder,
@@ -224,7 +239,12 @@ def _restore_files(ledger: Ledger, last: Segment, row: RunRow, console: Console)
         for part in parts_of(last):
             files.receive(part, sender)
         kept = files.keep(last, row.attempt, sender)
-        delivery.deliver_missing(kept.name, last.outputs, kept)
+        for name in sorted(tables):
+            file = table_file(name, descriptions(row.details))
+            write_whole(own / file, (kept / file).read_bytes())
+            console.print(f"the table {name} is restored", markup=False)
+        if last.outputs is not None:
+            delivery.deliver_missing(kept.name, last.outputs, kept)
 
 
 def _try_separate_streams(spec: RunSpec, stored: Segment, console: Console) -> None:

@@ -28,6 +28,7 @@ from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
+from quorumlab.sim_core.records.stored import descriptions
 from quorumlab.sim_core.runs.series import Series
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known
@@ -107,6 +108,11 @@ def with_expressions(
         for text in wanted
         if (found := parse_expression(text, stored)) is not None and found.series in stored
     }
+    rest = [text for text in wanted if text not in (*expressions, LENGTH)]
+    if rest and any(descriptions(record.details) for record in ended):
+        from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
+
+        records = TableMetrics(ledger.workspace, records).added(rest)
     needs_length = LENGTH in wanted or any(each.window for each in expressions.values())
     needs_all = needs_length and not all(map(_knows_length, ended))
     needed = None if needs_all else {each.series for each in expressions.values()}

@@ -6,7 +6,7 @@ import json
 import logging
 import os
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Collection, Iterator
 from contextlib import AbstractContextManager
 from functools import partial
 from itertools import count
@@ -35,6 +35,7 @@ UNFINISHED = re.compile(
 user's file, such as `.config.yaml.template`."""
 FOR_PAPERS = ("plots/", "paper/")
 """No command reads these files, so an edited one can stay until there is a different result."""
+DATA_SETS = "tables/"
 Hashes = dict[str, list[str]]
 
 
@@ -64,11 +65,33 @@ class ResultFolder:
         self._begin_record(self._hashes())  # an interrupted removal can then be repeated
         for path in self.own_files():
             path.unlink(missing_ok=True)
+        self._remove_empty_data_sets()
         if not self._of_earlier_releases():  # or what is left would pass for their files
             (self.folder / RECORD).unlink(missing_ok=True)
         profiles = self.folder / "profiles"
         inner = [] if profiles.is_symlink() else list(profiles.glob("[0-9a-f]" * 12))
         for path in (*inner, profiles, *(self.folder / name for name in FOR_PAPERS), self.folder):
+            if not path.is_symlink() and path.is_dir() and not any(path.iterdir()):
+                path.rmdir()
+
+    def keep_data_sets(self, files: Collection[Path]) -> None:
+        """Remove quorumlab's other files from the data sets, where they would count as rows."""
+        hashes = self._hashes()
+        for name in [name for name in self._names() if name.startswith(DATA_SETS)]:
+            if self.folder / name not in files and self._is_own(name, hashes):
+                (self.folder / name).unlink(missing_ok=True)
+        self._remove_empty_data_sets()
+
+    def changed_data_sets(self) -> list[str]:
+        """Return the files of the data sets that are not as quorumlab wrote them."""
+        hashes = self._hashes()
+        names = (name for name in self._names() if name.startswith(DATA_SETS) and name in hashes)
+        return [name for name in names if not self._is_own(name, hashes)]
+
+    def _remove_empty_data_sets(self) -> None:
+        own = (Path(name) for name in self._hashes() if name.startswith(DATA_SETS))
+        for name in sorted({inner for file in own for inner in file.parents[:-1]}, reverse=True):
+            path = self.folder / name
             if not path.is_symlink() and path.is_dir() and not any(path.iterdir()):
                 path.rmdir()
 
@@ -128,7 +151,8 @@ class ResultFolder:
         if self._is_in_the_way(name, hashes):
             if is_as_before and name.startswith(FOR_PAPERS):
                 return False
-            kept = path.rename(_free_name(path))
+            outside = self.folder / path.name if name.startswith(DATA_SETS) else path
+            kept = path.rename(_free_name(outside))
             warn(f"{name} was not as quorumlab wrote it, and is written anew. Yours is now {kept}")
         if not is_as_before:
             self._note({name: sha256})

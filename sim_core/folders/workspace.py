@@ -156,6 +156,23 @@ def write_whole(path: Path, content: str | bytes) -> None:
         file.write(content.encode() if isinstance(content, str) else content)
 
 
+def link_whole(path: Path, source: Path) -> None:
+    """Give a file a second name, as `write_whole` would. Where there are no hard links, copy it.
+
+    Raises:
+        FileWriteError: the disk is full or broken, or the folder cannot be written.
+    """
+    if path.exists() and path.samefile(source):
+        return
+    try:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        if _MAY_WRITE.get()(source, path):
+            path.unlink(missing_ok=True)
+            path.hardlink_to(source)
+    except OSError:
+        write_whole(path, source.read_bytes())
+
+
 @contextmanager
 def writing_whole(path: Path) -> Iterator[BinaryIO]:
     """Yield a file that replaces `path` if the block succeeds.

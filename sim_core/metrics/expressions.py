@@ -40,6 +40,8 @@ CALL = re.compile(rf"({ANY_FUNCTION})\((.+)\)", re.DOTALL)
 AT_STEP = re.compile(r"(.+)\[ *(-?\d{1,8}) *\]", re.DOTALL)
 CONDITION = re.compile(rf"(.+?)({'|'.join(OPERATORS)}) *({NUMBER}) *", re.DOTALL)
 WINDOW = re.compile(r"(.+)\[ *(-?\d{1,8})? *: *(-?\d{1,8})? *\] *", re.DOTALL)
+IN_GROUP = re.compile(r"(.+?)\[([^][=]+)=(.*)\]", re.DOTALL)
+"""A metric of those rows of a table that have a value in a column: `money.mean[side=east]`."""
 FORMS = (
     f"Write FUNCTION(NAME), FUNCTION(NAME[START:STOP]) or FUNCTION(NAME>NUMBER) with one of "
     f"{', '.join(FUNCTIONS)} or p95; NAME[STEP]; or any of these followed by >NUMBER"
@@ -200,6 +202,11 @@ def parse_threshold(text: str) -> Threshold | None:
     return Threshold(found[1].strip(), found[2], float(found[3])) if found else None
 
 
+def in_group(metric: str, column: str, value: str) -> str:
+    """Return the name of a metric within a group, see `IN_GROUP`."""
+    return f"{metric}[{column}={value}]"
+
+
 def is_malformed(text: str) -> bool:
     """Return whether a text starts as an expression does, but cannot be one.
 
@@ -207,6 +214,7 @@ def is_malformed(text: str) -> bool:
     [True, True, True, False, False]
     """
     text = threshold.metric if (threshold := parse_threshold(text)) else text
+    text = grouped[1] if (grouped := IN_GROUP.fullmatch(text)) else text
     if not re.match(rf"\s*({ANY_FUNCTION})\(", text):
         return False
     depths = list(accumulate((sign == "(") - (sign == ")") for sign in text))

@@ -10,7 +10,12 @@ from typing import Any, NamedTuple
 
 from pydantic import TypeAdapter
 
-from quorumlab.sim_core.metrics.expressions import Expression, parse_expression, parse_threshold
+from quorumlab.sim_core.metrics.expressions import (
+    IN_GROUP,
+    Expression,
+    parse_expression,
+    parse_threshold,
+)
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESERVED, RESOURCES
 
 MAX_SHOWN = 10
@@ -78,6 +83,8 @@ class Meanings:
         for key in (name, name.removeprefix(PREFIX)):
             if key in self._described:
                 return self._described[key]
+        if (grouped := IN_GROUP.fullmatch(name)) is not None:
+            return self.of(grouped[1])._replace(phrase="", title="", axis="", is_main=False)
         if (threshold := parse_threshold(name)) is not None:
             better = self.of(threshold.metric).better
             turned = {Direction.HIGHER: Direction.LOWER, Direction.LOWER: Direction.HIGHER}

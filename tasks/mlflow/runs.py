@@ -13,6 +13,7 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 from functools import partial
+from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
@@ -24,6 +25,7 @@ from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.machine.operating_system import usable_processors
+from quorumlab.sim_core.records.stored import TABLES
 from quorumlab.tasks.mlflow.additions import (
     NAME,
     NOTE,
@@ -235,7 +237,9 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
 def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
     sizes = {name: len(text.encode()) for name, text in texts.items()}
     if folder is not None:
-        files = filter(Path.is_file, folder.rglob("*"))
+        files = filter(
+            Path.is_file, chain(*([part, *part.rglob("*")] for part in _uploaded(folder)))
+        )
         sizes |= {file.relative_to(folder).as_posix(): file.stat().st_size for file in files}
     return sizes
 
@@ -244,9 +248,22 @@ def _upload(target: Target, run_id: str, texts: Mapping[str, str], folder: Path 
     with target.optional_files(run_id):
         add_texts(target.client, texts, run_id)
         if folder is not None:
-            target.client.log_artifacts(run_id, str(folder))
+            for part in _uploaded(folder):
+                if part.is_dir():
+                    target.client.log_artifacts(
+                        run_id, str(part), part.name if part != folder else None
+                    )
+                else:
+                    target.client.log_artifact(run_id, str(part))
         return True
     return False
+
+
+def _uploaded(folder: Path) -> list[Path]:
+    """Return an experiment's folder, or its parts other than the tables of runs, which may be huge."""
+    if not (folder / TABLES).is_dir():
+        return [folder]
+    return [part for part in folder.iterdir() if part.name != TABLES]
 
 
 def _successors(

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import partial
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
 from quorumlab.sim_core.analysis.comparison.factors import point_results
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
-from quorumlab.sim_core.findings.findings import Findings, NextStep, Section
+from quorumlab.sim_core.findings.findings import Charts, Findings, NextStep, Section
 from quorumlab.sim_core.findings.of_points import findings_of_points, percentile_tables
 from quorumlab.sim_core.findings.point_tables import main_means
 from quorumlab.sim_core.methods.base import Method
@@ -22,6 +24,7 @@ from quorumlab.sim_core.methods.sweep.ranges import ranges_of
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
 from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.records.stored import descriptions
 from quorumlab.sim_core.runs.run_row import State
 
 MAX_COMPARISONS = 2_000
@@ -76,8 +79,11 @@ class SweepMethod(Method):
             found = replace(found, methods=[*found.methods, *how], documents=documents)
         elif self._is_sampled:
             found = replace(found, charts=lambda _: self._design_charts(results))
-        if not any(record.state == State.FINISHED for record in so_far.records):
+        finished = [record for record in so_far.records if record.state == State.FINISHED]
+        if not finished:
             return replace(found, answer=NO_RESULT, next_steps=())
+        if not self._is_sampled and any("agents" in descriptions(run.details) for run in finished):
+            found = replace(found, charts=partial(_with_agents, found.charts, so_far))
         if report is None and config.output.tables:
             return replace(found, answer=self._description(results))
         return found
@@ -140,3 +146,10 @@ class SweepMethod(Method):
             yield NextStep("which factors matter:", ("sensitivity", so_far.name))
         if is_compared or (len(so_far.labels) > 1 and not self._is_sampled):
             yield NextStep("next:", ("compare", so_far.name))
+
+
+def _with_agents(charts: Charts, so_far: History, steps_of: StepsOf) -> Iterator[Section]:
+    from quorumlab.sim_core.charts.agents import agent_charts  # slow
+
+    yield from charts(steps_of)
+    yield "Agents", agent_charts(so_far.ledger.workspace, so_far.records)

@@ -51,6 +51,7 @@ from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     name_of,
 )
+from quorumlab.sim_core.models.external.table_sizes import ExternalRecording
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.models.external.worker.snapshots import FIRST_SECONDS
 from quorumlab.sim_core.runs.signatures import signing_key
@@ -85,6 +86,7 @@ class External(
     Hashing,
     ExternalProvenance,
     ExternalVersions,
+    ExternalRecording,
     ReleasedMembers,
 ):
     """A user's function, class, command or program."""

@@ -10,11 +10,13 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
+from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.models.external.usage import usage_of
+from quorumlab.sim_core.records.stored import table_file
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Content
 from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
@@ -49,6 +51,24 @@ class Collected:
             else:
                 self.files[name] = text.encode(errors="replace")
                 room -= len(text)
+
+    def add_records(
+        self, records: Mapping[str, Any], replicate: int, aside: Path
+    ) -> dict[str, Any]:
+        """Add a Parquet file for each of the run's tables, and return what the ledger keeps of them."""
+        from quorumlab.sim_core.records import arrow  # PyArrow is slow to import
+
+        described = {}
+        for name, encoded in records.items():
+            table, file = arrow.table_of(encoded["columns"], replicate), table_file(name, records)
+            described[name] = arrow.describe(table, encoded["last_step"])._asdict()
+            content = arrow.as_parquet(table)
+            if len(content) <= MAX_SMALL_BYTES:
+                self.files[file] = content
+            else:
+                write_whole(aside / file, content)
+                self.large_files[file] = FilePlace(aside / file)
+        return described
 
 
 class RunFolder:

@@ -30,11 +30,18 @@ def _with_one_group(pattern: str) -> str:
     return pattern
 
 
+def _as_period(every: int) -> int:
+    if every < 1 and every != -1:
+        raise ValueError("expected 1 for every collection, N for every Nth, or -1 for the last one")
+    return every
+
+
 class CollectSection(Frozen):
     """Where a model's results are, besides what it returns, collects or prints."""
 
     attributes: list[str] = Field(default_factory=list)
-    """Attributes or methods of the model to read as metrics, such as `[served, queue.length]`."""
+    """Attributes or methods of the model to read as metrics, such as `[served, queue.length]`. Those of agents,
+    such as `agents.age`, also become columns of the table `agents`."""
     names: list[str] = Field(default_factory=list)
     """Names for the values of a returned tuple, or the columns of a table without a header."""
     file: str | None = None
@@ -44,6 +51,9 @@ class CollectSection(Frozen):
     again: Added[bool | None] = None
     """Whether Mesa's reporters are read again after each step. Defaults to true if a trial shows that
     the model collects before anything else."""
+    every: Added[Annotated[int, AfterValidator(_as_period)] | None] = None
+    """The tables `agents` and `model` keep every Nth collection and the last one; with -1, only the last.
+    By default, `agents` keeps the last, and `model` all."""
 
 
 class ExternalSettings(ModelSettings):

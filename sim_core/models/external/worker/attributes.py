@@ -6,33 +6,81 @@ import inspect
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
+from .agent_tables import Block
 from .protocol import Unusable, Values
-from .report import Report, attribute_of, dimensions_of, listed, number_of
+from .report import Report, attribute_of, dimensions_of, listed, number_of, summarise
 
 BOOKKEEPING = {"running", "steps", "time", "current_id", "agent_id_counter", "seed"}
 """Attributes that Mesa gives every model."""
 
 
-def named_attributes(model: Any, names: Sequence[str], key: str = "collect.attributes") -> Values:
+def named_attributes(
+    model: Any,
+    names: Sequence[str],
+    key: str = "collect.attributes",
+    members: dict[str, Block] | None = None,
+) -> Values:
     """Return attributes by dotted name. Methods are called.
+
+    An attribute that a collection lacks is read from its members, and gives their mean, minimum and
+    maximum. Their values are added to `members`, under the name of the collection.
 
     Raises:
         Unusable: there is no such attribute.
     """
     values = {}
     for name in names:
-        value = model
-        for part in name.split("."):
+        value, parts = model, name.split(".")
+        for depth, part in enumerate(parts):
             try:
                 value = _part_of(value, part)
             except (LookupError, AttributeError) as error:
-                known = list(map(str, value)) if isinstance(value, Mapping) else _public(value)
-                raise Unusable(
-                    f"{key}: cannot read {name}: {error}. There are: {listed(known)}"
-                ) from error
+                block = _of_members(value, parts[depth:]) if depth else None
+                if block is None:
+                    raise Unusable(
+                        f"{key}: cannot read {name}: {error}. There are: {listed(_known(value))}"
+                    ) from error
+                if members is not None:
+                    members.setdefault(parts[depth - 1], block).columns.update(block.columns)
+                value = summarise(*block.columns.values())
+                break
             value = value() if inspect.isroutine(value) else value
         values[name] = value
     return values
+
+
+def _members(collection: Any) -> list[tuple[Any, Any]] | None:
+    """Return the objects in a list, a dictionary or a set of agents, each with its key or place."""
+    if isinstance(collection, Mapping):
+        found = list(collection.items())
+    elif isinstance(collection, Collection) and not isinstance(collection, str):
+        found = list(enumerate(collection))
+    else:
+        return None
+    return None if found and isinstance(found[0][1], (int, float, str)) else found
+
+
+def _of_members(collection: Any, parts: Sequence[str]) -> Block | None:
+    """Return an attribute of each member, with None for those that lack it."""
+    if (found := _members(collection)) is None or (not found and isinstance(collection, Mapping)):
+        return None
+    values = []
+    for _, member in found:
+        value = member
+        for part in parts:
+            try:
+                value = _part_of(value, part)
+            except (LookupError, AttributeError):
+                value = None
+                break
+            value = value() if callable(value) and inspect.isroutine(value) else value
+        values.append(value)
+    ids = [getattr(member, "unique_id", key) for key, member in found]
+    return Block(ids, [type(member).__name__ for _, member in found], {".".join(parts): values})
+
+
+def _known(value: Any) -> list[str]:
+    return list(map(str, value)) if isinstance(value, Mapping) else _public(value)
 
 
 def _part_of(value: Any, name: str) -> Any:

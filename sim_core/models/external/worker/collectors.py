@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from .collections_log import NOTES
 from .generators import state_of
 from .protocol import Values, doubt
 from .report import Report, attribute_of, summarise
@@ -161,6 +162,7 @@ class Collector:
         vars(spare).update(
             model_vars=empty, _agent_records={}, _agenttype_records={}, _collection_steps=[]
         )
+        vars(spare).pop(NOTES, None)
         try:
             with undisturbed(self.model):
                 spare.collect(self.model)

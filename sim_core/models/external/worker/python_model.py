@@ -14,8 +14,10 @@ from typing import Any, NoReturn
 from . import forking
 from .adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
 from .arguments import describe, parameters_of
+from .collections_log import watch_collectors
 from .facts import facts_of
 from .gathering import gathered
+from .kept_tables import keep
 from .libraries import library_versions, may_use_numpy
 from .loading import (
     ImportedTwice,
@@ -37,6 +39,7 @@ from .snapshots import run_steps
 from .source import names_used_as_seeds, syntax_trees, words_in
 from .stateless import is_stateless
 from .stepping import Driver
+from .table_sample import sample_tables
 from .text import ResultFile, read_printed
 from .trial import protect_shared_files, try_out
 
@@ -132,8 +135,9 @@ class PythonModel:
     def execute(self, request: Values) -> Iterator[Values]:
         """Yield the responses to a run, or to a `task` that prepares or checks runs."""
         task = request["task"]
-        if task == "trial":
+        if task in ("trial", "sample"):
             protect_shared_files()
+        watch_collectors()
         adapter = self._prepare(request)
         classes = {name: self._find(place) for name, place in request["classes"].items()}
         request = dict(request, classes=classes)
@@ -150,6 +154,8 @@ class PythonModel:
             assert isinstance(driver, Driver)
             if task == "trial":
                 yield {"done": True, "trial": try_out(driver, request["steps"])}
+            elif task == "sample":
+                yield dict(sample_tables(driver, request["steps"]), done=True)
             else:
                 yield dict(run_own_way(driver, request["own_way"]), done=True)
         except (NeedsWrapper, TypeError) as error:
@@ -168,13 +174,19 @@ class PythonModel:
         if isinstance(started, Driver):
             yield from gathered(run_steps(started, request, self.module_name))
             report, metrics = started.report, started.final()
+            keep(report, started.tables())
             end = {"length": started.length, "is_running": started.running}
         else:
             report = Report()
             names = [] if file is not None and started.value is None else collect["names"]
             value = unpacked(started.value, names, request["binding"]["names"])
             metrics = metrics_of(
-                value, started.model, collect["attributes"], adapter.parameters, report
+                value,
+                started.model,
+                collect["attributes"],
+                adapter.parameters,
+                report,
+                collect["every"],
             )
             is_object = hasattr(value, "__dict__") or started.model is not None
             if is_object and not collect["attributes"] and _has_no_number(value):

@@ -77,6 +77,8 @@ class Report:
         """Those from the checkpoint of an earlier release are sentences."""
         self.tables: dict[str, str] = {}
         """CSV files to keep with the run, by name."""
+        self.records: Values = {}
+        """The run's tables by name, see `kept_tables`."""
         self.units: dict[str, str] = {}
         """The unit of each metric that was read from text, or "" if it had none."""
 
@@ -129,7 +131,10 @@ class Report:
 
     def done(self, metrics: Values) -> Values:
         """Return the last response of a run."""
-        if dropped := sorted(self.dropped - metrics.keys()):
+        kept = [f".{k}." for name, each in self.records.items() for k in (name, *each["columns"])]
+        kept += [f".{each.partition('metrics.')[2]}" for each in kept if "metrics." in each]
+        lost = (name for name in self.dropped if not any(each in f".{name}." for each in kept))
+        if dropped := sorted(set(lost) - metrics.keys()):
             text = "Not kept, because they are not numbers or too many: {subjects}."
             self.warn(doubt("not-kept", text, dropped))
         if long := [name for name, values in self.series.items() if len(values) > 1]:
@@ -137,6 +142,8 @@ class Report:
             advice = f"For all its values, ask for mean({long[-1]}) or max({long[-1]})."
             self.warn(doubt("last-value", text, long, advice))
         extras = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
+        if self.records:
+            extras["records"] = self.records
         units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
         return {"done": True, "metrics": metrics, "units": units, **extras}
 
@@ -241,6 +248,10 @@ def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
 
 def summarise(values: Sequence[Any]) -> Values | str:
     """Return mean, minimum and maximum of the agents that have a value, or text if it is no number."""
+    if values and set(map(type, values)) <= {int, float, bool}:  # the usual case
+        plain = list(map(float, values))
+        if not math.isnan(total := sum(plain)):
+            return {"mean": total / len(plain), "min": min(plain), "max": max(plain)}
     numbers = []
     for number in map(number_of, values):
         if number is None:

@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import inspect
 import itertools
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any
 
+from .agent_tables import Block, Members, tables_of
 from .attributes import all_attributes, named_attributes
+from .collections_log import clock_of
 from .collectors import collectors_of, newest
 from .hooks import is_from
+from .kept_tables import Table, keep, tables_in
 from .protocol import NeedsWrapper, Unusable, Values, doubt
 from .report import MAX_SERIES, Report, attribute_of, dimensions_of
 from .stepping import FROM_ATTRIBUTES
@@ -45,13 +48,26 @@ def unpacked(value: Any, given: Sequence[str], in_source: Sequence[str]) -> Any:
 
 
 def metrics_of(
-    value: Any, model: Any, attributes: Sequence[str], parameters: Collection[str], report: Report
+    value: Any,
+    model: Any,
+    attributes: Sequence[str],
+    parameters: Collection[str],
+    report: Report,
+    every: int | None = None,
 ) -> Values:
-    """Return the numbers in a returned value or, if it has none, in the object that was run."""
-    holder = value if model is None else model
-    metrics = (
-        report.flatten(named_attributes(holder, attributes), has_series=True) if attributes else {}
+    """Return the numbers in a returned value or, if it has none, in the object that was run.
+
+    Their tables go into the report.
+    """
+    holder, members = value if model is None else model, dict[str, Block]()
+    named = named_attributes(holder, attributes, members=members)
+    keep(
+        report,
+        itertools.chain(
+            tables_in(value), tables_in(named), _held_tables(holder, members, every, report)
+        ),
     )
+    metrics = report.flatten(named, has_series=True) if attributes else {}
     metrics.update(report.flatten(value, has_series=True))
     is_chosen = bool(attributes and metrics)
     for each in (value, model):
@@ -60,6 +76,16 @@ def metrics_of(
     if _has_attributes(value):
         report.dropped.discard("result")
     return metrics
+
+
+def _held_tables(
+    holder: Any, found: dict[str, Block], every: int | None, report: Report
+) -> Iterator[tuple[str, Table]]:
+    if found or _has_attributes(holder):
+        members = Members()
+        members.note(clock_of(holder, 0), found, every)
+        members.expect_known(report)
+        yield from tables_of(holder, collectors_of(holder), members.tables, every)
 
 
 def _has_attributes(value: Any) -> bool:

@@ -21,6 +21,8 @@ from pathlib import Path
 from typing import Any
 
 from . import global_state, opened, pickling, written
+from .collections_log import DATA
+from .collectors import collectors_of
 from .generators import generator_states, set_generator_states, state_of
 from .libraries import copy
 from .loading import own_modules
@@ -126,7 +128,11 @@ def _snapshot(driver: Driver, module: str) -> bytes:
     if isinstance(saved, (bytes, bytearray, memoryview)):
         state = {
             "saved": bytes(saved),
-            "driver": {"length": driver.length, "report": driver.report},
+            "driver": {"length": driver.length, "report": driver.report, "members": driver.members},
+            "collected": {
+                name: {key: vars(each)[key] for key in DATA if key in vars(each)}
+                for name, each in collectors_of(driver.model).items()
+            },
         }
     else:
         state = {"driver": vars(driver), "variables": global_state.variables(own)}
@@ -158,6 +164,8 @@ def _resume(driver: Driver, checkpoint: str) -> None:
     vars(driver).update(state["driver"])
     if "saved" in state:
         driver.model.load(state["saved"])
+        for name, collector in collectors_of(driver.model).items():
+            collector.__dict__.update(state.get("collected", {}).get(name, {}))
     global_state.set_variables(state.get("variables", {}))
     set_generator_states(state["generators"])
     for expected in then["evidence"]:

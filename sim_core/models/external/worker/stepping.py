@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from contextlib import suppress
 from numbers import Real
 from typing import Any
 
+from .agent_tables import Block, Members, tables_of
 from .attributes import all_attributes, named_attributes
+from .collections_log import clock_of
 from .collectors import Collector, collectors_of, newest, random_state, undisturbed
 from .hooks import is_from
+from .kept_tables import Table, tables_in
 from .protocol import NeedsWrapper, Values, doubt
 from .recorders import recorded, recorder_of
 from .report import Report, summarise
@@ -66,6 +70,7 @@ class Driver:
         """The different truth values that `step()` has returned, in order."""
         self.reported: Values | None = None
         """What `metrics()` and the named attributes gave after the last step."""
+        self.every, self.members = request["collect"].get("every"), Members()
 
     @property
     def running(self) -> bool:
@@ -86,6 +91,8 @@ class Driver:
         """Take one step and return its metrics."""
         if self.looks_for_end:
             self._expect_no_end()
+        if not self.length and self.every and self.attributes:
+            self._note_initial_members()
         for collector in (
             self.collectors if self.length and self.collectors else self.find_collectors()
         ):
@@ -121,6 +128,32 @@ class Driver:
         if metrics.keys() == {"agents"} and not self.reported and not self._has_model_numbers():
             self.report.warn(ONLY_AGENTS)
         return metrics
+
+    def tables(self) -> Iterator[tuple[str, Table]]:
+        """Yield the tables of the run so far. A collector that the model never uses has its last state."""
+        self.members.expect_known(self.report)
+        collectors = collectors_of(self.model)
+        for each in self.collectors:
+            if not newest(each.collector) and each.current is not None:
+                collectors[each.name] = each.current
+        yield from tables_of(self.model, collectors, self.members.tables, self.every)
+        if not collectors and (recorder := recorder_of(self.model)):
+            yield from tables_in(recorder.get_all_dataframes())
+
+    def _named(self) -> Values:
+        """Return the attributes that `collect.attributes` names, and keep those of agents."""
+        members: dict[str, Block] = {}
+        values = named_attributes(self.model, self.attributes, members=members)
+        self.members.note(clock_of(self.model, self.length), members, self.every)
+        return values
+
+    def _note_initial_members(self) -> None:
+        members: dict[str, Block] = {}
+        for name in (name for name in self.attributes if "." in name):
+            # A mean of nothing may fail before the first step. It is read again after that.
+            with suppress(Exception), undisturbed(self.model):
+                named_attributes(self.model, [name], members=members)
+        self.members.note(clock_of(self.model, 0), members, self.every)
 
     def readings(self) -> list[Values]:
         """Return the metrics of a model that has run itself: as last collected, and as of now."""
@@ -197,7 +230,7 @@ class Driver:
             self.source = "collectors"
         if not self.attributes:
             return values
-        return {**self.report.flatten(named_attributes(self.model, self.attributes)), **values}
+        return {**self.report.flatten(self._named()), **values}
 
     def _has_model_numbers(self) -> bool:
         names = (name for each in self.collectors for name in each.collector.model_vars)
@@ -258,7 +291,7 @@ class AgentPyDriver(Driver):
         return {**reported, **self._recorded(since=0), **reported}
 
     def _recorded(self, since: int) -> Values:
-        values = named_attributes(self.model, self.attributes)
+        values = self._named()
         for kind, logs in self.model._logs.items():  # noqa: SLF001
             columns: dict[str, dict[int, list[Any]]] = {}
             for log in logs.values():

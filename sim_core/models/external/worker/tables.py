@@ -132,7 +132,38 @@ def csv_columns(text: str, names: Sequence[str] = ()) -> Values:
     return found
 
 
+def csv_table(text: str) -> Values:
+    r"""Return all columns of a CSV file with a header, each as numbers or as it is written.
+
+    >>> csv_table("ward,wait\n007,2\n12,")
+    {'ward': ['007', '12'], 'wait': [2, None]}
+
+    Raises:
+        ValueError: it is no such table.
+    """
+    (header, *rows), delimiter = _lines(text)
+    is_one_text = len(header) == 1 and " " in header[0]
+    if is_one_text or not _are_names(header):
+        raise ValueError("it has no header")
+    return {name or "index": _typed(cells, delimiter) for name, cells in zip(header, zip(*rows))}
+
+
+def _typed(cells: Sequence[str], delimiter: str) -> list[Any]:
+    values = [_cell(cell, delimiter) for cell in cells]
+    if str in map(type, values) or any(re.match(r"0\d", cell) for cell in cells):
+        return [cell or None for cell in cells]
+    truth = {"true": True, "false": False}
+    return [
+        int(cell) if re.fullmatch(r"[-+]?\d+", cell) else truth.get(cell.lower(), value)
+        for cell, value in zip(cells, values)
+    ]
+
+
 def _delimited(text: str) -> Values:
+    return _columns(*_lines(text))
+
+
+def _lines(text: str) -> tuple[list[list[str]], str]:
     text = re.sub(r"\A# (?=.*\n[-\d])", "", text)  # the header of numpy.savetxt
     text = re.sub(r"\A(?:\s*# .*\n)*\s*?(?=[\S\t])", "", text)
     delimiter = max("\t;,", key=re.sub(r'"[^"]*"', "", text.partition("\n")[0]).count)
@@ -140,7 +171,7 @@ def _delimited(text: str) -> Values:
     lines = [[cell.strip() for cell in row] for row in reader if "".join(row).strip()]
     if not lines or any(len(row) != len(lines[0]) for row in lines):
         raise ValueError("it is empty, or its rows differ in length")
-    return _columns(lines, delimiter)
+    return lines, delimiter
 
 
 def _columns(lines: list[list[str]], delimiter: str) -> Values:

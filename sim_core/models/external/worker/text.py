@@ -8,16 +8,17 @@ import json
 import math
 import os
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Optional
 
 from . import opened
 from .ending import flush_files
+from .kept_tables import Table, keep, tables_in
 from .protocol import Unusable, Values, doubt
 from .report import MAX_NESTED, Report
-from .tables import IS_NUMBER, blank_separated, csv_columns, numbers_in
+from .tables import IS_NUMBER, blank_separated, csv_columns, csv_table, numbers_in
 from .units import NUMBER, UNIT, Quantity, in_one_unit, printed_quantity
 
 Patterns = Optional[Mapping[str, str]]
@@ -273,13 +274,29 @@ class ResultFile:
         if not self._may_be_extended(path):
             opened.note_output(path)
         try:
-            return parse_file(
-                path.read_bytes(), path.suffix.lower(), report, self.names, self.patterns
-            )
+            content, suffix = path.read_bytes(), path.suffix.lower()
+            found = parse_file(content, suffix, report, self.names, self.patterns)
         except RecursionError:
             raise Unusable(f"{key} is nested too deeply: write names with numbers") from None
         except (ValueError, csv.Error) as error:
             raise Unusable(f"{key} cannot be read: {error}") from error
+        if not self.patterns:
+            keep(report, self._tables(content, suffix, found))
+        return found
+
+    def _tables(self, content: bytes, suffix: str, found: Any) -> Iterator[tuple[str, Table]]:
+        """Yield the file as a table under its own name, or else the tables in its JSON."""
+        name = "file" if "*" in Path(self.pattern).stem else Path(self.pattern).stem
+        name = f"file.{name}" if name in ("model", "agents") else name
+        columns = found if type(found) is dict and not suffix.startswith(".json") else {}
+        if suffix in (".csv", ".tsv") and not self.names:
+            with suppress(ValueError):  # one without a header has been read as numbers
+                columns = csv_table(_decoded(content))
+        if lists := {key: values for key, values in columns.items() if type(values) is list}:
+            if len(set(map(len, lists.values()))) == 1:
+                yield name, Table(lists)
+        else:
+            yield from tables_in(found, (name,) if type(found) is list else ())
 
     def _may_be_extended(self, path: Path) -> bool:
         """Return whether the file may still have the user's earlier rows, which makes it an input."""
@@ -290,6 +307,13 @@ class ResultFile:
         return content.startswith(self.old_content) and content != self.old_content
 
 
+def _decoded(content: bytes) -> str:
+    try:
+        return content.decode(json.detect_encoding(content))
+    except UnicodeDecodeError:
+        return content.decode("cp1252")
+
+
 def parse_file(
     content: bytes,
     suffix: str,
@@ -298,10 +322,7 @@ def parse_file(
     patterns: Patterns = None,
 ) -> Any:
     """Return the values in a JSON, CSV or text file. `names` are for a table without a header."""
-    try:
-        text = content.decode(json.detect_encoding(content))
-    except UnicodeDecodeError:
-        text = content.decode("cp1252")
+    text = _decoded(content)
     if patterns:
         return _matched(text, patterns, report)
     if suffix == ".json":

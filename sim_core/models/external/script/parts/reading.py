@@ -124,18 +124,26 @@ def named_parts(result: Any, names: list[str]) -> dict[str, Any]:
 
 def attributes(model: Any, names: list[str]) -> dict[str, Any]:
     """Return attributes by their dotted names. Methods are called."""
-    found = {}
-    for name in names:
-        value = model
-        for part in name.split("."):
-            is_item = isinstance(value, Mapping) or part.lstrip("-").isdigit()
-            key = (
-                part if (isinstance(value, Mapping) and part in value) or not is_item else int(part)
-            )
-            value = value[key] if is_item else getattr(value, part)
-            value = value() if inspect.isroutine(value) else value
-        found[name] = value
-    return found
+    return {name: attribute(model, name.split(".")) for name in names}
+
+
+def attribute(value: Any, path: list[str]) -> Any:
+    """Follow some names. What a collection lacks is summarised over its members."""
+    for depth, part in enumerate(path):
+        is_item = isinstance(value, Mapping) or part.lstrip("-").isdigit()
+        is_index = part.lstrip("-").isdigit() and not (isinstance(value, Mapping) and part in value)
+        try:
+            value = value[int(part) if is_index else part] if is_item else getattr(value, part)
+        except (LookupError, AttributeError):
+            if not depth or not hasattr(value, "__len__"):
+                raise
+            found = []
+            for member in value.values() if isinstance(value, Mapping) else value:
+                with contextlib.suppress(LookupError, AttributeError):  # not every type has it
+                    found.append(attribute(member, path[depth:]))
+            return summary(found)
+        value = value() if inspect.isroutine(value) else value
+    return value
 
 
 def summary(values: Any) -> dict[str, float] | None:

@@ -1,0 +1,170 @@
+"""Read one table of many runs, a run at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from functools import cached_property
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from quorumlab.sim_core.analysis.frames import runs_frame
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.errors import UserError, WorkspaceError
+from quorumlab.sim_core.records.schemas import common_schema, conformed
+from quorumlab.sim_core.records.stored import Description, descriptions, table_file
+from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.messages import expect_known, listed, shown
+
+LAST = -1
+"""Among steps, it stands for each run's last collection."""
+
+
+class Part(NamedTuple):
+    """The table of one run."""
+
+    run: RunRecord
+    file: Path
+    stored: Description
+
+
+def table_names(records: Iterable[RunRecord]) -> list[str]:
+    """Return the tables that any of some runs has."""
+    return sorted({name for record in records for name in descriptions(record.details)})
+
+
+class RunTables:
+    """The tables of one name, of the runs that have a valid result."""
+
+    def __init__(self, workspace: Path, records: Sequence[RunRecord], name: str) -> None:
+        """Read nothing yet.
+
+        Raises:
+            UserError: no run has such a table.
+        """
+        self.name, self.parts, self.lacking = name, list[Part](), list[RunRecord]()
+        files = RunFiles(workspace)
+        for run in (record for record in records if record.state == State.FINISHED):
+            if name in (own := descriptions(run.details)):
+                folder = files.of(run.run_id, run.horizon, run.attempt)
+                self.parts.append(Part(run, folder / table_file(name, own), own[name]))
+            else:
+                self.lacking.append(run)
+        if not self.parts:
+            raise UserError(
+                f"no finished run has the table {shown(name)}. They have: {listed(table_names(self.lacking)) or 'none'}",
+                subjects=(name,),
+                advice="For agents without reporters, set 'collect.attributes=[agents.NAME]'. "
+                "Runs from before quorumlab 0.4.0 have no tables: run them again with fresh=true",
+            )
+
+    @cached_property
+    def _schemas(self) -> dict[str, pa.Schema]:
+        found = {}
+        for part in self.parts:
+            if part.stored.schema not in found:
+                with self.reading(part):
+                    found[part.stored.schema] = pq.read_schema(part.file)
+        return found
+
+    @cached_property
+    def schema(self) -> pa.Schema:
+        """The columns of all runs."""
+        return common_schema(self._schemas.values())
+
+    def is_common(self, part: Part) -> bool:
+        """Return whether a run's file has the schema of all."""
+        return bool(self._schemas[part.stored.schema].equals(self.schema))
+
+    @contextmanager
+    def reading(self, part: Part) -> Iterator[None]:
+        """Explain a file that the block cannot read."""
+        try:
+            yield
+        except (OSError, pa.ArrowInvalid) as error:
+            raise WorkspaceError(
+                f"the table {self.name} in {part.file} is missing or damaged",
+                advice=f"To restore it: quorumlab replay {part.run.run_id[:12]}",
+            ) from error
+
+    def read(
+        self, part: Part, columns: Iterable[str] | None = None, steps: Iterable[float] | None = None
+    ) -> pa.Table:
+        """Return some columns and steps of a run's table, with the types of all runs."""
+        names = self.schema.names if columns is None else list(dict.fromkeys(columns))
+        own = self._schemas[part.stored.schema].names
+        with self.reading(part), pq.ParquetFile(part.file) as file:
+            wanted = [name for name in own if name in names]
+            if steps is None or not part.stored.rows:
+                table = file.read(wanted, use_threads=False)
+            else:
+                kept = [part.stored.last_step if step == LAST else step for step in steps]
+                table = _at_steps(file, wanted, np.array(kept, dtype=float))
+        return conformed(table, pa.schema(map(self.schema.field, names)))
+
+    @cached_property
+    def of_runs(self) -> pd.DataFrame:
+        """A row for each part, with the columns that tell its run from the others."""
+        runs = [part.run for part in self.parts]
+        keys = dict.fromkeys(key for run in runs for key in (*run.point, *(run.drawn or ())))
+        found = runs_frame(runs)[
+            ["run_id", "label", *(k for k in keys if k not in self.schema.names)]
+        ]
+        seeds = [run.details.get("seed", run.replicate) for run in runs]
+        return found.assign(replicate=[run.replicate for run in runs], model_seed=seeds)
+
+    def frame(
+        self,
+        columns: Sequence[str] | None = None,
+        points: Collection[str] | None = None,
+        steps: Collection[float] | None = None,
+    ) -> pd.DataFrame:
+        """Return the rows of the runs of some points, with their labels and settings.
+
+        Raises:
+            UserError: there is no such column, or the table has no steps.
+        """
+        has_steps, own = self.parts[0].stored.last_step is not None, self.schema.names[1:]
+        expect_known("column", columns or (), [*own, *self.of_runs])
+        if steps is not None and not has_steps:
+            raise UserError(f"the table {self.name} is not collected by step. Leave out steps")
+        if columns is not None:
+            keys = ["step", "agent", "agent_type"] if has_steps else []
+            own = [name for name in (*keys, *columns) if name in own]
+        places = [n for n, p in enumerate(self.parts) if points is None or p.run.label in points]
+        tables = [self.read(self.parts[n], ["replicate", *own], steps) for n in places or [0]]
+        rows = np.repeat(places or [0], [len(table) * bool(places) for table in tables])
+        whole = pa.concat_tables(tables).slice(0, len(rows)).drop_columns("replicate")
+        found: pd.DataFrame = whole.to_pandas()
+        for each in whole.schema:
+            if pa.types.is_list(each.type) and pa.types.is_list(each.type.value_type):
+                found[each.name] = pd.Series(map(_stacked, found[each.name]), dtype=object)
+        runs = self.of_runs.iloc[places]
+        named = {key: pd.Categorical(runs[key], runs[key].unique()) for key in ("run_id", "label")}
+        of_rows: pd.DataFrame = runs.assign(**named).loc[rows].reset_index(drop=True)
+        return pd.concat([of_rows, found], axis=1)
+
+
+def _at_steps(file: pq.ParquetFile, columns: Sequence[str], steps: Any) -> pa.Table:
+    place, groups = file.schema.names.index("step"), []
+    for number in range(file.num_row_groups):
+        ends = file.metadata.row_group(number).column(place).statistics
+        if ends is None or ((ends.min <= steps) & (steps <= ends.max)).any():
+            groups.append(number)
+    table = file.read_row_groups(groups, list(dict.fromkeys(["step", *columns])), use_threads=False)
+    return table.filter(pa.array(np.isin(table["step"].to_numpy(), steps)))
+
+
+def _stacked(cell: Any) -> Any:
+    """Return an array of arrays as one array, if they have one shape."""
+    if not isinstance(cell, np.ndarray) or cell.dtype != object:
+        return cell
+    rows = list(map(_stacked, cell))
+    shapes = {getattr(row, "shape", None) for row in rows}
+    return np.stack(rows) if len(shapes) == 1 and None not in shapes else cell

@@ -1,0 +1,216 @@
+"""Metrics from the tables of runs, such as `money.median` or `mean(trips.minutes)[van=2]`.
+
+Each run gives one value. The run is the unit of replication, never the row.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import numpy as np
+import pyarrow as pa
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.run_tables import LAST, Part, RunTables, table_names
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.metrics.expressions import (
+    IN_GROUP,
+    PERCENTILE,
+    Expression,
+    in_group,
+    parse_expression,
+)
+from quorumlab.sim_core.metrics.meanings import directed
+from quorumlab.sim_core.metrics.names import PREFIX
+from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.messages import expect_known, listed, shown
+
+SUMMARY = re.compile(rf"(.+)\.(mean|min|max|median|sum|std|count|{PERCENTILE})", re.DOTALL)
+KEYS = ("replicate", "step", "agent", "agent_type")
+MAX_GROUPS, MAX_BY_DEFAULT = 30, 3
+
+
+class TableMetric(NamedTuple):
+    """A function of one column, in the rows that have certain values."""
+
+    table: RunTables
+    function: Expression
+    """Its `series` is the column."""
+    where: tuple[tuple[str, str], ...]
+
+
+def is_number(kind: pa.DataType) -> bool:
+    """Return whether a column has a mean."""
+    return bool(
+        pa.types.is_integer(kind) or pa.types.is_floating(kind) or pa.types.is_boolean(kind)
+    )
+
+
+def last_rows(table: RunTables, part: Part, columns: Iterable[str]) -> pa.Table:
+    """Return the agents of a run's last collection, or all rows of any other table."""
+    has_agents = part.stored.last_step is not None and "agent_type" in table.schema.names
+    return table.read(part, columns, [LAST] if has_agents else None)
+
+
+def groups_in(column: pa.ChunkedArray) -> Any:
+    """Return the group of each row as text, or None."""
+    coded = column.combine_chunks().dictionary_encode(null_encoding="encode")
+    texts = [
+        None if v is None or v != v else str(v).removesuffix(".0" * isinstance(v, float))
+        for v in coded.dictionary.to_pylist()
+    ]
+    return np.array(texts, dtype=object)[coded.indices.fill_null(0).to_numpy()]
+
+
+class TableMetrics:
+    """Finds and computes the metrics of some runs' tables."""
+
+    def __init__(self, workspace: Path, records: Sequence[RunRecord]) -> None:
+        self._records = records
+        names = table_names(r for r in records if r.state == State.FINISHED)
+        self._tables = {name: RunTables(workspace, records, name) for name in names}
+
+    def parse(self, text: str) -> TableMetric | None:
+        """Return the metric of that name, or None if no table has its column.
+
+        Raises:
+            UserError: several tables have it, it is no number, or its group is no column.
+        """
+        grouped = IN_GROUP.fullmatch(text)
+        name = grouped[1] if grouped else text
+        summary = SUMMARY.fullmatch(name)
+        function = Expression(summary[2], summary[1]) if summary else parse_expression(name)
+        if function is None or function.window or function.is_step:
+            return None
+        if (place := self._place_of(function.series)) is None:
+            return None
+        table, column, where = place
+        kind = table.schema.field(column).type
+        if function.function != "count" and not (is_number(kind) or pa.types.is_null(kind)):
+            raise UserError(
+                f"{name}: the column {column} has no numbers. To count its values: "
+                f"--metric {function.series}.count --group {column}"
+            )
+        if grouped:
+            where += ((self._group_column(table, grouped[2]), grouped[3]),)
+        return TableMetric(table, replace(function, series=column), where)
+
+    def _place_of(self, name: str) -> tuple[RunTables, str, tuple[tuple[str, str], ...]] | None:
+        """Find `TABLE.COLUMN`, a column of `agents` or of one other table, or `TYPE.COLUMN`."""
+        for prefix, table in self._tables.items():
+            if name.startswith(f"{prefix}.") and (
+                column := _column(table, name[len(prefix) + 1 :])
+            ):
+                return table, column, ()
+        owners = [k for k, table in self._tables.items() if k != "model" and _column(table, name)]
+        if len(owners) > 1 and "agents" not in owners:
+            raise UserError(
+                f"{listed(owners)} all have the column {name}. Write {owners[0]}.{name}"
+            )
+        if owners:
+            table = self._tables["agents" if "agents" in owners else owners[0]]
+            return table, _column(table, name), ()
+        kind, _, own = name.partition(".")
+        agents = self._tables.get("agents")
+        if agents and _column(agents, own) and kind in self._values(agents, "agent_type"):
+            return agents, _column(agents, own), (("agent_type", kind),)
+        return None
+
+    def _group_column(self, table: RunTables, name: str) -> str:
+        column = _column(table, name) or name
+        expect_known("column", [column], table.schema.names[1:], f"the table {table.name}")
+        if pa.types.is_nested(table.schema.field(column).type):
+            raise UserError(f"{name} holds lists, which make no groups. Choose another column")
+        return column
+
+    def _values(self, table: RunTables, column: str) -> list[str]:
+        found = set[str]()
+        for part in table.parts if column in table.schema.names else ():
+            found |= set(groups_in(last_rows(table, part, [column])[column])) - {None}
+            if len(found) > MAX_GROUPS:
+                raise UserError(
+                    f"{column} has more than {MAX_GROUPS} values, too many for groups. Choose a "
+                    "column with few, or group them yourself in Results.table"
+                )
+        return sorted(found, key=lambda text: (len(text) * text.isdecimal(), text))
+
+    def by_group(self, metrics: Sequence[str], group: str) -> list[str]:
+        """Return each metric within each group, with its direction. By default, the means of a few columns.
+
+        Raises:
+            UserError: a metric is none of a table, or that has no such column.
+        """
+        names = []
+        for text, better in directed(metrics or self._usual(group)).items():
+            name = f"{text}.mean" if self._place_of(text) else text
+            if (metric := self.parse(name)) is None:
+                raise UserError(
+                    f"{text} cannot be split into groups. Write COLUMN.mean, or likewise min, max, "
+                    f"median, sum, std, count or p90. {self._contents()}"
+                )
+            values = self._values(metric.table, self._group_column(metric.table, group))
+            if not values:
+                raise UserError(f"no row of the table {metric.table.name} has a {group} at the end")
+            names += [in_group(name, group, v) + (f":{better}" if better else "") for v in values]
+        return names
+
+    def _usual(self, group: str) -> list[str]:
+        table = next(
+            (t for k, t in self._tables.items() if k != "model" and _column(t, group)), None
+        )
+        if table is None:
+            raise UserError(f"no table has the column {shown(group)}. {self._contents()}")
+        prefix = "" if table.name == "agents" else f"{table.name}."
+        numbers = [
+            c.name for c in table.schema if is_number(c.type) and c.name not in (*KEYS, group)
+        ]
+        return [f"{prefix}{n}.mean" for n in numbers[:MAX_BY_DEFAULT]] or [f"{prefix}{group}.count"]
+
+    def _contents(self) -> str:
+        if not self._tables:
+            return (
+                "These runs have no tables. If they are from before 0.4.0, run them with fresh=true"
+            )
+        return "; ".join(f"{k} has {listed(t.schema.names[1:])}" for k, t in self._tables.items())
+
+    def added(self, names: Iterable[str]) -> list[RunRecord]:
+        """Return the runs with those of some metrics that their tables give.
+
+        Raises:
+            UserError: see `parse`, or a file is missing.
+        """
+        metrics = {name: found for name in names if (found := self.parse(name))}
+        values: dict[int, Metrics] = {r.number: dict.fromkeys(metrics) for r in self._records}
+        for table in self._tables.values():
+            own = {name: metric for name, metric in metrics.items() if metric.table is table}
+            grouping = {column for metric in own.values() for column, _ in metric.where}
+            for part in table.parts if own else ():
+                rows = last_rows(
+                    table, part, [*grouping, *(m.function.series for m in own.values())]
+                )
+                groups = {column: groups_in(rows[column]) for column in grouping}
+                values[part.run.number] |= {k: _value(m, rows, groups) for k, m in own.items()}
+        return [
+            replace(r, metrics=r.metrics | values[r.number]) if r.metrics else r
+            for r in self._records
+        ]
+
+
+def _column(table: RunTables, name: str) -> str:
+    """Return the column that a user means, or nothing. Their own comes before ours of the same name."""
+    return next((each for each in (PREFIX + name, name) if each in table.schema.names[1:]), "")
+
+
+def _value(metric: TableMetric, rows: pa.Table, groups: Mapping[str, Any]) -> float | None:
+    function, column = metric.function, rows[metric.function.series]
+    is_in = ~column.is_null(nan_is_null=True).to_numpy()
+    for name, value in metric.where:
+        is_in &= groups[name] == value
+    if function.function == "count" or (function.function == "sum" and not is_in.any()):
+        return float(is_in.sum())
+    return function.evaluate(column.cast(pa.float64(), safe=False).to_numpy()[is_in])

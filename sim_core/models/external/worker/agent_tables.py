@@ -1,0 +1,192 @@
+"""The tables of a model: what its collectors hold, and the attributes of its agents."""
+
+from __future__ import annotations
+
+import copy
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain
+from typing import Any, NamedTuple
+
+from .collections_log import notes_of, types_of
+from .kept_tables import Table
+from .protocol import Values, doubt
+from .report import Report
+
+KEYS = ("step", "agent", "agent_type")
+LAST_ONLY = -1
+
+
+class Block(NamedTuple):
+    """Some columns of some agents in one step."""
+
+    ids: Sequence[Any]
+    types: Sequence[Any]
+    columns: dict[str, Sequence[Any]]
+
+
+Blocks = dict[Any, list[Block]]
+"""By step."""
+
+
+def chosen(collections: Sequence[Any], every: int) -> list[Any]:
+    """Return every Nth collection from the first on, and the last one.
+
+    >>> chosen(range(6), 2), chosen(range(6), LAST_ONLY)
+    ([0, 2, 4, 5], [5])
+    """
+    return [*(collections[:-1:every] if every > 0 else ()), *collections[-1:]]
+
+
+class Members:
+    """The attributes of agents that `collect.attributes` names, in the steps that are kept."""
+
+    def __init__(self) -> None:
+        self.tables: dict[str, Blocks] = {}
+        self.is_known: dict[str, bool] = {}
+        """Whether any member has had a value of each attribute yet."""
+        self._n_noted = 0
+
+    def note(self, step: Any, found: dict[str, Block], every: int | None) -> None:
+        """Keep a step. The one before it goes, unless it is an Nth."""
+        stays = every is not None and every > 0 and (self._n_noted - 1) % every == 0
+        for name, block in found.items():
+            for key, values in block.columns.items():
+                if values and not self.is_known.get(f"{name}.{key}"):
+                    self.is_known[f"{name}.{key}"] = any(value is not None for value in values)
+            steps = self.tables.setdefault(name, {})
+            if steps and not stays:
+                steps.popitem()
+            steps[step] = [
+                block._replace(columns={k: _frozen(v) for k, v in block.columns.items()})
+            ]
+        self._n_noted += 1
+
+    def expect_known(self, report: Report) -> None:
+        """Warn of attributes that no member has ever had. Some only come with later agents."""
+        if unknown := [name for name, is_known in self.is_known.items() if not is_known]:
+            text = "No member had a value of {subjects}"
+            report.warn(doubt("no-such-attribute", text, unknown, "Check collect.attributes."))
+
+
+def _frozen(values: Iterable[Any], depth: int = 4) -> list[Any]:
+    """Return values that later steps cannot change. A deep copy would take in the whole model."""
+    values = list(values)
+    if not depth or set(map(type, values)) <= {int, float, str, bool, type(None)}:
+        return values
+    return [
+        _frozen(v, depth - 1)
+        if isinstance(v, (list, tuple))
+        else dict(zip(v, _frozen(v.values(), depth - 1)))
+        if isinstance(v, dict)
+        else copy.copy(v)
+        if type(v).__name__ in ("ndarray", "set", "deque") or hasattr(v, "__dataclass_fields__")
+        else v
+        for v in values
+    ]
+
+
+def tables_of(
+    model: Any, collectors: Values, members: dict[str, Blocks], every: int | None
+) -> Iterator[tuple[str, Table]]:
+    """Yield a model's tables by name. Those of a second collector begin with its name."""
+    agents: dict[str, Blocks] = {}
+    for number, (name, collector) in enumerate(collectors.items()):
+        prefix = f"{name}." if number else ""
+        if collector.model_vars:
+            yield f"{prefix}model", _model_table(collector, every or 1)
+        for own, columns in getattr(collector, "tables", {}).items():
+            is_taken = own in ("model", "agents")
+            yield f"{prefix}{'table.' * is_taken}{own}", Table(dict(columns))
+        if blocks := _collected(model, collector, every or LAST_ONLY):
+            agents[f"{prefix}agents"] = blocks
+    for name, steps in members.items():
+        for step, more in steps.items():
+            agents.setdefault(name, {}).setdefault(step, []).extend(more)
+    for name, steps in agents.items():
+        yield name, _agent_table(steps)
+
+
+def _own_name(name: Any, keys: Sequence[str]) -> str:
+    return f"metrics.{name}" if name in keys else str(name)
+
+
+def _whole(step: Any) -> Any:
+    return int(step) if isinstance(step, float) and step.is_integer() else step
+
+
+def _model_table(collector: Any, every: int) -> Table:
+    n = max(map(len, collector.model_vars.values()))
+    noted = notes_of(collector)["steps"]
+    if len(noted) >= n:  # the model may have dropped a warm-up
+        steps = noted[len(noted) - n :]
+    elif noted and isinstance(noted[0], (int, float)):  # a checkpoint of 0.3.0 has no notes
+        steps = [noted[0] + k for k in range(len(noted) - n, 0)] + noted
+    else:
+        steps = range(n)
+    columns = {"step": list(map(_whole, chosen(steps, every)))}
+    for name, values in collector.model_vars.items():  # a reporter may have been added later
+        columns[_own_name(name, ["step"])] = chosen(
+            [None] * (n - len(values)) + list(values), every
+        )
+    return Table(columns, columns["step"][-1] if n else None)
+
+
+def _collected(model: Any, collector: Any, every: int) -> Blocks:
+    of_all, of_types = (getattr(collector, f"_{k}_records", {}) for k in ("agent", "agenttype"))
+    reporters: dict[type, Values] = {object: getattr(collector, "agent_reporters", {})}
+    reporters.update(getattr(collector, "agenttype_reporters", {}))
+    names = {kind: _column_names(kind, reporters) for kind in reporters}
+    noted, blocks = notes_of(collector)["types"], Blocks()
+    for step in chosen(list({**of_all, **of_types}), every):
+        records = {**({object: of_all[step]} if step in of_all else {}), **of_types.get(step, {})}
+        for kind, rows in records.items():
+            _, ids, *values = zip(*rows) if rows else [()] * (2 + len(names[kind]))
+            types = noted.get((step, kind.__name__), ())
+            if len(types) != len(ids):
+                types = types_of(list(ids), model, kind)
+            blocks.setdefault(step, []).append(Block(ids, types, dict(zip(names[kind], values))))
+    return blocks
+
+
+def _column_names(kind: type, reporters: dict[type, Values]) -> list[str]:
+    """Return the names of a class's reporters, with the class if its agents have another of that name."""
+    wider = (
+        own for other, own in reporters.items() if other is not kind and issubclass(kind, other)
+    )
+    taken = set(chain.from_iterable(wider))
+    return [f"{kind.__name__}.{name}" if name in taken else name for name in reporters[kind]]
+
+
+def _agent_table(steps: Blocks) -> Table:
+    order = sorted(steps)
+    names = dict.fromkeys(name for step in order for block in steps[step] for name in block.columns)
+    columns: dict[str, list[Any]] = {key: [] for key in KEYS}
+    values: dict[str, list[Any]] = {name: [] for name in names}
+    for step in order:
+        block = steps[step][0] if len(steps[step]) == 1 else _joined(steps[step])
+        n = len(block.ids)
+        for key, part in zip(KEYS, ([_whole(step)] * n, block.ids, block.types)):
+            columns[key] += part
+        for name, column in values.items():
+            column += block.columns.get(name) or [None] * n
+    columns.update({_own_name(name, KEYS): column for name, column in values.items()})
+    return Table(columns, _whole(order[-1]))
+
+
+def _joined(blocks: Sequence[Block]) -> Block:
+    """Return one row for each agent. Some models give several agents the same id."""
+    rows: dict[tuple[Any, ...], Values] = {}
+    for block in blocks:
+        seen: Counter[Any] = Counter()
+        for place, agent in enumerate(zip(block.ids, block.types)):
+            seen[agent] += 1
+            row = rows.setdefault((*agent, seen[agent]), {})
+            for name, values in block.columns.items():
+                row.setdefault(name, values[place])
+    names = (name for block in blocks for name in block.columns)
+    return Block(
+        [key[0] for key in rows],
+        [key[1] for key in rows],
+        {name: [row.get(name) for row in rows.values()] for name in names},
+    )

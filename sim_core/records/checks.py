@@ -1,0 +1,37 @@
+"""Compare the tables of a run with the hashes in the ledger."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.text.messages import shortened
+
+
+def damaged_tables(folder: Path, details: Mapping[str, Any]) -> dict[str, str]:
+    """Return what is wrong with each table in the folder of a result, by name."""
+    stored = descriptions(details)
+    found = {n: _damage(folder / table_file(n, stored), each.sha256) for n, each in stored.items()}
+    return {name: text for name, text in found.items() if text}
+
+
+def _damage(file: Path, sha256: str) -> str:
+    import pyarrow as pa  # slow, and most runs have no tables
+    import pyarrow.parquet as pq
+
+    from quorumlab.sim_core.records.arrow import table_hash
+
+    if not file.is_file():
+        return "is missing"
+    try:
+        return "" if table_hash(pq.ParquetFile(file).read()) == sha256 else "has changed"
+    except (OSError, ValueError, pa.ArrowException) as error:
+        return f"cannot be read: {shortened(str(error))}"
+
+
+def differing_tables(stored: Mapping[str, Any], repeated: Mapping[str, Any]) -> list[str]:
+    """Return the tables in a run's details that its repetition has not given again."""
+    hashes = {name: each.sha256 for name, each in descriptions(repeated).items()}
+    return [name for name, each in descriptions(stored).items() if hashes.get(name) != each.sha256]

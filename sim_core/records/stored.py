@@ -1,0 +1,40 @@
+"""What the ledger keeps of a run's tables, and where their files are. This module is quick to import."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.text.escaping import for_file
+
+TABLES = "tables"
+"""Their key in a run's details, and their folder among its files and those of an experiment."""
+OF_THE_RUN = ("run_id", "label", "replicate", "model_seed")
+"""Columns that quorumlab adds. A table's own column of such a name gets a prefix."""
+
+
+class Description(NamedTuple):
+    """A table of a run, in the ledger."""
+
+    rows: int
+    sha256: str
+    """Of its content, whichever library has written the file."""
+    schema: str
+    """A short hash of its columns and their types."""
+    last_step: float | None
+    """That of its last collection; None for a table without steps."""
+
+
+def descriptions(details: Mapping[str, Any]) -> dict[str, Description]:
+    """Return the tables in a run's details, by name. A plug-in may use that key for something else."""
+    found = details.get(TABLES)
+    return {
+        name: Description(**each)
+        for name, each in (found.items() if isinstance(found, dict) else ())
+        if isinstance(each, dict) and each.keys() == set(Description._fields)
+    }
+
+
+def table_file(name: str, names: Iterable[str]) -> str:
+    """Return the file of a table among those of its run, given the names of all its tables."""
+    return f"{TABLES}/{for_file(name, names)}.parquet"

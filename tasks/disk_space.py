@@ -1,0 +1,93 @@
+"""Say how large the tables of runs will be, and refuse what the disk cannot hold."""
+
+from __future__ import annotations
+
+import math
+import shutil
+import time
+from collections.abc import Mapping, Sequence
+from functools import partial
+from statistics import fmean
+
+from rich.filesize import decimal
+
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
+from quorumlab.sim_core.ledger.attempts import attempts_at
+from quorumlab.sim_core.ledger.choice import with_result
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
+from quorumlab.sim_core.runs.plan import Plan, PlannedRun
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.text.messages import listed
+
+MOST_POINTS, ENOUGH_SECONDS = 12, 0.5
+"""The first and the last point are tried. If the user asks for more steps, so are others within this time."""
+MOST_SECONDS = 30.0
+"""A point that takes longer is left out of the estimate."""
+NOTABLE_BYTES = 100e6
+
+
+def note_on_tables(config: ExperimentConfig, runs: Sequence[PlannedRun]) -> str:
+    """Return what to say about the tables of the runs that are still to be simulated, if anything.
+
+    Raises:
+        ConfigurationError: they would not fit on the disk.
+    """
+    points: dict[int, list[RunSpec]] = {}
+    for run in runs:
+        points.setdefault(run.point, []).append(run.spec)
+    sizes = _sizes({point: specs[0] for point, specs in points.items()})
+    if not sizes:
+        return ""
+    weights = [len(points[point]) for point in sizes]
+    kept = round(len(runs) * fmean([each.kept for each in sizes.values()], weights))
+    whole = round(len(runs) * fmean([each.whole for each in sizes.values()], weights))
+    first, place = next(iter(sizes.values())), config.workspace.expanduser().absolute()
+    free = shutil.disk_usage(next(p for p in (place, *place.parents) if p.exists())).free
+    if kept > free and (first.is_chosen or not first.may_end_early):
+        raise ConfigurationError(
+            f"the tables of {len(runs):,} runs would take about {decimal(kept)}, but {place} has "
+            f"{decimal(free)} free",
+            key="collect.every",
+            advice=f"Keep fewer steps, as with collect.every={math.ceil(2 * whole / max(free, 1))}, "
+            "run fewer replicates, or choose a workspace on a larger disk",
+        )
+    if first.shortened:
+        return (
+            f"{listed(first.shortened)}: only the last step is kept. Every step would take about "
+            f"{decimal(whole)}; for that, set collect.every=1"
+        )
+    if first.is_chosen or kept > NOTABLE_BYTES:
+        return f"about {decimal(kept)}, of {decimal(free)} that are free"
+    return ""
+
+
+def _sizes(points: Mapping[int, RunSpec]) -> dict[int, TableSizes]:
+    every, began, found = list(points), time.monotonic(), dict[int, TableSizes]()
+    spread = every[:: max(1, len(every) // MOST_POINTS)]
+    for number, point in enumerate(dict.fromkeys([*every[-1:], *spread])):
+        is_chosen = any(each.is_chosen for each in found.values())
+        is_late = time.monotonic() > began + ENOUGH_SECONDS
+        if (number > 1 and (is_late or not is_chosen)) or (is_late and not is_chosen):
+            break
+        spec = points[point].resolved()
+        model, poll = (
+            Recording.of(spec.model),
+            partial(_expect_time, time.monotonic() + min(spec.max_seconds, MOST_SECONDS)),
+        )
+        if model.may_have_tables(spec.config) and (sizes := model.table_sizes(spec.config, poll)):
+            found[point] = sizes
+    return found
+
+
+def _expect_time(deadline: float) -> None:
+    if time.monotonic() > deadline:
+        raise ModelFailed("it takes too long to try")
+
+
+def without_result(ledger: Ledger, plan: Plan) -> list[PlannedRun]:
+    """Return the runs that no experiment in the workspace has finished."""
+    with ledger.reading() as connection:
+        found = attempts_at(connection, plan.name, [run.spec for run in plan.runs])
+    return [run for run in plan.runs if not with_result(run.spec, found.get(run.spec.run_key, ()))]

@@ -1,0 +1,89 @@
+"""The tables of an experiment's runs as Parquet that other programs read in one line."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path
+from urllib.parse import quote
+
+import numpy as np
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.run_tables import RunTables, table_names
+from quorumlab.sim_core.folders.workspace import link_whole, write_whole, writing_whole
+from quorumlab.sim_core.records.arrow import as_parquet
+from quorumlab.sim_core.records.stored import TABLES, table_file
+from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.escaping import for_file
+
+MAX_KEYS, MAX_NAME_BYTES = 6, 120
+"""Settings that become folders, and the length of such a folder's name."""
+
+
+def write_data_sets(workspace: Path, folder: Path, records: Sequence[RunRecord]) -> list[Path]:
+    """Write `tables/NAME/label=POINT/KEY=VALUE/REPLICATE.parquet`, and return the files.
+
+    They are links to the runs' own files. Only one whose types differ from the others' is written anew.
+    """
+    names, files = table_names(r for r in records if r.state == State.FINISHED), []
+    for name in names:
+        tables = RunTables(workspace, records, name)
+        places = _folders_of_points(tables)
+        for part in tables.parts:
+            point = folder / TABLES / for_file(name, names) / places[part.run.label]
+            files.append(file := point / f"{part.run.replicate:05d}.parquet")
+            if not tables.is_common(part):
+                write_whole(file, as_parquet(tables.read(part)))
+                continue
+            with tables.reading(part):
+                part.file.stat()
+            link_whole(file, part.file)
+    return files
+
+
+def _folder(key: str, value: object) -> str:
+    texts = (
+        re.sub(r"[^\w.+-]", lambda sign: quote(sign[0], safe=""), str(x)) for x in (key, value)
+    )
+    return "=".join(texts)
+
+
+def _folders_of_points(tables: RunTables) -> dict[str, Path]:
+    """Return a folder for each point, whose name has the settings that all points have."""
+    points = {part.run.label: part.run.point for part in tables.parts}
+
+    def is_usable(key: str) -> bool:
+        values = [point.get(key) for point in points.values()]
+        is_short = all(len(_folder(key, value).encode()) <= MAX_NAME_BYTES for value in values)
+        return (
+            is_short and None not in values and "" not in values and key not in tables.schema.names
+        )
+
+    keys = list(filter(is_usable, next(iter(points.values()))))[:MAX_KEYS]
+    return {
+        label: Path(
+            _folder("label", label if len(_folder("", label).encode()) < 245 else for_file(label)),
+            *(_folder(key, point[key]) for key in keys),
+        )
+        for label, point in points.items()
+    }
+
+
+def export_tables(workspace: Path, target: Path, records: Sequence[RunRecord]) -> None:
+    """Write `tables/NAME.parquet`, with the columns of `Results.table`. One run is in memory at a time."""
+    names = table_names(r for r in records if r.state == State.FINISHED)
+    for name in names:
+        tables = RunTables(workspace, records, name)
+        runs = pa.Table.from_pandas(tables.of_runs, preserve_index=False)
+        schema = pa.schema([*runs.schema, *list(tables.schema)[1:]])
+        with (
+            writing_whole(target / table_file(name, names)) as file,
+            pq.ParquetWriter(file, schema, compression="zstd") as writer,
+        ):
+            for number, part in enumerate(tables.parts):
+                own = tables.read(part)
+                columns = [*runs.take(np.full(len(own), number)).columns, *own.columns[1:]]
+                writer.write_table(pa.Table.from_arrays(columns, schema=schema))
