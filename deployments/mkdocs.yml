@@ -111,6 +111,7 @@ nav:
       - guides/analyse.md
       - guides/python.md
       - guides/your-own-model.md
+      - guides/agents.md
       - guides/reuse-and-checkpoints.md
       - guides/model-options.md
       - guides/project.md

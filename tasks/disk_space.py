@@ -32,7 +32,7 @@ def note_on_tables(config: ExperimentConfig, runs: Sequence[PlannedRun]) -> str:
     """Return what to say about the tables of the runs that are still to be simulated, if anything.
 
     Raises:
-        ConfigurationError: they would not fit on the disk.
+        ConfigurationError: they would not fit on the disk, or exceed the limit of a run.
     """
     points: dict[int, list[RunSpec]] = {}
     for run in runs:
@@ -41,17 +41,30 @@ def note_on_tables(config: ExperimentConfig, runs: Sequence[PlannedRun]) -> str:
     if not sizes:
         return ""
     weights = [len(points[point]) for point in sizes]
-    kept = round(len(runs) * fmean([each.kept for each in sizes.values()], weights))
-    whole = round(len(runs) * fmean([each.whole for each in sizes.values()], weights))
+    kept, whole, least = (
+        round(len(runs) * fmean(of_points, weights))
+        for of_points in zip(*((s.kept, s.whole, s.least) for s in sizes.values()), strict=True)
+    )
     first, place = next(iter(sizes.values())), config.workspace.expanduser().absolute()
     free = shutil.disk_usage(next(p for p in (place, *place.parents) if p.exists())).free
     if kept > free and (first.is_chosen or not first.may_end_early):
+        advice = "Run fewer replicates or steps, or choose a workspace on a larger disk"
+        if least < free:
+            every = math.ceil(2 * whole / (free - least)) if 4 * least < free else -1
+            advice += f". Or keep fewer steps, as with collect.every={every}"
         raise ConfigurationError(
             f"the tables of {len(runs):,} runs would take about {decimal(kept)}, but {place} has "
             f"{decimal(free)} free",
             key="collect.every",
-            advice=f"Keep fewer steps, as with collect.every={math.ceil(2 * whole / max(free, 1))}, "
-            "run fewer replicates, or choose a workspace on a larger disk",
+            advice=advice,
+        )
+    largest = max(sizes.values(), key=lambda each: each.share_of_limit)
+    if largest.share_of_limit > 1 and largest.is_chosen and largest.kept > largest.least:
+        every = math.ceil(2 * largest.share_of_limit * largest.whole / largest.kept)
+        raise ConfigurationError(
+            f"the tables of one run would be {largest.share_of_limit:.1f} times as large as a run may have",
+            key="collect.every",
+            advice=f"Keep fewer steps, as with collect.every={every}",
         )
     if first.shortened:
         return (

@@ -17,7 +17,7 @@ from quorumlab.sim_core.analysis.frames import runs_frame
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.records.schemas import common_schema, conformed
-from quorumlab.sim_core.records.stored import Description, descriptions, table_file
+from quorumlab.sim_core.records.stored import EMPTY, Description, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
@@ -49,13 +49,19 @@ class RunTables:
             UserError: no run has such a table.
         """
         self.name, self.parts, self.lacking = name, list[Part](), list[RunRecord]()
+        self.empty: list[RunRecord] = []
+        """Runs that gave an empty list in its place."""
         files = RunFiles(workspace)
         for run in (record for record in records if record.state == State.FINISHED):
             if name in (own := descriptions(run.details)):
                 folder = files.of(run.run_id, run.horizon, run.attempt)
                 self.parts.append(Part(run, folder / table_file(name, own), own[name]))
+            elif name in run.details.get(EMPTY, ()):
+                self.empty.append(run)
             else:
                 self.lacking.append(run)
+        if self.empty and not self.parts:
+            raise UserError(f"the table {shown(name)} is empty in all runs", subjects=(name,))
         if not self.parts:
             raise UserError(
                 f"no finished run has the table {shown(name)}. They have: {listed(table_names(self.lacking)) or 'none'}",

@@ -67,6 +67,13 @@ def groups_in(column: pa.ChunkedArray) -> Any:
     return np.array(texts, dtype=object)[coded.indices.fill_null(0).to_numpy()]
 
 
+def _as_group(text: str, kind: pa.DataType) -> str:
+    """Return a value that the user has typed as `groups_in` writes it."""
+    if pa.types.is_boolean(kind):
+        return {"0": "False", "1": "True"}.get(text, text.capitalize())
+    return re.sub(r"(\.\d*[1-9])0+$|\.0*$", r"\1", text) if is_number(kind) else text
+
+
 class TableMetrics:
     """Finds and computes the metrics of some runs' tables."""
 
@@ -97,7 +104,8 @@ class TableMetrics:
                 f"--metric {function.series}.count --group {column}"
             )
         if grouped:
-            where += ((self._group_column(table, grouped[2]), grouped[3]),)
+            by = self._group_column(table, grouped[2])
+            where += ((by, _as_group(grouped[3], table.schema.field(by).type)),)
         return TableMetric(table, replace(function, series=column), where)
 
     def _place_of(self, name: str) -> tuple[RunTables, str, tuple[tuple[str, str], ...]] | None:
@@ -195,6 +203,9 @@ class TableMetrics:
                 )
                 groups = {column: groups_in(rows[column]) for column in grouping}
                 values[part.run.number] |= {k: _value(m, rows, groups) for k, m in own.items()}
+            totals = {k: 0.0 for k, m in own.items() if m.function.function in ("count", "sum")}
+            for run in table.empty:
+                values[run.number] |= totals
         return [
             replace(r, metrics=r.metrics | values[r.number]) if r.metrics else r
             for r in self._records

@@ -14,6 +14,10 @@ class TableSizes(NamedTuple):
     kept: float
     whole: float
     """With every collection."""
+    least: float
+    """With the last collection alone."""
+    share_of_limit: float
+    """What is kept, as a share of the most that one run may keep."""
     shortened: tuple[str, ...]
     """The tables that keep only their last step, although the user has not chosen that."""
     is_chosen: bool

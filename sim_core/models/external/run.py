@@ -26,7 +26,7 @@ from quorumlab.sim_core.models.external.settings import (
     isolation_of,
 )
 from quorumlab.sim_core.models.external.steps import Steps, by_name
-from quorumlab.sim_core.records.stored import TABLES
+from quorumlab.sim_core.records.stored import EMPTY, TABLES
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.versions.manifest import Opened
@@ -238,6 +238,8 @@ class ExternalRun:
         if records := done.pop("records", None):
             aside = self._host.checkout.own_folder
             details[TABLES] = collected.add_records(records, self._replicate.number, aside)
+        if EMPTY in done:
+            details[EMPTY] = done[EMPTY]
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]
         if unread:
             warnings.append(replace(UNREAD_EDITS, subjects=tuple(unread)))

@@ -6,12 +6,16 @@ import math
 from collections.abc import Callable, Mapping
 from typing import Any
 
+import numpy as np
+
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.request import prepared_request
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
+from quorumlab.sim_core.models.external.worker.agent_tables import LAST_ONLY
+from quorumlab.sim_core.models.external.worker.kept_tables import MAX_BYTES
 
 
 class ExternalRecording(Recording):
@@ -36,30 +40,44 @@ class ExternalRecording(Recording):
             (sample,) = host.ask(request | {"task": "sample"}, poll)
         except ModelFailed:  # if the runs fail too, they say so
             return None
+        if not sample["records"]:
+            return None
         times = settings.simulation.steps / max(1, sample["length"])
         n_collections = 1 + times * min(sample["collections"], sample["length"])
-        kept, whole, shortened = 0.0, 0.0, []
+        sizes, sent, shortened = np.zeros(3), 0.0, []
         for name, table in sample["records"].items():
-            n = n_kept = times if table["last_step"] is None else n_collections
-            is_shortened = every is None and "agent_type" in table["columns"]
-            if table["last_step"] is not None and (every or is_shortened):
-                n_kept = 1 + (math.ceil((n - 1) / every) if every and every > 0 else 0)
-                shortened += [name] * is_shortened
-            fixed, each = _bytes_of(table)
-            kept, whole = kept + fixed + each * n_kept, whole + fixed + each * n
+            fixed, each, sent_of_each = _bytes_of(table)
+            if table["last_step"] is None:
+                counts = [times] * 3
+            else:
+                period = every or (LAST_ONLY if "agent_type" in table["columns"] else 1)
+                n_kept = 1 if period == LAST_ONLY else 1 + math.ceil((n_collections - 1) / period)
+                counts = [n_kept, n_collections, 1]
+                if period == LAST_ONLY and not every:
+                    shortened.append(name)
+            sizes += fixed + each * np.array(counts)
+            sent += sent_of_each * counts[0]
         may_end = settings.stop_when != "never" and bool(
             settings.stop_when or "running" in host.description["words"]
         )
-        return TableSizes(kept, whole, tuple(shortened), bool(every), may_end) if whole else None
+        kept, whole, least = sizes.tolist()
+        return TableSizes(
+            kept, whole, least, sent / MAX_BYTES, tuple(shortened), bool(every), may_end
+        )
 
 
-def _bytes_of(encoded: Mapping[str, Any]) -> tuple[int, int]:
-    """Return the size of a table's file without its last collection or rows, and what these add."""
+def _bytes_of(encoded: Mapping[str, Any]) -> tuple[float, float, float]:
+    """Return the size of a table's empty file, and of its last collection there and as sent.
+
+    In a table without steps, all rows count as one collection.
+    """
     from quorumlab.sim_core.records.arrow import as_parquet, table_of  # PyArrow is slow to import
 
     table = table_of(encoded["columns"], 0)
-    n_before = 0
-    if encoded["last_step"] is not None:
-        n_before = int((table["step"].to_numpy() != encoded["last_step"]).sum())
-    added = len(as_parquet(table)) - len(as_parquet(table.slice(0, n_before)))
-    return len(as_parquet(table.slice(0, 0))), max(added, len(table) - n_before)
+    n_last = len(table)
+    if n_last and encoded["last_step"] is not None:
+        n_last = int((table["step"].to_numpy() == encoded["last_step"]).sum())
+    n_before = max(len(table) - n_last, min(1, len(table) - 1), 0)  # the first row brings headers
+    empty, before, whole = (len(as_parquet(table.slice(0, n))) for n in (0, n_before, len(table)))
+    of_row = max(1, (whole - before) / max(1, len(table) - n_before))
+    return empty, of_row * n_last, encoded["bytes"] * n_last / max(1, len(table))

@@ -46,10 +46,12 @@ class Members:
         self.is_known: dict[str, bool] = {}
         """Whether any member has had a value of each attribute yet."""
         self._n_noted = 0
+        self._last_step: Any = None
 
     def note(self, step: Any, found: dict[str, Block], every: int | None) -> None:
         """Keep a step. The one before it goes, unless it is an Nth."""
-        stays = every is not None and every > 0 and (self._n_noted - 1) % every == 0
+        is_new, self._last_step = step != self._last_step, step
+        stays = is_new and every is not None and every > 0 and (self._n_noted - 1) % every == 0
         for name, block in found.items():
             for key, values in block.columns.items():
                 if values and not self.is_known.get(f"{name}.{key}"):
@@ -60,7 +62,7 @@ class Members:
             steps[step] = [
                 block._replace(columns={k: _frozen(v) for k, v in block.columns.items()})
             ]
-        self._n_noted += 1
+        self._n_noted += is_new
 
     def expect_known(self, report: Report) -> None:
         """Warn of attributes that no member has ever had. Some only come with later agents."""
@@ -100,6 +102,8 @@ def tables_of(
             yield f"{prefix}{'table.' * is_taken}{own}", Table(dict(columns))
         if blocks := _collected(model, collector, every or LAST_ONLY):
             agents[f"{prefix}agents"] = blocks
+        if not number and (along := notes_of(collector).get("members")):
+            members = {**members, **along.tables}
     for name, steps in members.items():
         for step, more in steps.items():
             agents.setdefault(name, {}).setdefault(step, []).extend(more)

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
 from typing import Any
 
-from .agent_tables import Block
+from .agent_tables import Block, Members
+from .collections_log import Reader
+from .collectors import undisturbed
 from .protocol import Unusable, Values
 from .report import Report, attribute_of, dimensions_of, listed, number_of, summarise
 
@@ -47,6 +50,28 @@ def named_attributes(
             value = value() if inspect.isroutine(value) else value
         values[name] = value
     return values
+
+
+def members_now(model: Any, names: Sequence[str]) -> dict[str, Block]:
+    """Return the attributes of members at a moment of our choice, without an effect on the run."""
+    members: dict[str, Block] = {}
+    for name in (name for name in names if "." in name):
+        # A mean of nothing may fail early on. What still fails after a step is reported then.
+        with suppress(Exception), undisturbed(model):
+            named_attributes(model, [name], members=members)
+    return members
+
+
+def along_with_reporters(collect: Values) -> Reader:
+    """Return what reads agents' attributes when their reporters are read, so that a row is of one moment."""
+    names = [name for name in collect["attributes"] if "agents" in name.split(".")[:-1]]
+
+    def read(model: Any, step: Any, notes: Values) -> None:
+        if names:
+            members = notes.setdefault("members", Members())
+            members.note(step, members_now(model, names), collect["every"])
+
+    return read
 
 
 def _members(collection: Any) -> list[tuple[Any, Any]] | None:

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import functools
 from operator import itemgetter
-from typing import Any
+from typing import Any, Callable
 
 from .hooks import when_imported
 from .protocol import Values
@@ -16,10 +16,19 @@ NOTES = "_quorumlab_notes"
 DATA = ("model_vars", "_agent_records", "_agenttype_records", "tables", NOTES)
 """The attributes of a collector that hold what it has collected."""
 
+Reader = Callable[[Any, Any, Values], None]
+"""Gets the model, the step and the notes, whenever agents have been collected."""
+_READERS: list[Reader] = []
+
+
+def watch_collectors(*readers: Reader) -> None:
+    """Take notes after each collection in this process. The readers replace earlier ones."""
+    _READERS[:] = readers
+    _begin_to_watch()
+
 
 @functools.lru_cache
-def watch_collectors() -> None:
-    """Take notes after each collection in this process."""
+def _begin_to_watch() -> None:
     when_imported("mesa.datacollection", lambda module: _watch(module.DataCollector))
 
 
@@ -44,7 +53,10 @@ def _note(collector: Any, model: Any) -> None:
     notes = vars(collector)[NOTES] = notes_of(collector)
     step = clock_of(model, len(notes["steps"]))
     notes["steps"].append(step)
-    for key, kind, rows in _newest(collector):
+    newest = _newest(collector)
+    for reader in _READERS if newest else ():
+        reader(model, newest[0][0], notes)
+    for key, kind, rows in newest:
         ids, name = list(map(itemgetter(1), rows)), kind.__name__
         known, types = notes["last"].get(name, (None, None))
         if ids != known:

@@ -12,7 +12,7 @@ import re
 import sys
 from array import array
 from collections import deque
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, MappingView, Sequence
 from datetime import date, datetime, timedelta, timezone
 from enum import Enum
 from itertools import chain
@@ -26,7 +26,7 @@ MISSING = ("NoneType", "NAType", "NaTType", "MaskedConstant")
 KINDS: tuple[tuple[Any, str], ...] = (
     (bool, "bool"), (Integral, "int"), (Real, "float"), ((str, Enum), "text"),
     (datetime, "time"), (date, "date"), (timedelta, "duration"), (Mapping, "record"),
-    ((list, tuple, set, frozenset, deque, range), "list"),
+    ((list, tuple, set, frozenset, deque, range, MappingView), "list"),
 )  # fmt: skip
 OF_LIBRARIES = {
     "bool": "bool",
@@ -35,6 +35,8 @@ OF_LIBRARIES = {
     "Decimal": "float",
     "Series": "record",
 }
+AS_LISTS = ("Tensor", "MaskedArray", "matrix", "array")
+CONVERTED = (*AS_LISTS, "ndarray", "DataFrame", "datetime64", "timedelta64")
 NUMBERS = {"bool": ("B", bool), "int": ("q", int), "float": ("d", float)}
 """Each holds the values of those before it."""
 MICROSECOND = timedelta(microseconds=1)
@@ -58,9 +60,7 @@ class Encoder:
                 return self._of_array(values)
             values = list(values)
         types = set(map(type, values))
-        if any(
-            each.__name__ in ("ndarray", "datetime64", "timedelta64", "Tensor") for each in types
-        ):
+        if any(each.__name__ in CONVERTED for each in types):
             values = list(map(_plain, values))
             types = set(map(type, values))
         kinds = set(map(_kind_of, types))
@@ -164,6 +164,8 @@ def as_text(value: Any) -> str:
         text = value.__name__
     elif hasattr(value, "unique_id") and repr(value) == object.__repr__(value):
         text = f"{type(value).__name__} {value.unique_id}"
+    elif type(value).__name__ == "ndarray":  # its own text leaves out the middle
+        text = ADDRESS.sub("", str(value.tolist()))
     else:
         text = ADDRESS.sub("", str(_in_order(value)))
     return text.encode(errors="replace").decode()
@@ -182,7 +184,10 @@ def _plain(value: Any) -> Any:
     name = type(value).__name__
     if name in ("datetime64", "timedelta64"):
         return value.astype(f"{name}[us]").item()
-    return value.tolist() if name == "Tensor" or (name == "ndarray" and not value.ndim) else value
+    if name == "DataFrame" and hasattr(value, "iloc"):
+        is_plain = type(value.index).__name__ == "RangeIndex" and value.index.name is None
+        return value.reset_index(drop=is_plain).to_dict("records")
+    return value.tolist() if name in AS_LISTS or (name == "ndarray" and not value.ndim) else value
 
 
 def _fields(value: Any) -> Any:

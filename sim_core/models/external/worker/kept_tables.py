@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from typing import Any, NamedTuple
 
 from .columns import Encoder, as_text
@@ -10,8 +11,19 @@ from .protocol import MAX_LINE_BYTES, Values, doubt
 from .report import MAX_DEPTH, MAX_NESTED, Report, fields_of
 
 MAX_BYTES = MAX_LINE_BYTES * 3 // 4
+"""Of the tables of a run, in Base64."""
 MAX_TABLES, MAX_COLUMNS = 50, 2_000
 SCALARS = (int, float, str, bool, type(None))
+RAGGED = doubt("ragged-table", "The table {subject} is not kept, as its columns differ in length.")
+TOO_LARGE = doubt(
+    "table-too-large",
+    f"The table {{subject}} is not kept: a run may have {MAX_TABLES} tables of "
+    f"{MAX_BYTES * 3 // 4 >> 20} MiB in all",
+    advice="Keep fewer steps with collect.every=N.",
+)
+AS_TEXT = doubt(
+    "kept-as-text", "Kept as text, because no type of column holds their values: {subjects}."
+)
 
 
 class Table(NamedTuple):
@@ -27,7 +39,7 @@ def tables_in(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, Tab
     if type(value) in SCALARS or len(path) > MAX_DEPTH:
         return
     if (columns := _columns_of(value)) is not None:
-        if 0 < len(columns) <= MAX_COLUMNS:
+        if len(columns) <= MAX_COLUMNS:
             yield ".".join(path) or "result", Table(columns)
     elif not hasattr(type(value), "iloc") and len(fields := fields_of(value) or ()) <= MAX_NESTED:
         for key, part in fields:
@@ -77,28 +89,38 @@ def _of_data_frame(frame: Any) -> Values:
 
 def keep(report: Report, tables: Iterable[tuple[str, Table]]) -> None:
     """Encode tables for the last response. One that cannot be kept costs a warning, not the run."""
-    room = MAX_BYTES
-    try:
+    with _warning_of_errors(report):
         for name, table in tables:
-            encoders = {key: Encoder() for key in table.columns}
-            columns = {as_text(k): encoders[k].encode(v) for k, v in table.columns.items()}
-            size = sum(each.n_bytes for each in encoders.values())
-            if len({column["n"] for column in columns.values()}) != 1:
-                text = "The table {subject} is not kept, as it has no columns of one length."
-                report.warn(doubt("ragged-table", text, [name]))
-            elif size > room or len(report.records) >= MAX_TABLES:
-                text = f"The table {{subject}} is not kept: a run may have {MAX_TABLES} tables of {MAX_BYTES * 3 // 4 >> 20} MiB in all"
-                report.warn(
-                    doubt("table-too-large", text, [name], "Keep fewer steps with collect.every=N.")
-                )
-            else:
-                room -= size
-                step = table.last_step
-                step = step if type(step) in SCALARS else float(step)
-                report.records[as_text(name)] = {"columns": columns, "last_step": step}
-                if texts := [f"{name}.{k}" for k, each in encoders.items() if each.has_made_text]:
-                    text = "Kept as text, because no type of column holds their values: {subjects}."
-                    report.warn(doubt("kept-as-text", text, texts))
+            with _warning_of_errors(report, f"{name}, with "):
+                _keep(report, as_text(name), table)
+
+
+@contextmanager
+def _warning_of_errors(report: Report, place: str = "") -> Iterator[None]:
+    try:
+        yield
     except Exception as error:  # noqa: BLE001 - any value of the model can refuse in its own way
-        reason = f"{type(error).__name__}: {error!s:.200}"
+        reason = f"{place}{type(error).__name__}: {error!s:.200}"
         report.warn(doubt("tables-failed", "Some tables are not kept: {subjects}.", [reason]))
+
+
+def _keep(report: Report, name: str, table: Table) -> None:
+    if not table.columns:
+        report.empty_tables = [*report.empty_tables, name][:MAX_TABLES]
+        return
+    if len(set(map(len, table.columns.values()))) != 1:
+        report.warn(RAGGED | {"subjects": [name]})
+        return
+    encoders = {key: Encoder() for key in table.columns}
+    columns = {as_text(key): encoders[key].encode(each) for key, each in table.columns.items()}
+    size = sum(each.n_bytes for each in encoders.values())
+    room = MAX_BYTES - sum(each["bytes"] for each in report.records.values())
+    if size > room or len(report.records) >= MAX_TABLES:
+        report.warn(TOO_LARGE | {"subjects": [name]})
+        return
+    step = table.last_step if type(table.last_step) in SCALARS else float(table.last_step)
+    while name in report.records:
+        name += "_"
+    report.records[name] = {"columns": columns, "last_step": step, "bytes": size}
+    if texts := [f"{name}.{key}" for key, each in encoders.items() if each.has_made_text]:
+        report.warn(AS_TEXT | {"subjects": texts})

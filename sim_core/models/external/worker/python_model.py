@@ -14,6 +14,7 @@ from typing import Any, NoReturn
 from . import forking
 from .adapters import Finished, Function, HydraApp, Method, Steps, adapter_for, named_in
 from .arguments import describe, parameters_of
+from .attributes import along_with_reporters
 from .collections_log import watch_collectors
 from .facts import facts_of
 from .gathering import gathered
@@ -137,7 +138,7 @@ class PythonModel:
         task = request["task"]
         if task in ("trial", "sample"):
             protect_shared_files()
-        watch_collectors()
+        watch_collectors(along_with_reporters(request["collect"]))
         adapter = self._prepare(request)
         classes = {name: self._find(place) for name, place in request["classes"].items()}
         request = dict(request, classes=classes)

@@ -79,6 +79,8 @@ class Report:
         """CSV files to keep with the run, by name."""
         self.records: Values = {}
         """The run's tables by name, see `kept_tables`."""
+        self.empty_tables: list[str] = []
+        """Those without columns, such as an empty list that has records in other runs."""
         self.units: dict[str, str] = {}
         """The unit of each metric that was read from text, or "" if it had none."""
 
@@ -144,6 +146,8 @@ class Report:
         extras = {"series": self.series, "warnings": self.warnings, "tables": self.tables}
         if self.records:
             extras["records"] = self.records
+        if self.empty_tables:
+            extras["empty_tables"] = self.empty_tables
         units = {name: unit for name, unit in self.units.items() if unit and name in metrics}
         return {"done": True, "metrics": metrics, "units": units, **extras}
 

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
-from contextlib import suppress
 from numbers import Real
 from typing import Any
 
 from .agent_tables import Block, Members, tables_of
-from .attributes import all_attributes, named_attributes
+from .attributes import all_attributes, members_now, named_attributes
 from .collections_log import clock_of
 from .collectors import Collector, collectors_of, newest, random_state, undisturbed
 from .hooks import is_from
@@ -92,7 +91,8 @@ class Driver:
         if self.looks_for_end:
             self._expect_no_end()
         if not self.length and self.every and self.attributes:
-            self._note_initial_members()
+            initial = members_now(self.model, self.attributes)
+            self.members.note(clock_of(self.model, 0), initial, self.every)
         for collector in (
             self.collectors if self.length and self.collectors else self.find_collectors()
         ):
@@ -146,14 +146,6 @@ class Driver:
         values = named_attributes(self.model, self.attributes, members=members)
         self.members.note(clock_of(self.model, self.length), members, self.every)
         return values
-
-    def _note_initial_members(self) -> None:
-        members: dict[str, Block] = {}
-        for name in (name for name in self.attributes if "." in name):
-            # A mean of nothing may fail before the first step. It is read again after that.
-            with suppress(Exception), undisturbed(self.model):
-                named_attributes(self.model, [name], members=members)
-        self.members.note(clock_of(self.model, 0), members, self.every)
 
     def readings(self) -> list[Values]:
         """Return the metrics of a model that has run itself: as last collected, and as of now."""

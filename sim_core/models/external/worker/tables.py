@@ -141,7 +141,7 @@ def csv_table(text: str) -> Values:
     Raises:
         ValueError: it is no such table.
     """
-    (header, *rows), delimiter = _lines(text)
+    (header, *rows), delimiter = _delimited_rows(text)
     is_one_text = len(header) == 1 and " " in header[0]
     if is_one_text or not _are_names(header):
         raise ValueError("it has no header")
@@ -160,10 +160,10 @@ def _typed(cells: Sequence[str], delimiter: str) -> list[Any]:
 
 
 def _delimited(text: str) -> Values:
-    return _columns(*_lines(text))
+    return _columns(*_delimited_rows(text))
 
 
-def _lines(text: str) -> tuple[list[list[str]], str]:
+def _delimited_rows(text: str) -> tuple[list[list[str]], str]:
     text = re.sub(r"\A# (?=.*\n[-\d])", "", text)  # the header of numpy.savetxt
     text = re.sub(r"\A(?:\s*# .*\n)*\s*?(?=[\S\t])", "", text)
     delimiter = max("\t;,", key=re.sub(r'"[^"]*"', "", text.partition("\n")[0]).count)
