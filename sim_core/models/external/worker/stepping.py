@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 from collections.abc import Collection, Iterator, Mapping
 from numbers import Real
 from typing import Any
@@ -130,12 +131,13 @@ class Driver:
         return metrics
 
     def tables(self) -> Iterator[tuple[str, Table]]:
-        """Yield the tables of the run so far. A collector that the model never uses has its last state."""
+        """Yield the tables of the run so far. If a collector is never used, its agents have their last state."""
         self.members.expect_known(self.report)
         collectors = collectors_of(self.model)
         for each in self.collectors:
             if not newest(each.collector) and each.current is not None:
-                collectors[each.name] = each.current
+                collectors[each.name] = spare = copy.copy(each.current)
+                spare.model_vars = each.collector.model_vars
         yield from tables_of(self.model, collectors, self.members.tables, self.every)
         if not collectors and (recorder := recorder_of(self.model)):
             yield from tables_in(recorder.get_all_dataframes())

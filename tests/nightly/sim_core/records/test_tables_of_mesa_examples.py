@@ -10,7 +10,7 @@ from tests.support.own_models.interpreters import environment_with
 from tests.support.own_models.recording import EXAMPLES, assert_as_collected, by_hand
 from tests.support.own_models.without_ledger import SEEDS
 
-WITHOUT_COLLECTOR = ("BoidFlockers", "ConwaysGameOfLife")
+NEVER_COLLECT = ("BoidFlockers", "ConwaysGameOfLife", "MultiLevelAllianceModel")
 
 
 @pytest.fixture(scope="module", params=[("3.3", 11), ("3.5", 12)], ids=lambda each: each[0])
@@ -18,6 +18,7 @@ def python(request, tmp_path_factory):
     version, minor = request.param
     folder = tmp_path_factory.mktemp("mesa")
     found = environment_with(folder, f"mesa=={version}.*", "networkx", minor=minor)
+    subprocess.run([found, "-E", "-c", "import mesa.examples"], check=True)  # writes bytecode
     assert subprocess.run([found, "-c", "import pyarrow"], check=False).returncode
     return found
 
@@ -36,4 +37,4 @@ def test_tables_are_those_of_the_collector(example, python, tmp_path, monkeypatc
     ran("--model", model, "--python", str(python), *given, *steps, name="e")
     expected = by_hand([(model, parameters, seed, 8) for seed in SEEDS], python)
     n_cells = assert_as_collected(quorumlab.load("e"), expected)
-    assert bool(n_cells) != example.endswith(WITHOUT_COLLECTOR)
+    assert bool(n_cells) != example.endswith(NEVER_COLLECT)

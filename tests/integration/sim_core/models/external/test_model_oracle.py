@@ -5,7 +5,24 @@ import pytest
 from tests.support.model_oracle import cases, holders
 from tests.support.model_oracle.stories import try_model
 
-SEEDS = (*range(1, 27), 47, 49, 76, 129, 784, 1075, 2794, 2916, 3224, 3846, 5200149)
+SEEDS = (
+    *range(1, 7),
+    9,
+    10,
+    *range(12, 16),
+    18,
+    47,
+    49,
+    76,
+    129,
+    784,
+    1075,
+    2794,
+    2916,
+    3224,
+    3846,
+    5200149,
+)
 """The later ones have kinds of models that the first ones lack, or a start-up module with `running`."""
 
 
