@@ -23,7 +23,8 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.findings.of_points import findings_of_points
-from quorumlab.sim_core.metrics.meanings import merged
+from quorumlab.sim_core.metrics.expressions import parse_expression
+from quorumlab.sim_core.metrics.meanings import directed, merged
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.text.messages import listed
@@ -77,11 +78,7 @@ def compare_experiments(
         expect_sample(name, config)
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
-    if group is not None:
-        from quorumlab.sim_core.analysis.table_metrics import TableMetrics
-
-        every = [r for n in names for r in collect_results(ledger, n, with_series=False).records]
-        metrics = TableMetrics(ledger.workspace, every).by_group(metrics, group)
+    metrics, of_tables = _with_tables(ledger, names, metrics, group)
     asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
     found = {name: collect_results(ledger, name, metrics=asked, units=units) for name in names}
     named = merged(results.meanings for results in found.values()).named
@@ -127,9 +124,7 @@ def compare_experiments(
     report, time = compare(records, labels, question), configs[names[0]].output.time
     if configs[names[0]].has_bands if bands is None else bands:
         report = with_bands(report, ledger, records, time)
-    notes += _notes(records, report)
-    if group is not None:
-        notes.append(f"each run gives one value for each {group}; agents count as last collected")
+    notes += [*_notes(records, report), *of_tables]
     title = ", ".join(names)
     show_report(report, console, title=title, notes=notes)
     if html_file is not None:
@@ -198,6 +193,21 @@ def expect_one_version(
             "for that reason alone. Run them again, or pass --across-versions"
         )
     return [f"different versions of the model: {shown}"]
+
+
+def _with_tables(
+    ledger: Ledger, names: Sequence[str], metrics: Sequence[str], group: str | None
+) -> tuple[Sequence[str], list[str]]:
+    """Return the metrics, split into any groups, and notes on those that come from tables."""
+    if group is None and not any("." in metric or "=" in metric for metric in metrics):
+        return metrics, []
+    from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
+
+    runs = [r for name in names for r in collect_results(ledger, name, with_series=False).records]
+    tables, stored = TableMetrics(ledger.workspace, runs), {n for run in runs for n in run.metrics}
+    metrics = metrics if group is None else tables.by_group(metrics, group)
+    series = {m: e.series if (e := parse_expression(m)) else m for m in directed(metrics)}
+    return metrics, tables.notes(m for m, own in series.items() if not {m, own} & stored)
 
 
 def _notes(records: Sequence[RunRecord], report: Report) -> list[str]:

@@ -17,7 +17,13 @@ from quorumlab.sim_core.analysis.frames import runs_frame
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import UserError, WorkspaceError
 from quorumlab.sim_core.records.schemas import common_schema, conformed
-from quorumlab.sim_core.records.stored import EMPTY, Description, descriptions, table_file
+from quorumlab.sim_core.records.stored import (
+    EMPTY,
+    FINAL_AGENTS,
+    Description,
+    descriptions,
+    table_file,
+)
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
@@ -42,8 +48,10 @@ def table_names(records: Iterable[RunRecord]) -> list[str]:
 class RunTables:
     """The tables of one name, of the runs that have a valid result."""
 
-    def __init__(self, workspace: Path, records: Sequence[RunRecord], name: str) -> None:
-        """Read nothing yet.
+    def __init__(
+        self, workspace: Path, records: Sequence[RunRecord], name: str, *, at_end: bool = False
+    ) -> None:
+        """Read nothing yet. With `at_end`, a run's final agents stand in for those that it has collected.
 
         Raises:
             UserError: no run has such a table.
@@ -54,8 +62,10 @@ class RunTables:
         files = RunFiles(workspace)
         for run in (record for record in records if record.state == State.FINISHED):
             if name in (own := descriptions(run.details)):
+                final = name.removesuffix("agents") + FINAL_AGENTS
+                key = final if at_end and final in own else name
                 folder = files.of(run.run_id, run.horizon, run.attempt)
-                self.parts.append(Part(run, folder / table_file(name, own), own[name]))
+                self.parts.append(Part(run, folder / table_file(key, own), own[key]))
             elif name in run.details.get(EMPTY, ()):
                 self.empty.append(run)
             else:

@@ -27,6 +27,7 @@ from quorumlab.sim_core.metrics.expressions import (
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import PREFIX
 from quorumlab.sim_core.model_interface.simulation import Metrics
+from quorumlab.sim_core.records.stored import FINAL_AGENTS
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
@@ -53,8 +54,11 @@ def is_number(kind: pa.DataType) -> bool:
 
 def last_rows(table: RunTables, part: Part, columns: Iterable[str]) -> pa.Table:
     """Return the agents of a run's last collection, or all rows of any other table."""
-    has_agents = part.stored.last_step is not None and "agent_type" in table.schema.names
-    return table.read(part, columns, [LAST] if has_agents else None)
+    return table.read(part, columns, [LAST] if _has_agents(table) else None)
+
+
+def _has_agents(table: RunTables) -> bool:
+    return table.parts[0].stored.last_step is not None and "agent_type" in table.schema.names
 
 
 def groups_in(column: pa.ChunkedArray) -> Any:
@@ -79,8 +83,9 @@ class TableMetrics:
 
     def __init__(self, workspace: Path, records: Sequence[RunRecord]) -> None:
         self._records = records
+        self._known_groups: dict[tuple[str, str], set[str | None]] = {}
         names = table_names(r for r in records if r.state == State.FINISHED)
-        self._tables = {name: RunTables(workspace, records, name) for name in names}
+        self._tables = {name: RunTables(workspace, records, name, at_end=True) for name in names}
 
     def parse(self, text: str) -> TableMetric | None:
         """Return the metric of that name, or None if no table has its column.
@@ -88,7 +93,9 @@ class TableMetrics:
         Raises:
             UserError: several tables have it, it is no number, or its group is no column.
         """
-        grouped = IN_GROUP.fullmatch(text)
+        columns = {re.escape(n) for table in self._tables.values() for n in table.schema.names}
+        known = rf"(?s)(.+?)\[({'|'.join(sorted(columns, reverse=True))})=(.*)\]"  # may have [ or =
+        grouped = re.fullmatch(known, text) or IN_GROUP.fullmatch(text)
         name = grouped[1] if grouped else text
         summary = SUMMARY.fullmatch(name)
         function = Expression(summary[2], summary[1]) if summary else parse_expression(name)
@@ -115,7 +122,11 @@ class TableMetrics:
                 column := _column(table, name[len(prefix) + 1 :])
             ):
                 return table, column, ()
-        owners = [k for k, table in self._tables.items() if k != "model" and _column(table, name)]
+        owners = [
+            k
+            for k, table in self._tables.items()
+            if k != "model" and not k.endswith(FINAL_AGENTS) and _column(table, name)
+        ]
         if len(owners) > 1 and "agents" not in owners:
             raise UserError(
                 f"{listed(owners)} all have the column {name}. Write {owners[0]}.{name}"
@@ -136,16 +147,39 @@ class TableMetrics:
             raise UserError(f"{name} holds lists, which make no groups. Choose another column")
         return column
 
+    def _groups(self, table: RunTables, column: str) -> set[str | None]:
+        """Return the values of a column at the end, or more than `MAX_GROUPS` of them."""
+        if (table.name, column) not in self._known_groups:
+            found = self._known_groups[table.name, column] = set()
+            for part in table.parts if column in table.schema.names else ():
+                found.update(groups_in(last_rows(table, part, [column])[column]))
+                if len(found - {None}) > MAX_GROUPS:
+                    break
+        return self._known_groups[table.name, column]
+
     def _values(self, table: RunTables, column: str) -> list[str]:
-        found = set[str]()
-        for part in table.parts if column in table.schema.names else ():
-            found |= set(groups_in(last_rows(table, part, [column])[column])) - {None}
-            if len(found) > MAX_GROUPS:
-                raise UserError(
-                    f"{column} has more than {MAX_GROUPS} values, too many for groups. Choose a "
-                    "column with few, or group them yourself in Results.table"
-                )
+        found = (text for text in self._groups(table, column) if text is not None)
         return sorted(found, key=lambda text: (len(text) * text.isdecimal(), text))
+
+    def notes(self, names: Iterable[str]) -> list[str]:
+        """Say which rows the metrics of tables are made of."""
+        notes = []
+        for table, _, where in filter(None, map(self.parse, names)):
+            rows = (
+                f"its {table.name} at the end"
+                if _has_agents(table)
+                else f"all rows of its table {table.name}"
+            )
+            notes.append(f"each run gives one value{' for each group' * bool(where)}, from {rows}")
+            for column, value in where:
+                values = self._values(table, column)
+                if value not in values and len(values) <= MAX_GROUPS:
+                    notes.append(
+                        f"no run has {column}={value}. There are: {listed(values) or 'none'}"
+                    )
+                if None in self._groups(table, column):
+                    notes.append(f"rows without a value of {column} are in no group")
+        return list(dict.fromkeys(notes))
 
     def by_group(self, metrics: Sequence[str], group: str) -> list[str]:
         """Return each metric within each group, with its direction. By default, the means of a few columns.
@@ -162,6 +196,11 @@ class TableMetrics:
                     f"median, sum, std, count or p90. {self._contents()}"
                 )
             values = self._values(metric.table, self._group_column(metric.table, group))
+            if len(values) > MAX_GROUPS:
+                raise UserError(
+                    f"{group} has more than {MAX_GROUPS} values, too many for groups. Choose a "
+                    "column with few, or group them yourself in Results.table"
+                )
             if not values:
                 raise UserError(f"no row of the table {metric.table.name} has a {group} at the end")
             names += [in_group(name, group, v) + (f":{better}" if better else "") for v in values]

@@ -18,12 +18,14 @@ from quorumlab.sim_core.charts.theme import PALETTE, Colours, drawable
 MAX_POINTS, MAX_RUNS, MAX_AGENTS, MAX_VARIABLES = 12, 20, 100_000, 8
 """Runs and agents are those of a point."""
 LEVELS = {"lowest": 5, "low": 25, "median": 50, "high": 75, "highest": 95}
+SHARES = [*PALETTE[2:], *PALETTE[:2]]
+"""The first colours stand for points."""
 ROW, WIDTH = 24, 220
 
 
 def agent_charts(workspace: Path, records: Sequence[RunRecord]) -> dict[str, alt.TopLevelMixin]:
     """Return charts of the agents at the end of each point's first runs, by name."""
-    tables = RunTables(workspace, records, "agents")
+    tables = RunTables(workspace, records, "agents", at_end=True)
     own = [c for c in tables.schema if c.name not in ("replicate", "step", "agent")]
     texts = [c.name for c in own if pa.types.is_string(c.type) or pa.types.is_boolean(c.type)]
     numbers = [c.name for c in own if is_number(c.type) and c.name not in texts][:MAX_VARIABLES]
@@ -39,7 +41,7 @@ def agent_charts(workspace: Path, records: Sequence[RunRecord]) -> dict[str, alt
     low, *_, high = sorted([len(runs[label]) for label in points] * 2)
     n = f"{low} to {high} runs" if low < high else f"{low} run{'s' * (low > 1)}"
     few = f"; the first {len(runs)} of {len(labels)} points" * (len(runs) < len(labels))
-    note = f"as last collected, in {n} of each point{few}"
+    note = f"at the end of {n} of each point{few}"
     charts = {"agents": _distributions(points, numbers, Colours(labels), note)}
     charts |= {f"agents_{name}": _shares(points, name, note) for name in texts[:MAX_VARIABLES]}
     return {name: chart for name, chart in charts.items() if chart is not None}
@@ -94,8 +96,8 @@ def _shares(points: Mapping[str, pa.Table], name: str, note: str) -> alt.TopLeve
     chart: alt.Chart = alt.Chart(shares).mark_bar(size=16).encode(
         _row(points),
         alt.X("share:Q", title="share of the agents").scale(domain=[0, 1]).axis(format="%"),
-        alt.Fill("value:N", legend=None).scale(domain=values, range=PALETTE),
-        alt.Stroke("value:N", legend=legend).scale(domain=values, range=PALETTE),
+        alt.Fill("value:N", legend=legend).scale(domain=values, range=SHARES),
+        alt.Stroke("value:N", legend=legend).scale(domain=values, range=SHARES),
     )  # fmt: skip
     title = alt.Title(f"Agents by {name}", subtitle=[note])
     return chart.properties(width=WIDTH + 80, height=ROW * len(points), title=title)

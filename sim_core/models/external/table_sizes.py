@@ -16,6 +16,7 @@ from quorumlab.sim_core.models.external.request import prepared_request
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
 from quorumlab.sim_core.models.external.worker.agent_tables import LAST_ONLY
 from quorumlab.sim_core.models.external.worker.kept_tables import MAX_BYTES
+from quorumlab.sim_core.records.stored import FINAL_AGENTS
 
 
 class ExternalRecording(Recording):
@@ -48,7 +49,9 @@ class ExternalRecording(Recording):
         for name, table in sample["records"].items():
             fixed, each, sent_of_each = _bytes_of(table)
             if table["last_step"] is None:
-                counts = [times] * 3
+                counts = [1 if name == "attributes" else times] * 3
+            elif name.endswith(FINAL_AGENTS):
+                counts = [1] * 3
             else:
                 period = every or (LAST_ONLY if "agent_type" in table["columns"] else 1)
                 n_kept = 1 if period == LAST_ONLY else 1 + math.ceil((n_collections - 1) / period)

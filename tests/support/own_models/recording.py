@@ -93,7 +93,9 @@ def assert_as_collected(results, expected):
     n_cells = 0
     for run, tables in zip(results.runs["run_id"], expected, strict=True):
         stored = {name for name in results.files(run) if name.startswith("tables/")}
-        assert stored == {f"tables/{name}.parquet" for name in tables}
+        assert stored - {"tables/final_agents.parquet"} == {
+            f"tables/{name}.parquet" for name in tables
+        }
         for name, rows in tables.items():
             own = results.table(name).loc[lambda table, run=run: table["run_id"] == run]
             own = own.drop(columns=[*OF_THE_RUN, *own.filter(like="parameters.")])

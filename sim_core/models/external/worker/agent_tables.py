@@ -103,12 +103,21 @@ def tables_of(
         if blocks := _collected(model, collector, every or LAST_ONLY):
             agents[f"{prefix}agents"] = blocks
         if not number and (along := notes_of(collector).get("members")):
+            if len(own := members.get("agents", {})) > 1 and own.keys() - {0, *blocks}:
+                agents["agent_attributes"] = own  # with steps in which the model has not collected
             members = {**members, **along.tables}
     for name, steps in members.items():
         for step, more in steps.items():
             agents.setdefault(name, {}).setdefault(step, []).extend(more)
     for name, steps in agents.items():
         yield name, _agent_table(steps)
+
+
+def final_agents(model: Any, spares: Values) -> Iterator[tuple[str, Table]]:
+    """Yield the agents of collectors that were read once more for the final metrics, by their prefix."""
+    for prefix, spare in spares.items():
+        if found := dict(tables_of(model, {"": spare}, {}, None)).get("agents"):
+            yield f"{prefix}final_agents", found
 
 
 def _own_name(name: Any, keys: Sequence[str]) -> str:
@@ -122,12 +131,14 @@ def _whole(step: Any) -> Any:
 def _model_table(collector: Any, every: int) -> Table:
     n = max(map(len, collector.model_vars.values()))
     noted = notes_of(collector)["steps"]
-    if len(noted) >= n:  # the model may have dropped a warm-up
+    if not any(noted):  # in Mesa 2, the clock may stand still
+        steps: Sequence[Any] = range(n)
+    elif len(noted) >= n:  # the model may have dropped a warm-up
         steps = noted[len(noted) - n :]
-    elif noted and isinstance(noted[0], (int, float)):  # a checkpoint of 0.3.0 has no notes
-        steps = [noted[0] + k for k in range(len(noted) - n, 0)] + noted
-    else:
-        steps = range(n)
+    else:  # a checkpoint of 0.3.0 has no notes, but may have one row for each step
+        n_before = n - len(noted)
+        is_regular = noted[0] in (n_before, n_before + 1)
+        steps = [noted[0] + k if is_regular else None for k in range(-n_before, 0)] + noted
     columns = {"step": list(map(_whole, chosen(steps, every)))}
     for name, values in collector.model_vars.items():  # a reporter may have been added later
         columns[_own_name(name, ["step"])] = chosen(
@@ -146,9 +157,11 @@ def _collected(model: Any, collector: Any, every: int) -> Blocks:
         records = {**({object: of_all[step]} if step in of_all else {}), **of_types.get(step, {})}
         for kind, rows in records.items():
             _, ids, *values = zip(*rows) if rows else [()] * (2 + len(names[kind]))
-            types = noted.get((step, kind.__name__), ())
-            if len(types) != len(ids):
+            known, types = noted.get((step, kind.__name__), (None, None))
+            if known is None:
                 types = types_of(list(ids), model, kind)
+            elif known != list(ids):  # the model has filtered its records
+                types = list(map(dict(zip(known, types)).get, ids))
             blocks.setdefault(step, []).append(Block(ids, types, dict(zip(names[kind], values))))
     return blocks
 

@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any
 
 from .agent_tables import Block, Members
 from .collections_log import Reader
 from .collectors import undisturbed
+from .kept_tables import Table, tables_in
 from .protocol import Unusable, Values
 from .report import Report, attribute_of, dimensions_of, listed, number_of, summarise
 
@@ -44,12 +45,19 @@ def named_attributes(
                         f"{key}: cannot read {name}: {error}. There are: {listed(_known(value))}"
                     ) from error
                 if members is not None:
-                    members.setdefault(parts[depth - 1], block).columns.update(block.columns)
+                    members.setdefault(_table_name(".".join(parts[:depth])), block).columns.update(
+                        block.columns
+                    )
                 value = summarise(*block.columns.values())
                 break
             value = value() if inspect.isroutine(value) else value
         values[name] = value
     return values
+
+
+def _table_name(path: str) -> str:
+    """Before Mesa 3, a model's agents were those of its schedule."""
+    return path.removeprefix("schedule.") if f"{path}.".startswith("schedule.agents.") else path
 
 
 def members_now(model: Any, names: Sequence[str]) -> dict[str, Block]:
@@ -62,9 +70,21 @@ def members_now(model: Any, names: Sequence[str]) -> dict[str, Block]:
     return members
 
 
+def attributes_as_tables(model: Any, names: Sequence[str]) -> Iterator[tuple[str, Table]]:
+    """Yield the attributes that are tables, and the other lists and grids as one row."""
+    cells = {}
+    for name, value in named_attributes(model, names).items():
+        if tables := list(tables_in(value, (name,))):
+            yield from tables
+        elif isinstance(value, (list, tuple)) or dimensions_of(value):
+            cells[name] = [value]
+    if cells:
+        yield "attributes", Table(cells)
+
+
 def along_with_reporters(collect: Values) -> Reader:
     """Return what reads agents' attributes when their reporters are read, so that a row is of one moment."""
-    names = [name for name in collect["attributes"] if "agents" in name.split(".")[:-1]]
+    names = [name for name in collect["attributes"] if _table_name(name).startswith("agents.")]
 
     def read(model: Any, step: Any, notes: Values) -> None:
         if names:

@@ -45,24 +45,33 @@ def _watch(kind: Any) -> None:
 
 
 def notes_of(collector: Any) -> Values:
-    """Return `steps`, one for each collection, and `types`, by step and by the class that was asked."""
+    """Return `steps`, one for each collection, and `types`: ids and types by step and by the class that was asked."""
     return vars(collector).get(NOTES) or {"steps": [], "types": {}, "last": {}}
 
 
-def _note(collector: Any, model: Any) -> None:
+def catch_up(collector: Any, model: Any) -> None:
+    """Note a collection that has passed unseen, as in a subclass with a `collect` of its own."""
+    notes, newest = notes_of(collector), _newest(collector)
+    unseen = [step for step, kind, _ in newest if (step, kind.__name__) not in notes["types"]]
+    if unseen or _n_rows(collector) > notes.get("n_rows", 0):
+        _note(collector, model, *unseen[:1])
+
+
+def _n_rows(collector: Any) -> int:
+    return max(map(len, collector.model_vars.values()), default=0)
+
+
+def _note(collector: Any, model: Any, step: Any = None) -> None:
     notes = vars(collector)[NOTES] = notes_of(collector)
-    step = clock_of(model, len(notes["steps"]))
-    notes["steps"].append(step)
-    newest = _newest(collector)
+    notes["steps"].append(clock_of(model, len(notes["steps"])) if step is None else step)
+    notes["n_rows"], newest = _n_rows(collector), _newest(collector)
     for reader in _READERS if newest else ():
         reader(model, newest[0][0], notes)
     for key, kind, rows in newest:
         ids, name = list(map(itemgetter(1), rows)), kind.__name__
-        known, types = notes["last"].get(name, (None, None))
-        if ids != known:
-            types = types_of(ids, model, kind)
-            notes["last"][name] = ids, types
-        notes["types"][key, name] = types
+        if name not in notes["last"] or ids != notes["last"][name][0]:
+            notes["last"][name] = ids, types_of(ids, model, kind)
+        notes["types"][key, name] = notes["last"][name]
 
 
 def _newest(collector: Any) -> list[tuple[Any, type, list[Any]]]:

@@ -7,9 +7,9 @@ from collections.abc import Collection, Iterator, Mapping
 from numbers import Real
 from typing import Any
 
-from .agent_tables import Block, Members, tables_of
-from .attributes import all_attributes, members_now, named_attributes
-from .collections_log import clock_of
+from .agent_tables import Block, Members, final_agents, tables_of
+from .attributes import all_attributes, attributes_as_tables, members_now, named_attributes
+from .collections_log import catch_up, clock_of, notes_of
 from .collectors import Collector, collectors_of, newest, random_state, undisturbed
 from .hooks import is_from
 from .kept_tables import Table, tables_in
@@ -97,6 +97,7 @@ class Driver:
         for collector in (
             self.collectors if self.length and self.collectors else self.find_collectors()
         ):
+            catch_up(collector.collector, self.model)
             collector.before_step()
         if self.simulator is not None:
             self.simulator.run_for(1)
@@ -133,12 +134,26 @@ class Driver:
     def tables(self) -> Iterator[tuple[str, Table]]:
         """Yield the tables of the run so far. If a collector is never used, its agents have their last state."""
         self.members.expect_known(self.report)
-        collectors = collectors_of(self.model)
+        collectors, spares = collectors_of(self.model), Values()
         for each in self.collectors:
-            if not newest(each.collector) and each.current is not None:
-                collectors[each.name] = spare = copy.copy(each.current)
-                spare.model_vars = each.collector.model_vars
+            catch_up(each.collector, self.model)
+            if each.current is None or each.current is each.collector:
+                continue
+            if newest(each.collector):
+                is_first = each.name == next(iter(collectors))
+                spares["" if is_first else f"{each.name}."] = each.current
+            else:
+                collectors[each.name] = unused = copy.copy(each.current)
+                unused.model_vars = each.collector.model_vars
+                notes_of(unused).pop("members", None)  # ours have every step
         yield from tables_of(self.model, collectors, self.members.tables, self.every)
+        yield from final_agents(self.model, spares)
+        lost = [
+            name
+            for name in self.attributes
+            if any(f"{each}.".startswith(f"{name}.") for each in self.report.dropped)
+        ]
+        yield from attributes_as_tables(self.model, lost)
         if not collectors and (recorder := recorder_of(self.model)):
             yield from tables_in(recorder.get_all_dataframes())
 
@@ -146,7 +161,8 @@ class Driver:
         """Return the attributes that `collect.attributes` names, and keep those of agents."""
         members: dict[str, Block] = {}
         values = named_attributes(self.model, self.attributes, members=members)
-        self.members.note(clock_of(self.model, self.length), members, self.every)
+        step = clock_of(self.model, 0) or self.length  # in Mesa 2, the clock may stand still
+        self.members.note(step, members, self.every)
         return values
 
     def readings(self) -> list[Values]:

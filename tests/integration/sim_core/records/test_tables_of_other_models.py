@@ -3,19 +3,25 @@
 import pytest
 
 import quorumlab
-from tests.support.commands.inline import own_environment
+from tests.support.commands.inline import call, own_environment
 from tests.support.commands.projects import ran, shared_project
 
 ORCHARD = """
 import mesa
 
+class Own(mesa.DataCollector):
+    def collect(self, model):
+        self.model_vars["day"].append(model.steps)
+
 class Orchard(mesa.Model):
-    def __init__(self, rng=None):
+    def __init__(self, is_own=False, rng=None):
         super().__init__(rng=rng)
         for row in range(3):
             tree = mesa.Agent(self)
             tree.row, tree.height = row, 0
         self.datacollector = mesa.DataCollector(agent_reporters={"reported": "height"})
+        if is_own:
+            self.datacollector = Own({"day": "steps"})
 
     def step(self):
         if self.steps % 2:
@@ -33,15 +39,18 @@ class Firm:
 class Market:
     def __init__(self, seed=0):
         self.firms = {"a": Firm(1), "b": Firm(10)}
+        self.abroad = {"firms": [Firm(7)]}
+        self.log, self.map = [], [[0, 1], [2, 3]]
 
     def step(self):
         for firm in self.firms.values():
             firm.sales.append(firm.price)
             firm.price *= 2
+        self.log.append({"price": firm.price})
 
 def clinic(triage=False, seed=0):
     waits = {"urgent": 5, "minor": 30} if triage else {"urgent": 20, "minor": 20}
-    rows = [{"kind": kind, "wait": waits[kind], "label": "x"} for kind in ("urgent", "urgent", "minor")]
+    rows = [{"kind": kind, "wait": waits[kind], "label": "x", "age [y]>=65": kind == "minor"} for kind in ("urgent", "urgent", "minor")]
     return {"cost": seed % 7, "patients": rows, "deaths": [] if triage else [{"age": 80}]}
 
 def writes(seed=0):
@@ -63,15 +72,40 @@ def test_attributes_are_of_the_moment_of_the_reporters():
     agents = quorumlab.load("trees").agents
     assert list(agents["step"]) == [1, 1, 1, 3, 3, 3]
     assert list(agents["height"]) == list(agents["reported"]) == [0, 0, 0, 2, 4, 6]
+    assert list(quorumlab.load("trees").table("agent_attributes", steps=-1)["height"]) == [4, 8, 12]
+    at_the_end = {"reported.mean": 8, "reported.median": 8, "reported.mean[row=2]": 12}
+    assert (
+        quorumlab.load("trees", metrics=at_the_end).runs.loc[0, list(at_the_end)].to_dict()
+        == at_the_end
+    )
+
+
+def test_collector_with_a_method_of_its_own_has_the_steps_of_the_model():
+    ran(
+        "--model",
+        "orchard.py:Orchard",
+        "parameters.is_own=true",
+        "simulation.steps=4",
+        *ONE,
+        name="own",
+    )
+    model = quorumlab.load("own").table("model")
+    assert list(model["step"]) == list(model["day"]) == [1, 3]
 
 
 def test_members_of_any_collection_are_recorded_as_they_were():
-    wanted = ("collect.attributes=[firms.price,firms.sales]", "collect.every=2")
+    wanted = (
+        "collect.attributes=[firms.price,firms.sales,abroad.firms.price,log,map]",
+        "collect.every=2",
+    )
     done = ran("--model", "m.py:Market", *wanted, "simulation.steps=3", ONE[0], name="firms")
     assert (done.values("firms.price.mean"), done.warnings) == ([44], [])
     firm = quorumlab.load("firms").table("firms").query("agent == 'b'")
     assert (list(firm["step"]), list(firm["price"])) == ([0, 2, 3], [10, 40, 80])
     assert list(map(list, firm["sales"])) == [[], [10, 20], [10, 20, 40]]
+    assert list(quorumlab.load("firms").table("abroad.firms")["price"]) == [7, 7, 7]
+    assert list(quorumlab.load("firms").table("log")["price"]) == [20, 40, 80]
+    assert quorumlab.load("firms").table("attributes")["map"][0].tolist() == [[0, 1], [2, 3]]
 
 
 def test_attribute_that_no_member_has_is_named():
@@ -90,6 +124,11 @@ def test_returned_records_are_compared_by_group():
     results = quorumlab.load("clinic", metrics=["deaths.age.count"])
     found = results.compare(metrics=["wait.mean"], group="kind").set_index("metric")["difference"]
     assert found.to_dict() == {"wait.mean[kind=minor]": 10, "wait.mean[kind=urgent]": -15}
+    said = call("compare", "clinic", "--metric", "wait.sum", "--group", "age [y]>=65").out
+    assert "wait.sum[age [y]>=65=True]" in said
+    assert "from all rows of its table patients" in said
+    said = call("compare", "clinic", "--metric", "wait.count[kind=urgnet]").out
+    assert "no run has kind=urgnet. There are: minor, urgent" in said
     assert set(results.table("patients")["metrics.label"]) == {"x"}
     assert list(results.runs["deaths.age.count"]) == [1, 1, 0, 0]
     assert list(results.table("deaths")["age"]) == [80, 80]
