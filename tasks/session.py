@@ -35,7 +35,10 @@ class ProgressListener:
         """A stage begins."""
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
-        """The runs are known, and how many steps of each are in the ledger."""
+        """The runs are known, and how many steps of each need not be simulated again."""
+
+    def went_back(self, run_key: str, step: int) -> None:
+        """A run repeats its steps from this one on."""
 
     def committed(self, run_key: str, steps: int) -> None:
         """Steps of a run were committed."""

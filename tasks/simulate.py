@@ -10,6 +10,7 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
 from quorumlab.sim_core.methods.choice import method_of
@@ -74,7 +75,9 @@ def simulate(
             )
             is_checked = is_checked or any("reproducible" in row.details for row in rows)
             session.telemetry.planned(current.n_in_all or len(current.runs))
-            session.listener.planned(current, {row.run_key: row.steps_done for row in rows})
+            may_resume = getattr(session.config, "checkpoints", None) is not False
+            useful = [row for row in rows if may_resume or row.has_result]
+            session.listener.planned(current, kept_steps(session.ledger, useful))
             if missing := missing_runs(current, rows):
                 if dispatcher is None:
                     missing[0] = with_profiler(missing[0], session.config.profiling.kind)

@@ -17,24 +17,23 @@ from rich.table import Table
 from quorumlab.flows.failed_extension import way_back
 from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
-from quorumlab.sim_core.errors import CheckpointMismatch, UserError
+from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
+from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import damage
 from quorumlab.sim_core.ledger.row_checks import label_of, model_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import verify_runs
-from quorumlab.sim_core.model_registry import ABSENT, stored_model
+from quorumlab.sim_core.model_registry import ABSENT
 from quorumlab.sim_core.records.checks import damaged_tables
 from quorumlab.sim_core.records.stored import descriptions
-from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow, State, is_damage
-from quorumlab.sim_core.runs.signatures import verified
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import once_in_full
@@ -65,7 +64,7 @@ def show_experiments(folder: Path, console: Console) -> None:
         for experiment in ledger.experiments():
             rows = ledger.runs_of(experiment.name)
             source = source_of(experiment, workspace.folder)
-            done = sum(row.steps_done for row in rows)
+            done = sum(kept_steps(ledger, rows, reads_files=False).values())
             cells = (
                 experiment.name,
                 state_of(ledger, experiment),
@@ -113,7 +112,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
         advice = "" if state == State.RUNNING else way_back(ledger, experiment)
-        resumes = _resume_steps(
+        resumes = kept_steps(
             ledger, [row for row in rows if not row.has_result and state != State.FINISHED]
         )
     console.print(for_terminal(f"{name}: {state}", "bold"))
@@ -134,7 +133,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             row.state,
             f"{row.steps_done}/{row.horizon}",
             (row.ledger_head or "-")[:12],
-            *([f"step {resumes[row.id]}"] if row.id in resumes else []),
+            *([f"step {resumes[row.run_key]}"] if row.run_key in resumes else []),
         )
     console.print(table)
     if is_cut:
@@ -156,21 +155,6 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         console.print(f"not running; to continue: quorumlab resume {name}")
     if advice:
         console.print(for_terminal(advice))
-
-
-def _resume_steps(ledger: Ledger, rows: Sequence[RunRow]) -> dict[int, int]:
-    """Return the step of each run's newest checkpoint that would be accepted, or 0."""
-    folder = CheckpointFolder(Workspace(ledger.workspace).checkpoints)
-    steps = {row.id: 0 for row in rows}
-    checkpoints = ledger.checkpoints_of(list(steps))
-    for row in rows:
-        for step, place in checkpoints[row.id]:
-            if steps[row.id] < step <= row.horizon:
-                with suppress(CheckpointMismatch):  # a run would pass over it too
-                    model = stored_model(row.config["model"])
-                    verified(folder.read(place), row.run_key, model, place.name)
-                    steps[row.id] = step
-    return steps
 
 
 def verify_workspace(folder: Path, target: str | None, console: Console) -> bool:

@@ -52,6 +52,7 @@ class Terminal(ProgressListener):
         """Write to `console`. If it is not a terminal, print a line for every 10 % of the steps."""
         self.console = console
         self._lock = threading.Lock()
+        self._horizons: dict[str, int] = {}
         self._steps_left: dict[str, int] = {}
         self._bar_of: dict[str, TaskID] = {}
         self._stage: TaskID | None = None
@@ -81,12 +82,12 @@ class Terminal(ProgressListener):
             self.display.update(self._stage, description=f"[bold]{escape(text)}[/]")
 
     def planned(self, plan: Plan, committed: dict[str, int]) -> None:
-        """Show a bar per point, or one for many points, with the steps that are in the ledger."""
+        """Show a bar per point, or one for many points, with the steps that are done."""
         with self._lock:
             for bar in set(self._bar_of.values()):
                 self.display.remove_task(bar)
             self._bar_of = {}
-            steps = {run.spec.run_key: run.spec.steps for run in plan.runs}
+            self._horizons = steps = {run.spec.run_key: run.spec.steps for run in plan.runs}
             done = {key: committed.get(key, 0) for key in steps}
             self._steps_left = {key: steps[key] - done[key] for key in steps}
             before, after = plan.steps_outside
@@ -118,10 +119,15 @@ class Terminal(ProgressListener):
                 bar = self.display.add_task(escape(title), total=total, completed=completed)
                 self._bar_of |= dict.fromkeys(keys, bar)
 
+    def went_back(self, run_key: str, step: int) -> None:
+        """Take back the steps that the run repeats."""
+        counted = self._horizons[run_key] - self._steps_left[run_key]
+        self.committed(run_key, step - counted)
+
     def committed(self, run_key: str, steps: int) -> None:
         """Advance the bar of the run's point."""
         with self._lock:
-            steps = min(steps, self._steps_left[run_key])  # a run that starts over repeats some
+            steps = min(steps, self._steps_left[run_key])
             self._steps_left[run_key] -= steps
             self._done += steps
             if run_key in self._bar_of:

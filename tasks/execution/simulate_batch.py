@@ -90,7 +90,7 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
             work.attempt([waiting[0]] if work.one_by_one else waiting)
         except WorkerDied as error:
             work.one_by_one, n_deaths = True, n_deaths + 1
-            text = f"{error}; its runs resume from their checkpoints"
+            text = f"{error}; its runs resume from their checkpoints, if they have any"
             log.warning("batch %d: %s", batch.index, text)
             context.session.listener.warn(text)
             time.sleep(min(FIRST_BACKOFF_SECONDS * 2**n_deaths, MAX_BACKOFF_SECONDS))
@@ -191,6 +191,7 @@ class _Work:
             self._await_written()
             self._claims[key] = self._ledger.branch(self._claims[key], self._specs[key])
             self.done[key] = Execution()
+            self._session.listener.went_back(key, 0)
         self._ends[key] = end
 
     def _has_killed(self, spec: RunSpec) -> bool:
@@ -218,6 +219,7 @@ class _Work:
                 )
         if start != claim.steps:  # stored steps are never written again
             self._claims[spec.run_key] = self._ledger.branch(claim, spec, start, head)
+            session.listener.went_back(spec.run_key, start)
         if start:
             self._ends[spec.run_key] = start, b""
         self.done[spec.run_key] = Execution(resumed_from_step=start)
@@ -263,7 +265,9 @@ class _Work:
         LOG.error("run failed: %s", message)
         self._ledger.fail(claim, message)
         self._context.errors[claim.run_key] = message
-        execution = self.done.get(claim.run_key, Execution(resumed_from_step=claim.steps))
+        execution = self.done.get(claim.run_key, Execution())
+        if not execution.steps_executed:  # only a segment shows that it has not started over
+            execution = replace(execution, resumed_from_step=0)
         self.done[claim.run_key] = execution.advanced(0, is_over=True)
         self._session.telemetry.ended(message)
         self._session.listener.ended(claim.run_key, message)

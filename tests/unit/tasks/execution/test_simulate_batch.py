@@ -113,7 +113,7 @@ def test_run_that_kills_its_worker_fails_alone(driver: Driver) -> None:
             yield segment
 
     driver.worker = worker
-    assert driver.simulate() == [Execution(2, 0, is_over=True), Execution(2, 4, is_over=True)]
+    assert driver.simulate() == [Execution(0, 0, is_over=True), Execution(2, 4, is_over=True)]
     assert driver.attempts == [[0, 1], *[[0]] * ATTEMPTS, [1]]
     reason = f"segfault ({ATTEMPTS} times at step 2)"
     assert driver.rows("state", "error") == [("failed", reason), ("finished", None)]
