@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator
 from typing import Any
 
-from .pickling import expect_stable_sets
+from .obstacles import Obstacle
 from .protocol import STDLIB, is_own_file
 
 Route = tuple[Any, ...]
@@ -23,13 +23,17 @@ def variables(own: Collection[str]) -> dict[Route, Any]:
     """Return the variables of the model's modules, and Mesa's counters of agents and events.
 
     Raises:
-        ValueError: some state cannot be read.
+        Obstacle: some state cannot be read.
     """
     found = dict(_counters_of_mesa())
     for name in sorted(own):
         found.update(_members((name,), sys.modules[name]))
-    expect_stable_sets((route[-1], value) for route, value in found.items())
     return found
+
+
+def path_of(route: Route) -> str:
+    """Return a route as Python spells it."""
+    return "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in route)[1:]
 
 
 def set_variables(values: dict[Route, Any]) -> None:
@@ -82,7 +86,8 @@ def _is_machinery(name: str, value: Any) -> bool:
 def _of_function(route: Route, function: Any) -> Iterator[tuple[Route, Any]]:
     """Yield what a function remembers between calls: defaults, attributes and enclosed variables."""
     if hasattr(function, "cache_info") and function.cache_info().currsize:
-        raise ValueError(f"the cache of {function.__qualname__}() cannot be saved")
+        remedy = "Remove its decorator, or keep its results in a dict."
+        raise Obstacle("the cache of a function", remedy, path=f"{path_of(route)}()")
     if not isinstance(function, types.FunctionType):
         return
     file = function.__code__.co_filename

@@ -6,6 +6,7 @@ would give a lambda its own copy of global and enclosed variables, which changes
 
 from __future__ import annotations
 
+import gc
 import importlib
 import io
 import itertools
@@ -15,19 +16,43 @@ import random
 import sys
 import types
 import weakref
+from collections import OrderedDict
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from functools import cache
 from typing import Any
 
+from . import idle_objects
+from .containers import expect_restorable
+from .obstacles import Obstacle, attributes_of, refused
+from .spatial_index import SavedIndexes
+
 FUNCTION_STATE = ("__defaults__", "__kwdefaults__", "__dict__", "__qualname__", "__module__")
 Reducer = Callable[[Any], Any]
 
 
-def dumps(value: Any, own_modules: Collection[str]) -> bytes:
-    """Return a value as bytes. Raises whatever its parts raise when they are pickled."""
+def dumps(
+    value: Any,
+    own_modules: Collection[str],
+    variables: Iterable[Any] = (),
+    *,
+    has_threads: bool = False,
+) -> bytes:
+    """Return a value as bytes. `variables` are the parts of it that the model's modules hold.
+
+    Raises:
+        Obstacle: a part cannot be saved, or its copy would behave differently.
+    """
     file = io.BytesIO()
-    _Pickler(file, own_modules).dump_all(value)
+    pickler = _Pickler(file, own_modules, has_threads=has_threads)
+    try:
+        pickler.dump_all(value)
+    except Obstacle:
+        raise
+    except Exception as error:
+        raise refused(pickler.latest, error) from error
+    expect_restorable([*variables, *pickler.held], pickler.addresses)
+    pickler.indexes.expect_no_addresses(pickler.addresses)
     return file.getvalue()
 
 
@@ -36,25 +61,18 @@ def loads(content: bytes) -> Any:
     return pickle.loads(content)[0]  # noqa: S301  # nosec B301
 
 
-def expect_stable_sets(values: Iterable[tuple[str, Any]]) -> None:
-    """Check that the sets among named values would come back in their order.
-
-    Raises:
-        ValueError: one would not, which may change the run long after it has resumed.
-    """
-    for name, value in values:
-        if type(value) is set and value:
-            items = list(value)
-            kind: Any = type(items[0])
-            is_by_address = kind.__hash__ is object.__hash__  # never had a fixed order
-            if not is_by_address and list(set(items)) != items:
-                raise ValueError(f"the set {name} would change its order; a dict would keep it")
-
-
 class _Pickler(pickle.Pickler):
-    def __init__(self, file: io.BytesIO, own_modules: Collection[str]) -> None:
+    def __init__(
+        self, file: io.BytesIO, own_modules: Collection[str], *, has_threads: bool
+    ) -> None:
         super().__init__(file, protocol=4)
-        self._own = own_modules
+        self.latest: Any = None
+        """The object whose turn it is, and so the one that an error is about."""
+        self.addresses: set[int] = set()
+        self.held: list[Any] = []
+        """The attributes of the model's own objects."""
+        self.indexes = SavedIndexes()
+        self._own, self._has_threads = own_modules, has_threads
         self._shared = {id(value): name for name, value in _shared_objects().items()}
         self._unfilled: list[Any] = []
 
@@ -73,16 +91,30 @@ class _Pickler(pickle.Pickler):
             return _shared_object, (self._shared[id(value)],)
         if isinstance(value, type):
             return NotImplemented if _is_importable(value) else _reduce_class(value)
-        if kind.__module__ in self._own:
-            expect_stable_sets(getattr(value, "__dict__", {}).items())
-        if _is_plain(kind, is_own=kind.__module__ in self._own):
+        self.latest, is_own = value, kind.__module__ in self._own
+        self.addresses.add(id(value))
+        idle_objects.expect_no_log_store(value)
+        if is_own:
+            self.held += [part for _, part in attributes_of(value)]
+        if _is_plain(kind, is_own=is_own):
             if kind.__hash__ not in (None, object.__hash__):  # a set needs its attributes at once
                 return _then(_blank, (kind,), _set_attributes, _attributes(value))
             self._unfilled.append(value)
             return _blank, (kind,)
         if kind.__name__ == "ndarray":
             return _reduce_view(value)
-        return REDUCERS[kind](value) if kind in REDUCERS else NotImplemented
+        return REDUCERS[kind](value) if kind in REDUCERS else self._reduce_resource(value)
+
+    def _reduce_resource(self, value: Any) -> Any:
+        """Save an object that stands for something outside Python, if it is of a known kind."""
+        kind = type(value)
+        if (state := self.indexes.state_of(value)) is not None:
+            return _then(_blank, (kind,), _set_all, state)
+        if kind in idle_objects.LOCKS:
+            return idle_objects.reduce_lock(value, has_threads=self._has_threads)
+        if kind.__module__ not in self._own and idle_objects.is_closed_file(value):
+            return idle_objects.reduce_closed_file(value)
+        return NotImplemented
 
     def _fillings(self) -> Iterable[Any]:
         # Pickle asks for one item ahead of writing, so two blanks pass before the end is certain.
@@ -239,7 +271,17 @@ def _reduce_count(counter: Any) -> Any:
     return itertools.count, tuple(float(n) if "." in n else int(n) for n in numbers)
 
 
+def _dict_view_reducer(method: Any) -> Reducer:
+    """Keep `keys()`, `values()` or `items()` a view of its dict, which is all that it refers to."""
+    return lambda view: (method, tuple(gc.get_referents(view)))
+
+
 REDUCERS: dict[type, Reducer] = {
+    **{
+        type(getattr(kind(), name)()): _dict_view_reducer(getattr(kind, name))
+        for kind in (dict, OrderedDict)
+        for name in ("keys", "values", "items")
+    },
     types.FunctionType: _reduce_function,
     types.CellType: _reduce_cell,
     types.MethodType: lambda method: (types.MethodType, (method.__func__, method.__self__)),

@@ -23,10 +23,14 @@ from typing import Any
 from . import global_state, opened, pickling, written
 from .collections_log import DATA
 from .collectors import collectors_of
+from .containers import sets_by_address
 from .generators import generator_states, set_generator_states, state_of
+from .idle_objects import other_threads_run
 from .libraries import copy
 from .loading import own_modules
+from .obstacles import SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
 from .protocol import Unusable, Values, doubt
+from .spatial_index import refusing_emptied
 from .stepping import Driver
 
 CHECKED_STEPS = 3
@@ -35,7 +39,9 @@ FIRST_SECONDS = 10.0
 TIME_SHARE = 0.01
 """Share of a run's time that such checkpoints may take."""
 MAX_BYTES = 2**29
-STARTS_OVER = "Interrupted runs start over, or from an earlier checkpoint, because the model cannot be saved: {subjects}."
+MAX_NAMED_SETS = 3
+SAVED, FAILED, WARNED = range(3)
+"""Exit codes of the process that takes a snapshot."""
 
 
 class Schedule:
@@ -64,20 +70,23 @@ class Schedule:
 def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
     """Yield the metrics of each step until the model stops, and checkpoints."""
     if request["resume"] is not None:
-        _resume(driver, request["resume"]["state"])
+        _resume(driver, request["resume"]["state"], module)
         yield {"resumed": True}
     schedule = Schedule(request["checkpoint_every"], request["steps"], time.monotonic())
     saves, due, snapshot, evidence = request["saves"], None, b"", list[str]()
     while driver.length < request["steps"] and driver.running:
         now = time.monotonic()
         if saves and due is None and (due := schedule.checkpoint_after(driver.length, now)):
+            take = partial(_snapshot, driver, module, has_threads=other_threads_run())
+            can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
             try:
-                take = partial(_snapshot, driver, module)
-                can_fork = request["isolation"] == "fork" and not _saves_itself(driver.model)
-                snapshot, evidence = _in_fork(take) if can_fork else take(), []
-            except Exception as error:  # noqa: BLE001 - any object can refuse in its own way
-                reason = f"{error!s:.200}" or type(error).__name__
-                driver.report.warn(doubt("cannot-save", STARTS_OVER, [reason]))
+                taken = _in_fork(take) if can_fork else take()
+            except Exception as error:  # noqa: BLE001 - a failed checkpoint must not end the run
+                taken = _failure(str(error))
+            if isinstance(taken, bytes):
+                snapshot, evidence = taken, []
+            else:
+                driver.report.warn(taken)
                 saves, due = False, None
             schedule.taken(now, time.monotonic())
         metrics = driver.step()
@@ -91,38 +100,59 @@ def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
             due = None
 
 
-def _in_fork(take: Callable[[], bytes]) -> bytes:
-    """Take a snapshot in a child process: once its `__dict__` is read, an object stays slower.
-
-    Raises:
-        ValueError: with the child's reason.
-    """
+def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
+    """Take a snapshot in a child process: once its `__dict__` is read, an object stays slower."""
     reading, writing = os.pipe()
     generators = generator_states()
     if (child := os.fork()) == 0:
         set_generator_states(generators)  # Python and Numba seed theirs anew in a fork
-        code = 1
+        code = FAILED
         try:
+            taken = take()
             with os.fdopen(writing, "wb") as pipe:
-                try:
-                    pipe.write(take())
-                    code = 0
-                except Exception as error:  # noqa: BLE001 - the parent raises it
-                    pipe.write((str(error) or type(error).__name__).encode())
+                pipe.write(taken if isinstance(taken, bytes) else json.dumps(taken).encode())
+            code = SAVED if isinstance(taken, bytes) else WARNED
         finally:
             os._exit(code)
     os.close(writing)
     with os.fdopen(reading, "rb") as answer:
         content = answer.read()
     code = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
-    if code != 0:
-        raise ValueError(content.decode() if code == 1 else f"saving it ended with code {code}")
+    if code == WARNED:
+        return dict(json.loads(content))
+    return content if code == SAVED else _failure(f"saving it ended with code {code}")
+
+
+def _snapshot(driver: Driver, module: str, *, has_threads: bool) -> bytes | Values:
+    """Return the state of the run as bytes, or else the warning that says why there is none."""
+    own, variables = set(own_modules(module)), {}
+    try:
+        state = _state(driver, own)
+        variables = state.get("variables", {})
+        pickled = pickling.dumps(state, own, variables.values(), has_threads=has_threads)
+        content = zlib.compress(pickled, 1)
+    except Obstacle as obstacle:
+        return obstacle.warning(_roots(driver, variables))
+    except Exception as error:  # noqa: BLE001 - the model's save() can fail in any way
+        return _failure(f"{type(error).__name__}: {error!s:.200}")
+    if len(content) > MAX_BYTES:
+        remedy = f"Keep less in the model, or {SAVE_YOURSELF}."
+        return Obstacle(f"more than {MAX_BYTES >> 20} MiB", remedy).warning([])
     return content
 
 
-def _snapshot(driver: Driver, module: str) -> bytes:
-    """Return the state of the run: the model, what its code remembers, and the files it has written."""
-    own = set(own_modules(module))
+def _failure(reason: str) -> Values:
+    return doubt("cannot-save", STARTS_OVER + " {subjects}.", [reason])
+
+
+def _roots(driver: Driver, variables: dict[global_state.Route, Any]) -> list[Named]:
+    """Return where the paths in warnings begin: at the model, and at the variables of modules."""
+    named = [(global_state.path_of(route), value) for route, value in variables.items()]
+    return [(type(driver.model).__name__, driver.model), *named]
+
+
+def _state(driver: Driver, own: set[str]) -> Values:
+    """Return the model, what its code remembers, and the files that it has written."""
     saved = driver.model.save() if _saves_itself(driver.model) else None
     state: Values
     if isinstance(saved, (bytes, bytearray, memoryview)):
@@ -138,13 +168,10 @@ def _snapshot(driver: Driver, module: str) -> bytes:
         state = {"driver": vars(driver), "variables": global_state.variables(own)}
     state["generators"], state["written"] = generator_states(), dict(opened.written)
     state["changes"] = written.saved_changes(MAX_BYTES)
-    content = zlib.compress(pickling.dumps(state, own), 1)
-    if len(content) > MAX_BYTES:
-        raise ValueError(f"it has more than {MAX_BYTES >> 20} MiB")
-    return content
+    return state
 
 
-def _resume(driver: Driver, checkpoint: str) -> None:
+def _resume(driver: Driver, checkpoint: str, module: str) -> None:
     """Put a new model into the state of a checkpoint.
 
     Raises:
@@ -155,7 +182,25 @@ def _resume(driver: Driver, checkpoint: str) -> None:
     if then["copy"].encode() in content and then["root"] != now["root"]:
         raise Unusable("it holds paths, and the project has moved")
     # The model may hold paths into its copy of the project. All copies have names of one length.
-    state = pickling.loads(content.replace(then["copy"].encode(), now["copy"].encode()))
+    with refusing_emptied():
+        state = _loaded(content.replace(then["copy"].encode(), now["copy"].encode()))
+        _restore(driver, state)
+    for expected in then["evidence"]:
+        if _evidence(driver.model, driver.step()) != expected:
+            raise Unusable(f"a restored run takes other steps{_cause(driver, state, module)}")
+
+
+def _loaded(content: bytes) -> Values:
+    try:
+        return dict(pickling.loads(content))
+    except Unusable:
+        raise
+    except Exception as error:
+        reason = f"{type(error).__name__}: {error!s:.200}".partition("\n")[0]
+        raise Unusable(f"an object does not load ({reason}), so {SAVE_YOURSELF}") from error
+
+
+def _restore(driver: Driver, state: Values) -> None:
     files = state.get("files", {})  # a checkpoint of 0.2.0 has only these
     written.restore(
         state.get("changes") or {n: (stat.S_IFREG | 0o644, c) for n, c in files.items()}
@@ -168,10 +213,18 @@ def _resume(driver: Driver, checkpoint: str) -> None:
             collector.__dict__.update(state.get("collected", {}).get(name, {}))
     global_state.set_variables(state.get("variables", {}))
     set_generator_states(state["generators"])
-    for expected in then["evidence"]:
-        if _evidence(driver.model, driver.step()) != expected:
-            place = "save() and load()" if "saved" in state else "the model and its modules"
-            raise Unusable(f"a restored run takes other steps, so some state is outside {place}")
+
+
+def _cause(driver: Driver, state: Values, module: str) -> str:
+    """Return the rest of the sentence that says that a restored run takes other steps."""
+    if sets := sets_by_address(_roots(driver, state.get("variables", {})), own_modules(module)):
+        return (
+            ", and the order of a set of objects depends on their addresses in memory. "
+            f"Use a list or an AgentSet for {', '.join(sets[:MAX_NAMED_SETS])}"
+        )
+    if "saved" in state:
+        return ", so some state is outside save() and load(). Add it to both"
+    return ", so some state is outside the model and its modules. Keep it in an attribute"
 
 
 def _place() -> dict[str, str]:

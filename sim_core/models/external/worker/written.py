@@ -12,6 +12,7 @@ from typing import Any
 
 from . import opened
 from .libraries import copy
+from .obstacles import Obstacle
 from .protocol import Unusable
 
 BYTECODE = "__pycache__"
@@ -23,13 +24,15 @@ def saved_changes(max_bytes: int) -> Changes:
     """Return what the run has made, changed and removed.
 
     Raises:
-        ValueError: its files are larger than `max_bytes`.
+        Obstacle: its files are larger than `max_bytes`.
     """
     with opened.unnoticed():
         found = dict(_changed())
         files = [path for path, mode in found.items() if stat.S_ISREG(mode)]
         if sum(Path(path).stat().st_size for path in files) > max_bytes:
-            raise ValueError(f"it has written more than {max_bytes >> 20} MiB of files")
+            largest = max(files, key=lambda path: Path(path).stat().st_size)
+            what = f"more than {max_bytes >> 20} MiB of written files"
+            raise Obstacle(what, "Write less, or set checkpoints=false.", path=Path(largest).name)
         return {path: (mode, _content(Path(path), mode)) for path, mode in found.items()}
 
 

@@ -14,7 +14,7 @@ from quorumlab.sim_core.models.external.model import seed_of
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.runs.simulate import simulate
 from tests.support.commands.inline import OutcomeListener, call, heads
-from tests.support.commands.projects import first_run, run, write
+from tests.support.commands.projects import command, first_run, run, write
 from tests.support.own_models.killed_models import check_resumes
 
 MODEL = """
@@ -104,6 +104,11 @@ RESUMED = {
         "step": "self.p.write_text(self.p.read_text() + 'x')"
         + LATE.format("len(self.p.read_text())"),
     },
+    "closed files": {
+        "top": "import csv\nwith open('m.py') as file: rows = csv.DictReader(file); next(rows)",
+        "init": "with open('m.py', 'rb') as self.source: pass",
+        "step": "self.x += len(file.name) + self.source.closed",
+    },
     "other save": {
         "more": "def save(self, path): 1 / 0\n    @staticmethod\n    def load(path): 1 / 0"
     },
@@ -114,19 +119,37 @@ RESUMED = {
         "    def load(self, state): self.day, self.x, self.random = pickle.loads(state)",
     },
 }
+AGENTS = "class A:\n    def __init__(self, n): self.n = n"
+SHRINKS = "[*map(self.s['a'].{}, range(9, 99))]"
+DRAWS = "self.x += self.random.choice(list(self.buyers)).n"
+OBSTACLES = {
+    "a generator (M.people[1].n). Use a list": (
+        {"top": AGENTS, "init": "self.people = [A(0), A(n for n in range(9))]"},
+        {"init": "self.people = [A(0), A([n for n in range(9)])]"},
+    ),
+    "an open file (M.f). Open it in a `with` block": (
+        {"init": "self.f = open('log', 'w')", "step": "self.day == 20 and self.f.close()"},
+        {"init": "", "step": "with open('log', 'a') as self.f: pass"},
+    ),
+    "the cache of a function (m.f()). Remove its decorator, or keep its results in a dict": (
+        {"top": "@functools.cache\ndef f(): return random.random()", "step": "self.x += f()"},
+        {"top": "KEPT = {}\ndef f(): return KEPT.setdefault(0, random.random())"},
+    ),
+    "the order of a set (M.s['a']). Use a dict": (
+        {"init": "self.s = {'a': set(range(7, 99))}; " + SHRINKS.format("discard")},
+        {"init": "self.s = {'a': dict.fromkeys(range(7, 99))}; " + SHRINKS.format("pop")},
+    ),
+    "type Struct (m.FORMATS['a']). Make it where it is used": (
+        {"top": "import struct; FORMATS = {'a': struct.Struct('i')}"},
+        {"top": "import struct", "step": "self.x += struct.Struct('i').size"},
+    ),
+    "Use a list or an AgentSet for M.buyers.": (
+        {"top": AGENTS, "init": "self.buyers = set(map(A, range(500)))", "step": DRAWS},
+        {"init": "self.buyers = list(map(A, range(500)))"},
+    ),
+}
+"""By a part of its warning: a model, and the changes that follow the advice."""
 STARTED_OVER = {
-    "generator": {"init": "self.g = (n for n in range(99))", "step": "self.x += next(self.g)"},
-    "FileIO": {
-        "init": "self.f = open('m.py', 'rb', 0)",
-        "step": "self.x += self.f.read(1)[0]; self.day == 20 and self.f.close()",
-    },
-    "cache of f()": {
-        "top": "@functools.cache\ndef f(): return random.random()",
-        "step": "self.x += f()",
-    },
-    "set s": {
-        "init": "self.s = set(range(99)); self.s -= {*range(7)}; [*map(self.s.discard, range(9, 99))]"
-    },
     "outside the model": {
         "init": "os.environ['N'] = ''",
         "step": "os.environ['N'] += 'x'; self.x += len(os.environ['N'])",
@@ -155,6 +178,61 @@ def test_model_that_cannot_be_restored_starts_over_and_says_why(reason):
     assert record.metrics["x"] == by_hand(20)
 
 
+@pytest.mark.parametrize("said", OBSTACLES)
+def test_obstacle_is_named_and_its_remedy_works(said):
+    parts, remedy = OBSTACLES[said]
+    model(**parts)
+    options = ("checkpoint.every=5", "simulation.steps=20", "experiment.name=before")
+    (record,) = run("m.py:M", *options).findings.records
+    (warning,) = record.details["warnings"]
+    assert said in warning
+    assert parts.get("step") == DRAWS or record.metrics["x"] == by_hand(20)
+    model(**parts | remedy)
+    record = extended()
+    assert (record.resumed_from_step, record.details.get("warnings")) == (10, None)
+    assert record.metrics["x"] == by_hand(20)
+
+
+INDEX = {
+    "top": "import pickle; from rtree.index import Index; WELLS = Index()",
+    "step": "[WELLS.insert(n, (random.random(), random.random())) for n in range(40)]"
+    + LATE.format("random.choice(list(WELLS.intersection((0, 0, 1, 1))))"),
+}
+
+
+def test_rtree_index_is_restored():
+    model(**INDEX)
+    record = extended()
+    assert (record.resumed_from_step, record.details.get("warnings")) == (10, None)
+    assert record.metrics["x"] == by_hand(20)
+
+
+def test_rtree_index_that_plain_pickle_has_emptied_is_never_used():
+    more = """def save(self): return pickle.dumps((vars(self), WELLS))
+    def load(self, state): global WELLS; self.__dict__, WELLS = pickle.loads(state)"""
+    model(**INDEX, more=more)
+    record = extended()
+    assert "saved without its entries" in record.details["warnings"][0]
+    assert (record.resumed_from_step, record.metrics["x"]) == (0, by_hand(20))
+
+
+@pytest.mark.parametrize(
+    ("since", "options", "done"),
+    [(1, (), ""), (99, (), " (10 already done)"), (99, ("checkpoints=false",), "")],
+)
+def test_steps_that_will_be_repeated_do_not_count_as_done(since, options, done):
+    model(step=f"self.g = self.day >= {since} and (n for n in ())")
+    run("m.py:M", *EVERY, "simulation.steps=10")
+    assert f"20 steps{done}\n" in command("m.py:M", *EVERY, "simulation.steps=20", *options).out
+
+
+def test_run_that_starts_over_and_fails_has_not_resumed():
+    model(step="assert self.day < 12")
+    run("m.py:M", *EVERY, "simulation.steps=10")
+    (record,) = run("m.py:M", "simulation.steps=20", "checkpoints=false").findings.records
+    assert (record.state, record.resumed_from_step) == ("failed", 0)
+
+
 def test_each_resume_is_checked_although_the_first_snapshot_held():
     model(
         init="os.environ['N'] = ''",
@@ -162,6 +240,7 @@ def test_each_resume_is_checked_although_the_first_snapshot_held():
     )
     record = extended()
     assert "started over" in record.details["warnings"][0]
+    assert (record.resumed_from_step, record.steps_executed) == (0, 20)
     assert record.metrics["x"] == by_hand(20)
 
 
