@@ -38,6 +38,7 @@ from .returned import metrics_of, unpacked
 from .seeds import Seeds, with_seeds
 from .snapshots import run_steps
 from .source import names_used_as_seeds, syntax_trees, words_in
+from .spatial_index import watch_indexes
 from .stateless import is_stateless
 from .stepping import Driver
 from .table_sample import sample_tables
@@ -70,6 +71,7 @@ class PythonModel:
         self._adapters: dict[tuple[str, str], Function] = {}
 
     def _load(self) -> Any:
+        watch_indexes()
         if not self.module_name:
             self.module_name, self.import_root = locate(self.location), sys.path[0]
         return load(self.location, self.module_name)
