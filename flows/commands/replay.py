@@ -27,13 +27,14 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.methods.choice import method_of
-from quorumlab.sim_core.records.checks import damaged_tables, differing_tables
+from quorumlab.sim_core.records.checks import damaged_tables, differing_columns, differing_tables
 from quorumlab.sim_core.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
+from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.deliver_outputs import delivering
 from quorumlab.tasks.plan import renewed
@@ -115,9 +116,7 @@ def _compare(ledger: Ledger, experiment: Experiment, row: RunRow, console: Conso
     agrees = head == row.ledger_head or (
         (is_older or is_read_anew) and _has_same_results(row, last, console)
     )
-    if differing := differing_tables(row.details, last.details):
-        console.print(f"these tables differ: {listed(differing)}", markup=False)
-        agrees = False
+    agrees = _has_same_tables(ledger, row, last, console) and agrees
     if row.has_result and not agrees:
         console.print("the replay is different. The stored result stays as it is")
     if agrees and may_have_twin_streams(experiment.config):
@@ -222,6 +221,22 @@ def _has_same_results(row: RunRow, last: Segment, console: Console) -> bool:
         "To repeat it exactly, use the commit and packages that summary.json names",
         markup=False,
     )
+    return False
+
+
+def _has_same_tables(ledger: Ledger, row: RunRow, last: Segment, console: Console) -> bool:
+    """Say which tables differ. Their columns may show a harmless cause, such as the time of day."""
+    if not (names := differing_tables(row.details, last.details)):
+        return True
+    folder = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt)
+    damaged = damaged_tables(folder, row.details)
+    for name in names:
+        text, file = f"the table {name} differs", table_file(name, descriptions(row.details))
+        if file in last.files and name not in damaged:
+            text += (
+                f" in {listed(differing_columns(folder / file, last.files[file])) or 'its columns'}"
+            )
+        console.print(for_terminal(text))
     return False
 
 

@@ -31,6 +31,18 @@ def _damage(file: Path, sha256: str) -> str:
         return f"cannot be read: {shortened(str(error))}"
 
 
+def differing_columns(stored: Path, repeated: bytes) -> list[str]:
+    """Return the columns of a table's file that another content does not have alike."""
+    import pyarrow as pa
+    import pyarrow.parquet as pq
+
+    from quorumlab.sim_core.records.arrow import table_hash
+
+    tables = (pq.ParquetFile(each).read() for each in (stored, pa.BufferReader(repeated)))
+    then, now = ({n: table_hash(each.select([n])) for n in each.column_names} for each in tables)
+    return [name for name in then if now.get(name) != then[name]]
+
+
 def differing_tables(stored: Mapping[str, Any], repeated: Mapping[str, Any]) -> list[str]:
     """Return the tables in a run's details that its repetition has not given again."""
     hashes = {name: each.sha256 for name, each in descriptions(repeated).items()}

@@ -56,7 +56,18 @@ def _columns_of(value: Any) -> Values | None:
         return {each.name: each.to_list() for each in value.get_columns()}
     if kind.__name__ in ("ndarray", "recarray") and value.dtype.names and value.ndim == 1:
         return {name: value[name] for name in value.dtype.names}
+    if isinstance(value, dict):
+        return value if _are_columns_with_text(list(value.values())) else None
     return _of_records(value) if kind in (list, tuple) or kind.__name__ == "deque" else None
+
+
+def _are_columns_with_text(parts: list[Any]) -> bool:
+    """Lists of numbers alone are kept as series."""
+    return (
+        all(type(part) is list for part in parts)
+        and len(set(map(len, parts))) == 1
+        and any(isinstance(cell, str) for part in parts for cell in part[:1])
+    )
 
 
 def _of_records(items: Iterable[Any]) -> Values | None:
@@ -122,5 +133,7 @@ def _keep(report: Report, name: str, table: Table) -> None:
     while name in report.records:
         name += "_"
     report.records[name] = {"columns": columns, "last_step": step, "bytes": size}
-    if texts := [f"{name}.{key}" for key, each in encoders.items() if each.has_made_text]:
+    if texts := [
+        f"{name}.{key}" for key, each in encoders.items() if each.has_made_text and key != "agent"
+    ]:
         report.warn(AS_TEXT | {"subjects": texts})

@@ -30,7 +30,7 @@ class Orchard(mesa.Model):
             tree.height += tree.row + 1
 """
 PLAIN = """
-import pathlib
+import pathlib, uuid
 
 class Firm:
     def __init__(self, price):
@@ -52,6 +52,9 @@ def clinic(triage=False, seed=0):
     waits = {"urgent": 5, "minor": 30} if triage else {"urgent": 20, "minor": 20}
     rows = [{"kind": kind, "wait": waits[kind], "label": "x", "age [y]>=65": kind == "minor"} for kind in ("urgent", "urgent", "minor")]
     return {"cost": seed % 7, "patients": rows, "deaths": [] if triage else [{"age": 80}]}
+
+def stamped(seed=0):
+    return [{"wait": 3, "id": f"id {uuid.uuid4()}"}]
 
 def writes(seed=0):
     pathlib.Path("visits.csv").write_text("ward;wait;seen\\n007;2,5;true\\nA&E;4;false\\n")
@@ -138,3 +141,10 @@ def test_file_of_results_is_kept_whole():
     ran("--model", "m.py:writes", "collect.file=visits.csv", *ONE, name="file")
     found = quorumlab.load("file").table("visits")[["ward", "wait", "seen"]]
     assert found.to_numpy().tolist() == [["007", 2.5, True], ["A&E", 4, False]]
+
+
+def test_replay_names_the_column_that_the_seed_does_not_decide():
+    (key,) = ran("--model", "m.py:stamped", *ONE).keys
+    done = call("replay", key[:12])
+    assert done.code == 1
+    assert "the table result differs in id" in done.out

@@ -123,6 +123,7 @@ TRIPS = {"van": [1, 2], "to": ["a", "b"]}
         list(pd.DataFrame(TRIPS).itertuples(index=False)),
         [Trip(1, "a"), Trip(2, "b")],
         pa.table(TRIPS),
+        TRIPS,
     ],
 )
 def test_returned_tables_are_found(trips):
