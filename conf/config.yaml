@@ -18,6 +18,7 @@ experiment:
   name: null # null: the study's name plus a hash of the configuration
   seed: 1
   replicates: 5
+  seeds: null # [3, 17, 42]: your own model gets exactly these seeds, one per replicate
   keep_old: false # true: if the name is taken, keep that experiment under a dated name and compare
   until: null # stopping rule that adds replicates as needed, see docs/guides/compare.md
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Mapping
 
 from quorumlab.sim_core.errors import ExperimentConflict, RunFailed
@@ -14,7 +15,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.runs.run_row import State
 
-SIZES = ("simulation.steps", "experiment.replicates", "calibrate.runs")
+SIZES = ("simulation.steps", "experiment.replicates", "experiment.seeds", "calibrate.runs")
 """The keys with which `resume` extends an experiment, and takes it back."""
 
 
@@ -25,7 +26,7 @@ class ExtensionFailed(RunFailed):
     """The name of that experiment."""
 
 
-def _earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, int]:
+def _earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, object]:
     """Return the sizes that an extension has changed, with the values that they had."""
     found = {}
     for key in SIZES:
@@ -33,10 +34,12 @@ def _earlier_sizes(earlier: Experiment, now: Experiment) -> dict[str, int]:
         before, after = (each.config.get(section, {}).get(name) for each in (earlier, now))
         if before is not None and before != after:
             found[key] = before
+    if "experiment.seeds" in found:  # they set the replicates
+        found.pop("experiment.replicates", None)
     return found
 
 
-def take_back(ledger: Ledger, name: str, keys: Mapping[str, object]) -> dict[str, int]:
+def take_back(ledger: Ledger, name: str, keys: Mapping[str, object]) -> dict[str, object]:
     """Undo an unfinished extension if `resume` is given the earlier sizes. Return these, or nothing.
 
     Raises:
@@ -60,7 +63,7 @@ def way_back(ledger: Ledger, now: Experiment) -> str:
     earlier = earlier_experiment(ledger, now.name)
     if earlier is None or earlier.key == now.key or now.state == State.FINISHED:
         return ""
-    sizes = " ".join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
+    sizes = shlex.join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
     if not sizes and method_of(readable_config(now)).chooses_points:  # any command keeps all points
         return ""
     how = f"quorumlab resume {now.name} {sizes}" if sizes else "run its earlier command again"

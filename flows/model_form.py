@@ -22,7 +22,7 @@ from quorumlab.flows.config.registered import (
 )
 from quorumlab.flows.deployed import run_from_form
 from quorumlab.flows.environment import worker_overrides
-from quorumlab.flows.sweep import MANY, MAX_STEPS, NameOrEmpty, Replicates, Seed, Word
+from quorumlab.flows.sweep import MANY, MAX_STEPS, NameOrEmpty, Replicates, Seed, Seeds, Word
 from quorumlab.sim_core.text.messages import expect_known
 
 RESERVED = {
@@ -41,6 +41,7 @@ Metrics = Annotated[
     list[Annotated[str, Field(pattern=r"^[^$\\\x00-\x1f]{1,200}$")]], Field(max_length=30)
 ]
 METRICS_HELP = "What to compare, such as cost:lower or max(ill):lower. Empty: all metrics."
+SEEDS_HELP = "Seeds that the model gets as they are. Their number sets the replicates."
 DRAWS_HELP = "A table of uncertain inputs. Each replicate takes one of its rows."
 
 
@@ -92,6 +93,7 @@ def _fields(model: Registration) -> dict[str, FormField]:
     general = [
         FormField("experiment.replicates", Replicates, section.replicates, "Runs per point."),
         FormField("experiment.seed", Seed, section.seed, "Random seed of the experiment."),
+        FormField("experiment.seeds", Seeds, list(section.seeds or ()), SEEDS_HELP),
         FormField(
             "experiment.name", NameOrEmpty, "", "Name of the experiment. Generated if empty."
         ),
@@ -169,7 +171,7 @@ def _overrides(
         field = fields[name]
         if value in (field.default, []):
             continue
-        if field.key in ("comparison.metrics", TABLES):  # one value each, not a sweep
+        if field.key in ("comparison.metrics", "experiment.seeds", TABLES):  # no sweeps
             yield f"{field.key}={override_value(value or None)}"
             continue
         values = value if isinstance(value, list) else [value]

@@ -65,6 +65,7 @@ Nodes = Annotated[int, Field(ge=2, le=10_000)]
 Steps = Annotated[int, Field(ge=1, le=MAX_STEPS)]
 Replicates = Annotated[int, Field(ge=1, le=1_000)]
 Seed = Annotated[int, Field(ge=0, le=2**63 - 1)]
+Seeds = Annotated[list[Seed], Field(max_length=1_000)]
 AdversaryShare = Annotated[float, Field(ge=0, le=1)]
 
 
@@ -99,6 +100,7 @@ def sweep(
     seed: Seed | None = None,
     executor: Executor | None = None,
     shares_of_liars: Annotated[list[AdversaryShare], MANY] = [],  # noqa: B006
+    seeds: Seeds = [],  # noqa: B006
 ) -> None:
     """Run every combination of the values that you choose.
 
@@ -122,6 +124,7 @@ def sweep(
         seed: Random seed of the experiment, 0 or greater.
         executor: Backend that executes the runs.
         shares_of_liars: Old name of the adversary shares. Leave it empty.
+        seeds: Seeds that a registered model gets as they are, one per replicate.
     """
     lists: dict[str, Sequence[object]] = {
         "detector": detectors,
@@ -140,6 +143,7 @@ def sweep(
         "experiment.name": name or None,
         "experiment.replicates": replicates,
         "experiment.seed": seed,
+        "experiment.seeds": override_value(seeds) if seeds else None,
         "simulation.steps": steps,
     }
     overrides = [f"{key}={value}" for key, value in single.items() if value is not None]

@@ -47,6 +47,7 @@ HIDDEN = {
     "attempt",
     "timed_by",
     "cost_of_resources",
+    "seed_is_given",
 }
 PAGE, RECORD, STEPS = "report.html", "made.json", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]
@@ -180,8 +181,8 @@ def _write_tables(session: Session, outcome: Outcome) -> list[Path]:
 
     runs, steps = session.folder / "runs.parquet", session.folder / STEPS
     write_whole(runs, outcome.results.runs.to_parquet(index=False))
-    write_steps(steps, partial(steps_in_parts, session.ledger, outcome.results.records))
     records, tables = outcome.results.records, []
+    write_steps(steps, partial(steps_in_parts, session.ledger, records), records)
     if any(descriptions(record.details) for record in records):
         from quorumlab.tasks.report.data_sets import write_data_sets
 

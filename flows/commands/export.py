@@ -70,7 +70,11 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         described["config"] = config.model_dump(mode="json", exclude={"workspace"})
         write_whole(target / "experiment.json", json.dumps(described, indent=2, allow_nan=False))
         write_whole(target / "runs.parquet", runs_frame(results.records).to_parquet(index=False))
-        write_steps(target / "steps.parquet", partial(steps_in_parts, ledger, results.records))
+        write_steps(
+            target / "steps.parquet",
+            partial(steps_in_parts, ledger, results.records),
+            results.records,
+        )
         export_tables(place.folder, target, results.records)
         for file in COPIED:
             if (place.experiment(name) / file).is_file():

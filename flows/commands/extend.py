@@ -18,7 +18,7 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shown
 
 ACCEPTED = re.compile(
-    r"experiment\.(replicates|until(\.\w+)?)|simulation\.steps|calibrate\.runs"
+    r"experiment\.(replicates|seeds|until(\.\w+)?)|simulation\.steps|calibrate\.runs"
     r"|(executor|orchestrator)(\.\w+)?|limits\.\w+"
 )
 STEPS = "simulation.steps"
@@ -39,8 +39,8 @@ def read_keys(overrides: Sequence[str]) -> dict[str, Any]:
         if not (has_value and ACCEPTED.fullmatch(key)):
             raise ConfigurationError(
                 f"{shown(word)}: resume takes only KEY=VALUE for experiment.replicates, "
-                f"experiment.until, {STEPS}, calibrate.runs, executor, orchestrator and limits. For other "
-                "settings, use quorumlab run"
+                f"experiment.seeds, experiment.until, {STEPS}, calibrate.runs, executor, orchestrator "
+                "and limits. For other settings, use quorumlab run"
             )
     refuse_hostile(overrides)
     with explained(overrides):
@@ -61,13 +61,15 @@ def extended(
     values = config.model_dump(mode="json")
     # Points that were chosen on smaller runs must be chosen anew. Any other conflict is refused.
     values["experiment"]["keep_old"] = method_of(config).chooses_points
+    if keys.get("experiment.seeds"):
+        del values["experiment"]["replicates"]  # the schema counts the seeds
     for key, value in keys.items():
         _set(values, key, value)
     grown = config.with_settings(values)
     before, after = config.experiment, grown.experiment
     if before.until is not None and after.until is None:
         raise ConfigurationError(f"{before.name} was run with experiment.until. {INSTEAD}")
-    if after.until is None and after.replicates < before.replicates:
+    if after.until is None and not after.seeds and after.replicates < before.replicates:
         raise ConfigurationError(
             f"{before.name} has {before.replicates} replicates already. Give the new total"
         )

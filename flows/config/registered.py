@@ -43,6 +43,7 @@ FROM_FORMS = {
     "frozen",
     "extendable",
     "seeding",
+    "seed_is_given",
     "binding",
     "workspace",
 }

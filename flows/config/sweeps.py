@@ -18,6 +18,7 @@ from quorumlab.sim_core.text.messages import listed, shortened
 
 MAX_COMBINATIONS = 10_000
 """Maximum number of points in a sweep."""
+MAX_SEEDS_SHOWN = 100
 
 
 def expand(overrides: Sequence[str]) -> list[list[str]]:
@@ -35,12 +36,7 @@ def expand(overrides: Sequence[str]) -> list[list[str]]:
             key, _, value = word.partition("=")
             is_mapping = value.startswith("{")  # these are merged
             found[word if is_mapping else key_of(key)] = _alternatives(word)
-    if len(seeds := found.get("experiment.seed", [])) > 1:
-        raise ConfigurationError(
-            f"use experiment.replicates={len(seeds)} instead of a sweep, which runs "
-            f"every point with the same {len(seeds)} seeds and compares them in pairs",
-            key="experiment.seed",
-        )
+    _refuse_swept_seeds(found)
     parts = list(found.values())
     _check_size(found)
     choices = [word for words in parts if len(words) > 1 for word in words if is_choice(word)]
@@ -49,6 +45,19 @@ def expand(overrides: Sequence[str]) -> list[list[str]]:
         others = [word for word in choices if word not in combination]
         sweeps.append([word for word in combination if not _is_of(word, others, combination)])
     return [list(sweep) for sweep in dict.fromkeys(map(tuple, sweeps))]
+
+
+def _refuse_swept_seeds(alternatives: Mapping[str, Sequence[str]]) -> None:
+    for key in ("experiment.seed", "experiment.seeds"):
+        seeds = [word.partition("=")[2].strip("[]") for word in alternatives.get(key, ())]
+        if len(seeds) > 1:
+            shown = seeds if len(seeds) <= MAX_SEEDS_SHOWN else [*seeds[:3], "..."]
+            raise ConfigurationError(
+                f"use experiment.replicates={len(seeds)} instead of a sweep, which runs "
+                f"every point with the same {len(seeds)} seeds and compares them in pairs. To hand "
+                f"exactly these seeds to your own model, use 'experiment.seeds=[{','.join(shown)}]'",
+                key=key,
+            )
 
 
 def _check_size(alternatives: Mapping[str, Sequence[str]]) -> None:

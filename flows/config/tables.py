@@ -21,6 +21,7 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
 from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
+from quorumlab.sim_core.models.external.detection.seeds import SEED_NAMES, SET_PER_REPLICATE
 from quorumlab.sim_core.runs.draws import part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.text.doubts import Doubt
@@ -189,6 +190,8 @@ def _keys_of(names: Sequence[str], known: Mapping[str, Any], place: str) -> dict
     own = [key.removeprefix("parameters.") for key in known if key.startswith("parameters.")]
     for name in names:
         if not (found := _matches(name, known)):
+            if name.rpartition(".")[2].lower() in SEED_NAMES:
+                raise ConfigurationError(SET_PER_REPLICATE, key=f"{place}, column {shown(name)}")
             expect_known("key", [name], own or list(known), f"{place}, column {shown(name)}")
         if len(found) > 1 or found[0] in keys.values():
             raise ConfigurationError(

@@ -62,6 +62,8 @@ def read_values(
             section["title"] = as_name(title.rpartition("/")[2])
         if type(section.get("name")) is int:
             section["name"] = str(section["name"])
+        if section.get("seeds") is not None and not _asks_for_replicates(overrides):
+            section.pop("replicates", None)  # the schema counts the seeds
     section = values.get("comparison")
     if isinstance(section, dict) and type(section.get("baseline")) in (int, float):
         section["baseline"] = str(section["baseline"])
@@ -72,6 +74,17 @@ def read_values(
     if isinstance(section, dict) and isinstance(section.get("expectations"), str):
         section["expectations"] = _read_list(Path(section["expectations"]))
     return values | located(values), checked_points(study)
+
+
+def _asks_for_replicates(overrides: Sequence[str]) -> bool:
+    """Return whether the user gives replicates beside seeds. Typed seeds replace those of a file."""
+
+    def is_typed(name: str) -> bool:
+        pattern = rf"\+*experiment(\.{name}=|=.*\b{name} *:)"
+        return any(re.match(pattern, word) for word in overrides)
+
+    is_in_file = any("experiment.replicates" in file.values for file in files_read())
+    return is_typed("replicates") or (is_in_file and not is_typed("seeds"))
 
 
 def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequence[str]) -> None:

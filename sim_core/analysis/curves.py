@@ -14,7 +14,7 @@ import pandas as pd
 from numpy.typing import NDArray
 
 from quorumlab.sim_core.analysis.events import Values
-from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.frames import StepsOf, without_settings
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.analysis.running_sums import (
     Curve,
@@ -97,7 +97,7 @@ def _split(
     steps: pd.DataFrame, known: Mapping[tuple[str, str], tuple[int, RunRecord]], choose: Choice
 ) -> Iterator[_Runs]:
     """Yield the known runs of a frame by group."""
-    names = [str(name) for name in steps if name not in COLUMNS]
+    names = [name for name in without_settings(steps.columns) if name not in COLUMNS]
     columns = {name: steps[name].to_numpy(np.float64, na_value=np.nan) for name in choose(names)}
     if steps.empty or not columns:
         return

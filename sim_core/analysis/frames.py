@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -24,15 +24,15 @@ StepsOf = Callable[[Sequence[RunRecord]], Iterable["pd.DataFrame"]]
 VALUES_AT_ONCE = 250_000
 VALUES_PER_STEP = 10
 """Assumed at least, since one row of the ledger may hold many."""
+LONG_TEXT = 64
+"""A setting with a longer text is a category among the steps, so that no row has a copy of it."""
 
 
 def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
-    """Return a row per run: identity, the point's values, drawn values, state, metrics."""
-    import pandas as pd
-
+    """Return a row per run: identity, the point's values, drawn values, seed, state, metrics."""
     drawn = {key for record in records for key in record.drawn or ()}
     settings = {key for record in records for key in record.point} | drawn
-    taken = COLUMNS | settings | ({"draw", "model_seed"} if drawn else set())
+    taken = COLUMNS | settings | {"model_seed"} | ({"draw"} if drawn else set())
     rows = [
         {
             "run_id": r.run_id,
@@ -40,7 +40,8 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
             **r.point,
             **(r.drawn or {}),
             "replicate": r.replicate,
-            **({"draw": r.draw, "model_seed": r.details.get("seed", r.replicate)} if drawn else {}),
+            **({"draw": r.draw} if drawn else {}),
+            "model_seed": r.model_seed,
             "state": r.state,
             "steps": r.steps,
             "ledger_head": r.ledger_head,
@@ -50,10 +51,50 @@ def runs_frame(records: Sequence[RunRecord]) -> pd.DataFrame:
         }
         for r in records
     ]
+    return _frame_of(rows, settings)
+
+
+def _frame_of(rows: list[dict[str, Any]], settings: Iterable[str]) -> pd.DataFrame:
+    import pandas as pd
+
     for key in settings:
         if not fits_one_column(row.get(key) for row in rows):
             rows = [row | {key: as_text(row.get(key))} for row in rows]
     return pd.DataFrame(rows)
+
+
+def swept_settings(records: Sequence[RunRecord], taken: Container[str]) -> pd.DataFrame:
+    """Return the settings in which points differ, by label, for steps that have the columns `taken`.
+
+    A series keeps its name, so a setting of that name gets a prefix.
+    """
+    points = {record.label: record.point for record in records}
+    keys = {key for point in points.values() for key in point}
+    frame = _frame_of(list(points.values()), keys).set_axis(list(points))
+    long = [key for key in keys if any(len(str(value)) > LONG_TEXT for value in frame[key])]
+    names = {key: f"settings.{key}" for key in keys if key in taken}
+    return frame.astype(dict.fromkeys(long, "category")).rename(columns=names)
+
+
+def with_settings(steps: pd.DataFrame, records: Sequence[RunRecord]) -> pd.DataFrame:
+    """Return a `steps_frame` with the `swept_settings` between `label` and `replicate`."""
+    import pandas as pd
+
+    settings = swept_settings(records, steps.columns)
+    if settings.empty:
+        return steps
+    codes, labels = steps["label"].factorize()
+    own = settings.loc[list(labels)].reset_index(drop=True).take(codes).set_axis(steps.index)
+    place = list(steps).index("replicate")
+    return pd.concat([steps.iloc[:, :place], own, steps.iloc[:, place:]], axis="columns")
+
+
+def without_settings(columns: Iterable[str]) -> list[str]:
+    """Return the columns of a table of steps, except those that `with_settings` has added."""
+    names = list(columns)
+    if "replicate" in names:
+        del names[names.index("label") + 1 : names.index("replicate")]
+    return names
 
 
 def steps_frame(ledger: Ledger, records: Sequence[RunRecord]) -> pd.DataFrame:

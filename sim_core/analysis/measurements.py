@@ -80,7 +80,9 @@ def per_measurement(records: Sequence[RunRecord], metric: str) -> Sequence[RunRe
         kept += [replace(runs[0], metrics={metric: value + shift}) for runs, value in pairs]
     seeds = {label: -number for number, label in enumerate(shared, 1)}
     return [
-        replace(r, seed=seeds[r.label], replicate=n) if r.label in shared else r
+        replace(r, seed=seeds[r.label], replicate=n, seed_is_given=False)
+        if r.label in shared
+        else r
         for n, r in enumerate(kept)
     ]
 

@@ -74,6 +74,15 @@ class RunRecord:
     """Identifies the commands that timed its first and its last steps."""
     cost_of_resources: float = field(default=0.0, repr=False)
     """The part of its `cost` that comes from time and memory."""
+    model_seed: int | None = None
+    """The seed that the model has received, or will. None for another program's table."""
+    seed_is_given: bool = field(default=False, repr=False)
+    """Whether `seed` is one of `experiment.seeds`, and not a root seed."""
+
+    @property
+    def pairing(self) -> tuple[int, int]:
+        """What runs with the same random numbers share. The place of a given seed does not matter."""
+        return self.seed, -1 if self.seed_is_given else self.replicate
 
     def __post_init__(self) -> None:
         """Move stored warnings to `caveats`, and leave their sentences in `details`."""

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.sim_core.analysis.frames import runs_frame, steps_frame
+from quorumlab.sim_core.analysis.frames import runs_frame, steps_frame, with_settings
 from quorumlab.sim_core.analysis.intervals import (
     CONFIDENCE,
     Interval,
@@ -77,7 +77,7 @@ class ExperimentResults:
     @cached_property
     def steps(self) -> pd.DataFrame:
         """Per-step metrics of all runs, loaded on first access; see `steps_frame`."""
-        return steps_frame(self._ledger, self.records)
+        return with_settings(steps_frame(self._ledger, self.records), self.records)
 
     @cached_property
     def doubts(self) -> list[Doubt]:

@@ -129,11 +129,9 @@ class RunTables:
         """A row for each part, with the columns that tell its run from the others."""
         runs = [part.run for part in self.parts]
         keys = dict.fromkeys(key for run in runs for key in (*run.point, *(run.drawn or ())))
-        found = runs_frame(runs)[
-            ["run_id", "label", *(k for k in keys if k not in self.schema.names)]
-        ]
-        seeds = [run.details.get("seed", run.replicate) for run in runs]
-        return found.assign(replicate=[run.replicate for run in runs], model_seed=seeds)
+        further = [*keys, *["draw"] * bool(runs[0].drawn)]
+        free = (key for key in further if key not in self.schema.names)
+        return runs_frame(runs)[["run_id", "label", *free, "replicate", "model_seed"]]
 
     def frame(
         self,

@@ -85,7 +85,7 @@ def _has_effect(key: str, records: Sequence[RunRecord]) -> bool:
             settings = dict(_settings({**record.config, **record.point})).items()
             others = (each for each in settings if not f"{each[0]}.".startswith(f"{key}."))
             other_settings[record.label] = repr(sorted(others))
-        place = (other_settings[record.label], record.seed, record.replicate, record.horizon)
+        place = (other_settings[record.label], *record.pairing, record.horizon)
         ignored = (*RESOURCES, COST) if record.meanings.has_cost else RESOURCES
         own = {name: value for name, value in record.metrics.items() if name not in ignored}
         other = first.setdefault(place, own)

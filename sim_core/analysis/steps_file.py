@@ -12,13 +12,16 @@ import pyarrow as pa
 import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
-from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE
+from quorumlab.sim_core.analysis.frames import VALUES_AT_ONCE, swept_settings, without_settings
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.folders.workspace import writing_whole
 from quorumlab.sim_core.metrics.names import COLUMNS
 
 
-def write_steps(path: Path, read: Callable[[], Iterable[pd.DataFrame]]) -> None:
-    """Write the frames that `read` yields, at least one, as one table.
+def write_steps(
+    path: Path, read: Callable[[], Iterable[pd.DataFrame]], records: Sequence[RunRecord] = ()
+) -> None:
+    """Write the frames that `read` yields, at least one, as one table with the settings of `records`.
 
     Raises:
         FileWriteError: the disk is full or broken, or the folder cannot be written.
@@ -26,25 +29,38 @@ def write_steps(path: Path, read: Callable[[], Iterable[pd.DataFrame]]) -> None:
     tables = _tables(read())
     first = next(tables)
     with writing_whole(path) as file:
-        if not _write(file, first.schema, chain([first], tables)):
+        if not _write(file, first.schema, chain([first], tables), records):
             file.seek(0)
             file.truncate()
             schema = _common_schema(_tables(read()))
             widened = (_widened(table, schema) for table in _tables(read()))
-            _write(file, schema, widened)
+            _write(file, schema, widened, records)
 
 
 def _tables(frames: Iterable[pd.DataFrame]) -> Iterator[pa.Table]:
     return (pa.Table.from_pandas(frame, preserve_index=False, nthreads=1) for frame in frames)
 
 
-def _write(file: BinaryIO, schema: pa.Schema, tables: Iterable[pa.Table]) -> bool:
+def _write(
+    file: BinaryIO, schema: pa.Schema, tables: Iterable[pa.Table], records: Sequence[RunRecord]
+) -> bool:
     """Write tables until one has other columns; return whether all are written."""
-    with pq.ParquetWriter(file, schema) as writer:
+    swept = swept_settings(records, schema.names)
+    (settings,), labels = _tables([swept]), pa.array(swept.index, pa.large_string())
+
+    def with_settings(steps: pa.Table) -> pa.Table:
+        points = pc.index_in(steps["label"].cast(labels.type), labels)
+        for field, values in zip(settings.schema, settings.columns, strict=True):
+            steps = steps.add_column(
+                steps.schema.get_field_index("replicate"), field, values.take(points)
+            )
+        return steps
+
+    with pq.ParquetWriter(file, with_settings(schema.empty_table()).schema) as writer:
         for table in tables:
             if not table.schema.equals(schema):
                 return False
-            writer.write_table(table)
+            writer.write_table(with_settings(table))
     return True
 
 
@@ -63,11 +79,12 @@ def _widened(table: pa.Table, schema: pa.Schema) -> pa.Table:
 
 
 def read_steps(path: Path) -> Iterator[pd.DataFrame]:
-    """Yield the table in parts, each with whole runs."""
+    """Yield the table in parts, each with whole runs, and without the settings."""
     with pq.ParquetFile(path, pre_buffer=False) as file:
-        n_rows = 1 + VALUES_AT_ONCE // len(file.schema_arrow)
+        names = without_settings(file.schema_arrow.names)
+        n_rows = 1 + VALUES_AT_ONCE // len(names)
         waiting: list[pa.RecordBatch] = []
-        for batch in file.iter_batches(n_rows, use_threads=False):
+        for batch in file.iter_batches(n_rows, columns=names, use_threads=False):
             is_last = pc.and_(*(pc.equal(batch[c], batch[c][-1]) for c in ("run_id", "label")))
             if start := pc.index(is_last, True).as_py():
                 yield _frame([*waiting, batch.slice(0, start)])

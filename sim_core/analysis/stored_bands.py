@@ -87,9 +87,9 @@ def read_bands(
             values = series.get(key, np.empty(0))
             values = np.nancumsum(values) if is_count else values
             curve = grid.means(_carried(values, length_of(run, series), run.horizon, n_steps))
-            points.setdefault(label, {})[run.seed, run.replicate] = curve
-            number = run.replicate if run.draw is None else run.draw
-            draws.setdefault(label, {}).setdefault((run.seed, number), []).append(curve)
+            points.setdefault(label, {})[run.pairing] = curve
+            draw = run.pairing if run.draw is None else (run.seed, run.draw)
+            draws.setdefault(label, {}).setdefault(draw, []).append(curve)
     means = {
         x: {k: c[0] if len(c) == 1 else np.mean(c, axis=0) for k, c in own.items()}
         for x, own in draws.items()

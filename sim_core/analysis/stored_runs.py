@@ -21,6 +21,7 @@ from quorumlab.sim_core.metrics.expressions import LENGTH, parse_threshold
 from quorumlab.sim_core.metrics.meanings import Meanings, Metric, directed, from_json
 from quorumlab.sim_core.metrics.names import COST, PREFIX, RESOURCES, under_own_names
 from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.model_interface.seeds import SingleSeed
 from quorumlab.sim_core.model_interface.simulation import Metrics
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.draws import DRAWN
@@ -88,10 +89,14 @@ def run_records(
     records, known, reused = [], executions or {}, Execution()
     seeds = experiment.config.get("uncertainty", {}).get("seeds", 1)
     configs: dict[int, dict[str, Any]] = {}
+    seeded = SingleSeed.of(stored_model(experiment.config["model"]))
+    points = {n: experiment.config | each["settings"] for n, each in enumerate(experiment.points)}
+    has_given_seeds = bool(experiment.config.get("experiment", {}).get("seeds"))
     for row in rows:
         if (drawn := row.config.get(DRAWN)) and row.point not in configs:
             configs[row.point] = {key: part for key, part in row.config.items() if key != DRAWN}
         executed, scales = known.get(row.run_key, reused), units.scales(row)
+        point = points.get(row.point, experiment.config)
         records.append(
             RunRecord(
                 run_id=row.run_key,
@@ -124,6 +129,8 @@ def run_records(
                 drawn=drawn,
                 attempt=row.attempt,
                 timed_by=(row.first_timed_by, row.timed_by),
+                model_seed=seeded.received_seed(point, row.seed, row.replicate),
+                seed_is_given=has_given_seeds,
             )
         )
     doubts = [*units.doubts(), *_doubts_about(experiment, rows)]

@@ -18,9 +18,10 @@ from quorumlab.sim_core.config.design import (
     UntilConfig,
 )
 from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, SqliteLedger
+from quorumlab.sim_core.config.seeds import Seeds
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError, HasPassword
-from quorumlab.sim_core.schema import Frozen, ModelSettings, Name, Positive
+from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Name, Positive
 from quorumlab.sim_core.text.messages import describe_validation
 
 NO_RAY_CLIENT = (
@@ -97,6 +98,9 @@ class ExperimentSection(Frozen):
     """Root seed. Replicates with the same number use the same seed at every point."""
     replicates: int = Field(5, ge=1, le=100_000)
     """Runs per point, or draws of uncertain inputs. With `until`, the number added per round."""
+    seeds: Added[Seeds] = None
+    """Seeds that your own model gets as they are, one per replicate, such as `[3,17,42]`. They set
+    `replicates`. Null derives them from `seed`."""
     until: UntilConfig | None = None
     """Stopping rule that adds replicates as needed. Null runs exactly `replicates`."""
     keep_old: bool = False
@@ -107,6 +111,22 @@ class ExperimentSection(Frozen):
     def first_replicates(self) -> int:
         """Runs per point before a stopping rule adds any."""
         return (self.until.minimum if self.until else None) or self.replicates
+
+    @model_validator(mode="before")
+    @classmethod
+    def _count_seeds(cls, given: Any) -> Any:
+        seeds = given.get("seeds") if isinstance(given, dict) else None
+        is_list = isinstance(seeds, list | tuple) and seeds
+        return {"replicates": len(given["seeds"]), **given} if is_list else given
+
+    @model_validator(mode="after")
+    def _check_seeds(self) -> ExperimentSection:
+        if self.seeds and len(self.seeds) != self.replicates:
+            raise ValueError(
+                f"replicates={self.replicates}, but experiment.seeds lists {len(self.seeds)}. "
+                "List a seed for each replicate, and leave out experiment.replicates"
+            )
+        return self
 
     @model_validator(mode="after")
     def _check_maximum(self) -> ExperimentSection:

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import PurePath
 
 from quorumlab.sim_core.analysis.chance import uses_no_randomness
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.findings.prose import factors_in_words, joined, span_of
+from quorumlab.sim_core.findings.prose import MAX_NAMED, factors_in_words, joined, span_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.text.doubts import Doubt
 
@@ -25,10 +25,21 @@ def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
         r.details.get("reproducible") is False or r.details.get("gets_no_seed") for r in records
     ):
         yield f"{text}. The model's random numbers were not controlled by a seed."
+    elif seeds := config.experiment.seeds:
+        shared = ", the same in every scenario (common random numbers)" * (not is_one)
+        yield f"{text}. The model was given {_seeds_in_words(seeds)}{shared}."
     else:
         is_shared = not is_one and len({record.seed for record in records}) == 1
         shared = ", and replicates with the same number shared their seed (common random numbers)"
         yield f"{text}. Their seeds were derived from the seed {config.experiment.seed}{shared * is_shared}."
+
+
+def _seeds_in_words(seeds: Sequence[int]) -> str:
+    if len(seeds) <= MAX_NAMED:
+        return f"the seed{'s' * (len(seeds) > 1)} {joined(map(str, seeds))}"
+    if max(seeds) - min(seeds) == len(seeds) - 1:
+        return f"the seeds {min(seeds)} to {max(seeds)}"
+    return f"the {len(seeds):,} seeds that the experiment's configuration lists"
 
 
 def on_uncertain_inputs(so_far: History, config: ExperimentConfig) -> Iterator[str]:

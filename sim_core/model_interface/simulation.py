@@ -25,6 +25,7 @@ class Replicate:
     """One of several runs of the same settings."""
 
     seed: int
+    """The root seed, which replicates share. With `experiment.seeds`, the replicate's own."""
     number: int
     state: Arrays | None = None
     """State to resume from, taken from `Progress.state`. None starts at step 0."""

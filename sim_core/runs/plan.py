@@ -24,6 +24,7 @@ from quorumlab.sim_core.model_interface.capabilities import (
     PointNames,
     Sizing,
 )
+from quorumlab.sim_core.model_interface.seeds import SingleSeed
 from quorumlab.sim_core.model_registry import expect_metrics, expect_storable, load_model
 from quorumlab.sim_core.runs.draws import DRAWN, Drawn, check_draws, draws_of, with_draw
 from quorumlab.sim_core.runs.point_values import Scalar, differing_settings
@@ -140,7 +141,9 @@ def plan_runs(
                 f"point {point.label}: workspace is the same for the whole experiment. Leave it out"
             )
     configs = tuple(config.with_settings(point.settings).model_part() for point in points)
-    rule = dict(rule or dump_for_key(section, include={"until", "replicates"}))
+    rule = dict(rule or dump_for_key(section, include={"until", "replicates", "seeds"}))
+    if section.seeds:
+        _check_own_seeds(config, configs, section.seeds)
     n_usual = len(draws) if draws else section.first_replicates * config.uncertainty.seeds
     counts = counts or [n_usual] * len(configs)
     if config.uncertainty.is_set:
@@ -181,11 +184,10 @@ def _planned_runs(
     for index, (part, count) in enumerate(zip(configs, counts, strict=True)):
         every = config.checkpoint.every or part.simulation.steps
         every = Checkpointing.of(load_model(part.model)).checkpoint_every(part, every)
-        seed = config.experiment.seed
-        if _has_seed_per_point(config):
-            seed = int(content_hash(["seed of a point", seed, index])[:15], 16)
         replicates = range(first, first + count)
-        for replicate, key in zip(replicates, run_keys(part, seed, replicates, texts), strict=True):
+        seeds = _seeds_of_point(config, index, replicates)
+        keys = run_keys(part, seeds, replicates, texts)
+        for replicate, seed, key in zip(replicates, seeds, keys, strict=True):
             if seen.setdefault(key, index) != index:
                 raise ConfigurationError(
                     f"points {labels[seen[key]]!r} and {labels[index]!r} are the same configuration"
@@ -206,6 +208,36 @@ def _planned_runs(
             )
             runs.append(PlannedRun(index, spec))
     return tuple(runs)
+
+
+def _seeds_of_point(config: ExperimentConfig, index: int, replicates: range) -> list[int]:
+    """Return the seed of each run: the user's own, or else a root seed."""
+    if own := config.experiment.seeds:
+        return [own[replicate] for replicate in replicates]
+    seed = config.experiment.seed
+    if _has_seed_per_point(config):
+        seed = int(content_hash(["seed of a point", seed, index])[:15], 16)
+    return [seed] * len(replicates)
+
+
+def _check_own_seeds(
+    config: ExperimentConfig, points: Sequence[ModelSettings], seeds: Sequence[int]
+) -> None:
+    obstacles = {
+        "experiment.until needs new seeds for the replicates that it adds": config.experiment.until,
+        "a search needs new seeds to confirm its best point": config.optimise.factors,
+        "a calibration needs a new seed for each run": config.calibrate.factors,
+        "design.seed_per_point needs new seeds for each point": _has_seed_per_point(config),
+        "uncertain inputs and their seeds both come from experiment.seed": config.uncertainty.is_set,
+    }
+    for reason, applies in obstacles.items():
+        if applies:
+            raise ConfigurationError(
+                f"{reason}, so the seeds cannot be listed. Set experiment.seeds=null",
+                key="experiment.seeds",
+            )
+    for point in points:
+        SingleSeed.of(load_model(point.model)).expect_seeds(point, seeds)
 
 
 def _has_seed_per_point(config: ExperimentConfig) -> bool:
@@ -230,23 +262,24 @@ def result_relevant(config: ModelSettings) -> dict[str, Any]:
 
 
 def run_keys(
-    config: ModelSettings, seed: int, replicates: range, draws: Sequence[str] = ()
+    config: ModelSettings, seed: int | Sequence[int], replicates: range, draws: Sequence[str] = ()
 ) -> list[str]:
     """Return the keys of a configuration's runs by replicate: 64 hexadecimal digits each.
 
-    `draws` has the canonical JSON of what each of them has drawn, if anything.
+    `seed` is that of all, or of each. `draws` has the canonical JSON of what each has drawn, if anything.
 
     Raises:
         DataError: a data file is missing.
     """
     version, mark = load_model(config.model).version(), "\0 the draw"
     settings = result_relevant(config) | ({DRAWN: mark} if draws else {})
-    content = {"config": settings, "seed": seed, "model": version, "replicate": 0}
-    before, key, after = canonical_json(content).rpartition('"replicate":0')
+    content = {"config": settings, "model": version}
+    before = canonical_json(content).removesuffix("}")
+    seeds = repeat(seed) if isinstance(seed, int) else seed
     first, _, second = before.partition(canonical_json(mark)) if draws else (before, "", "")
     texts = (
-        f"{first}{drawn}{second}{key[:-1]}{replicate:d}{after}"
-        for replicate, drawn in zip(replicates, draws or repeat(""), strict=False)
+        f'{first}{drawn}{second},"replicate":{replicate:d},"seed":{each:d}}}'
+        for replicate, each, drawn in zip(replicates, seeds, draws or repeat(""), strict=False)
     )
     return [hashlib.sha256(text.encode()).hexdigest() for text in texts]
 

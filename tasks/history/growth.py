@@ -23,7 +23,7 @@ from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.run_row import State
-from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.tasks.validation.between_rounds import failing_runs, steering_checks
 
 DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
@@ -194,6 +194,13 @@ def _other_inputs(
         conflicts.append("the code of the model has changed")
     if before.experiment.seed != config.experiment.seed:
         conflicts.append(f"experiment.seed was {before.experiment.seed}")
+    had, has = before.experiment.seeds or (), config.experiment.seeds or ()
+    if has and not had:
+        conflicts.append("it had no experiment.seeds")
+    elif has[: len(had)] != had:
+        conflicts.append(
+            f"experiment.seeds must begin with {shortened(str(list(had)))}, in that order"
+        )
     if before.uncertainty.identity() != config.uncertainty.identity():
         conflicts.append("it had other uncertain inputs")
     if len({getattr(each.design, "seed_per_point", False) for each in (before, config)}) > 1:

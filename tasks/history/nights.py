@@ -252,11 +252,13 @@ def _changes(
 
 def _settings(records: Sequence[RunRecord]) -> dict[str, dict[str, Any]]:
     last = {run.label: run for run in records}
+    given = list(dict.fromkeys(run.seed for run in records if run.seed_is_given))
     return {
         label: flatten(run.config)
         | {
             "simulation.steps": run.horizon,
-            "experiment.seed": run.seed,
+            "experiment.seed": None if run.seed_is_given else run.seed,
+            "experiment.seeds": given or None,
             "replicates": run.replicate + 1,
         }
         for label, run in last.items()

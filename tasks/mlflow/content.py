@@ -177,11 +177,12 @@ def _replicate(
     point: Content, record: RunRecord, keys: Mapping[str, str], curves: Callable[[], list[Value]]
 ) -> Content:
     results = record.metrics if record.state == State.FINISHED else {}
+    seed = {"seed": str(record.seed)} if record.seed_is_given else {}
     return Content(
         name=f"{point.name} / {record.replicate}",
         kind="replicate",
         records=[record],
-        params={**point.params, **_drawn(record), "replicate": str(record.replicate)},
+        params={**point.params, **_drawn(record), **seed, "replicate": str(record.replicate)},
         metrics={key: value for m, key in keys.items() if (value := results.get(m)) is not None},
         tags={**point.tags, "quorumlab.run_key": record.run_id},
         curves=curves,
@@ -203,6 +204,7 @@ def _params(runs: Mapping[int, RunRecord]) -> dict[int, dict[str, str]]:
     settings = {
         index: flatten({**run.config, "seed": run.seed, "simulation.steps": run.horizon})
         | dict.fromkeys(run.drawn or (), "drawn")
+        | ({"seed": "given"} if run.seed_is_given else {})
         for index, run in runs.items()
     }
     keys = mlflow_keys(key for each in settings.values() for key in each)

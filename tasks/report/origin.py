@@ -15,13 +15,15 @@ from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.text.messages import listed
 
 
 class Origin(NamedTuple):
     """The provenance of an experiment's results."""
 
     experiment: str
-    seed: int
+    seed: int | str
+    """The root seed, or the user's own seeds in words."""
     model_versions: tuple[str, ...]
     finished: int
     planned: int
@@ -78,9 +80,10 @@ def origin_of(
     versions: Sequence[str] = (),
 ) -> Origin:
     """Return the origin of an experiment. `counts` are its finished and its planned runs."""
+    seeds = config.experiment.seeds
     return Origin(
         experiment.name,
-        config.experiment.seed,
+        listed(list(map(str, seeds))) if seeds else config.experiment.seed,
         tuple(versions) or (experiment.environment["model_version"],),
         *counts,
         experiment.environment,

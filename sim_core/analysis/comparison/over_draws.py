@@ -65,7 +65,7 @@ class Draws:
         """`records` are all runs, with each seed of a draw."""
         self._records, self._has_seeds = records, has_several_seeds(records)
         self._drawn = {(r.seed, r.draw or 0): r.drawn or {} for r in records}
-        self._draw_of = {(r.seed, r.replicate): r.draw for r in records} if self._has_seeds else {}
+        self._draw_of = {r.pairing: r.draw for r in records} if self._has_seeds else {}
         self._inputs: dict[tuple[Key, ...], Inputs] = {}
 
     def comparison(self, column: Column, evidence: Evidence, least: float | None) -> Comparison:

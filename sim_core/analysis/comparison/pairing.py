@@ -15,7 +15,7 @@ from quorumlab.sim_core.model_interface.simulation import Metrics
 MIN_FOR_CORRELATION = 3
 LOST = ("failed", "quarantined")
 Key = tuple[int, int]
-"""Root seed and replicate, which determine the random numbers of a run."""
+"""What determines the random numbers of a run, see `RunRecord.pairing`."""
 Outcomes = Mapping[Key, float | None]
 """A metric in the runs of a point that have ended: NaN if undefined, None if the run is lost."""
 
@@ -54,7 +54,7 @@ def finished_runs(records: Iterable[RunRecord]) -> dict[str, dict[Key, Metrics]]
     for record in records:
         if record.state == "finished":
             runs = found.setdefault(record.label, {})
-            runs[record.seed, record.replicate] = record.metrics
+            runs[record.pairing] = record.metrics
     return found
 
 
@@ -64,7 +64,7 @@ def outcomes_of(
     """Return the outcomes of each point."""
     found: dict[str, dict[Key, float | None]] = {label: {} for label in labels}
     for record in records:
-        own, key = found.get(record.label, {}), (record.seed, record.replicate)
+        own, key = found.get(record.label, {}), record.pairing
         if record.state == "finished":
             own[key] = math.nan if (value := record.metrics.get(metric)) is None else value
         elif record.state in LOST:

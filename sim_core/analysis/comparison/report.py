@@ -191,7 +191,7 @@ def _columns(
         courses: dict[str, dict[Key, Course]] = {}
         for r in records:
             if metric in r.courses and r.state == "finished":
-                courses.setdefault(r.label, {})[r.seed, r.replicate] = r.courses[metric]
+                courses.setdefault(r.label, {})[r.pairing] = r.courses[metric]
         yield Column(
             metric,
             meaning,
@@ -215,7 +215,7 @@ def _timed_by(records: Sequence[RunRecord], metric: str) -> dict[str, dict[Key, 
     found: dict[str, dict[Key, Hashable]] = {}
     for r in records if resources_behind(records, metric) - {PEAK} else ():
         if r.state == "finished":
-            found.setdefault(r.label, {})[r.seed, r.replicate] = r.timed_by
+            found.setdefault(r.label, {})[r.pairing] = r.timed_by
     return found
 
 

@@ -90,6 +90,13 @@ LAYOUTS = (
         settings_between=("label", "replicate"),
     ),
     Layout(
+        "quorumlab's steps",
+        marks=("run_id", "label", "replicate", "step"),
+        run="run_id",
+        point="label",
+        settings_between=("label", "replicate"),
+    ),
+    Layout(
         "BehaviorSpace's lists output",
         marks=(r"\[reporter\]", r"\[run_number\]"),
         refusal="Run the experiment with table output instead",

@@ -38,6 +38,7 @@ from quorumlab.sim_core.models.external.frozen import (
     save_versions,
     todays_version,
 )
+from quorumlab.sim_core.models.external.given_seeds import ExternalSeed
 from quorumlab.sim_core.models.external.parameters import given_parameters, missing
 from quorumlab.sim_core.models.external.pool import described, host_of
 from quorumlab.sim_core.models.external.project_versions import ExternalVersions
@@ -87,6 +88,7 @@ class External(
     ExternalProvenance,
     ExternalVersions,
     ExternalRecording,
+    ExternalSeed,
     ReleasedMembers,
 ):
     """A user's function, class, command or program."""
@@ -126,6 +128,7 @@ class External(
             raise ConfigurationError(
                 "model=external needs a model. Pass --model FILE.py:NAME", subjects=("model",)
             )
+        values = values | {"seed_is_given": values.get("experiment", {}).get("seeds") is not None}
         given = _settings_in(values)
         version = todays_version(given, values.get("experiment", {}).get("name"))
         given = given.model_copy(update={"frozen": version.id, "workspace": version.workspace})

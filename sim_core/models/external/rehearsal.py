@@ -49,7 +49,7 @@ def rehearse(
         return started.advance(settings.simulation.steps, after_step)[0]
 
     began = time.perf_counter()
-    other = run(seed + 1, is_checked=False)
+    other = run((seed + 1) % 2**31, is_checked=False)  # it may reach the model as it is
     seconds = time.perf_counter() - began
     one = run(seed, is_checked=True)
     notes = [*_model_notes(settings), *_run_notes(one.results, one.details, _seed_note(one, other))]

@@ -8,21 +8,22 @@ from typing import Any
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.pool import Host
-from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.settings import ExternalSettings, Seeding
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
 
 Values = dict[str, Any]
 FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed")
 
 
-def seed_of(seed: int, replicate: int) -> int:
+def seed_of(seed: int, replicate: int, seed_type: str | None = None) -> int:
     """Return a replicate's seed, which is below 2**32 and the same at every point.
 
     >>> seed_of(1, 0), seed_of(1, 1)
     (996108454, 1553053142)
     """
     digest = hashlib.sha256(f"{seed}:{replicate}".encode()).digest()
-    return int.from_bytes(digest[:4], "little")
+    derived = int.from_bytes(digest[:4], "little")
+    return derived % 2**31 if seed_type == "int31" else derived
 
 
 def binding_of(settings: ExternalSettings) -> Binding:
@@ -33,8 +34,15 @@ def binding_of(settings: ExternalSettings) -> Binding:
 
 def model_seed(settings: ExternalSettings, replicate: Replicate) -> int:
     """Return the seed that the model gets."""
-    seed = seed_of(replicate.seed, replicate.number)
-    return seed % 2**31 if binding_of(settings).seed_type == "int31" else seed
+    if settings.seed_is_given:
+        return replicate.seed
+    return seed_of(replicate.seed, replicate.number, binding_of(settings).seed_type)
+
+
+def seeding_of(settings: ExternalSettings) -> Seeding:
+    """Return how generators are seeded. A given seed that no parameter takes goes to all, as by hand."""
+    is_for_all = settings.seed_is_given and binding_of(settings).seed_parameter is None
+    return "shared" if is_for_all else settings.seeding
 
 
 def seeds_of(settings: ExternalSettings, replicate: Replicate) -> dict[str, tuple[str, int]]:
@@ -95,7 +103,7 @@ def request_for(
             path: seed for path, seed in seeds.items() if path.partition(".")[0] not in of_files
         },
         "is_seed_passed": binding.seed_parameter is not None,
-        "seeding": settings.seeding,
+        "seeding": seeding_of(settings),
         "replicate": replicate.number,
         "steps": settings.simulation.steps,
         "collect": vars(settings.collect),

@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 from typing import Annotated, Any, ClassVar, Literal
 
-from pydantic import AfterValidator, Field, JsonValue
+from pydantic import AfterValidator, Field, JsonValue, model_validator
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
@@ -111,6 +111,8 @@ class ExternalSettings(ModelSettings):
     """Whether a longer run begins like a shorter one. Filled in automatically."""
     seeding: Seeding = Field("shared", json_schema_extra={"readOnly": True})
     """How the run's seed reaches the model's generators. Filled in automatically."""
+    seed_is_given: Added[bool] = Field(default=False, json_schema_extra={"readOnly": True})
+    """Whether the model gets the run's seed as it is, from `experiment.seeds`. Filled in automatically."""
     binding: Added[Binding | None] = Field(None, json_schema_extra={"readOnly": True})
     """How the model is called, seeded and read. Filled in automatically."""
 
@@ -135,6 +137,15 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
     resources: ResourcesSection = ResourcesSection()
     requirements: Texts = ()
     """Packages, or files such as `requirements.txt`, that Ray installs if a cluster lacks them."""
+
+    @model_validator(mode="after")
+    def _check_given_seeds(self) -> ExternalExperiment:
+        if self.seed_is_given != (self.experiment.seeds is not None):
+            raise ValueError(
+                "experiment.seeds cannot be added to an experiment, or taken from it. "
+                "Use quorumlab run with another experiment.name"
+            )
+        return self
 
 
 def name_of(program: str) -> str:

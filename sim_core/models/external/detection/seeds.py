@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+from quorumlab.sim_core.config.seeds import EXAMPLE
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.binding import warning_fields
 from quorumlab.sim_core.models.external.editing import value_at
@@ -26,6 +27,9 @@ PLAIN_NAMES = [name.replace("_", "") for name in SEED_NAMES]
 REPLICATE_NAME = re.compile(r"(rep|replicate|replication|run|trial)(_?(no|num|number|id|index))?")
 """Such a parameter takes the seed if the model's code makes a seed of it."""
 LIKE_A_SEED = re.compile(r"(.*_)?seed\d*", re.IGNORECASE)
+SET_PER_REPLICATE = (
+    f"the seed is set per replicate. To choose the seeds, list them, as in {EXAMPLE}"
+)
 
 
 class SeedGuess:
@@ -97,9 +101,13 @@ class SeedGuess:
         """Return whether a parameter needs a seed although the first of `usual` has the run's.
 
         One that is None by default, beside the first or below it, usually falls back on that one.
+        Beside a given seed, one with a number as its default keeps it, as it does by hand.
         """
         name, first_owner = path.rpartition(".")[2], "".join(usual[0].rpartition(".")[:2])
-        is_optional = self._owners[path].get("parameters", {}).get(name, 0) is None
+        defaults = self._owners[path].get("parameters", {})
+        if self._settings.seed_is_given and type(defaults.get(name)) is int:
+            return False
+        is_optional = defaults.get(name, 0) is None
         is_nested = any(path.startswith(f"{other}.") for other in usual)
         may_fall_back = is_optional and path.startswith(first_owner)
         return not (may_fall_back or is_nested or REPLICATE_NAME.fullmatch(name))
@@ -162,11 +170,13 @@ class SeedGuess:
 
     def _expect_valid(self) -> None:
         settings, first = self._settings, self.first
-        if first in settings.parameters and (settings.seed_parameter or first in RESERVED_SEEDS):
+        if first and settings.seed_is_given and value_at(settings.parameters, first) is not None:
             raise ConfigurationError(
-                "the seed is set per replicate. Use experiment.seed instead",
+                "experiment.seeds gives this parameter its values. Leave it out",
                 key=f"parameters.{first}",
             )
+        if first in settings.parameters and (settings.seed_parameter or first in RESERVED_SEEDS):
+            raise ConfigurationError(SET_PER_REPLICATE, key=f"parameters.{first}")
         if self._signature.get("takes_any"):
             return
         named = {

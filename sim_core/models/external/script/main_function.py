@@ -82,7 +82,7 @@ class MainFunction:
         )
         names = ["random", *(["numpy.random"] if self.host.description["may_use_numpy"] else [])]
         names += [name for name in ("torch", "numba", "ciw") if name in libraries]
-        is_shared, is_passed = self.settings.seeding == "shared", self.request["is_seed_passed"]
+        is_shared, is_passed = self.request["seeding"] == "shared", self.request["is_seed_passed"]
         derived = {name: seed if is_shared else derived_seed(seed, name) for name in names}
         seeds = derived | ({} if is_passed else {name: seed for name in names if name in PLAIN})
         imports = [f"import {name}" for name in names if name not in ("random", "numba")]

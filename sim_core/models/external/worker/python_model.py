@@ -211,6 +211,8 @@ class PythonModel:
                 f"{self.name} reported no number. If its results are in attributes or in a file, "
                 "set collect.attributes=[NAME,...] or collect.file=results.csv"
             )
+        for warning in self.seeds.warnings():
+            report.warn(warning)
         yield {**report.done(metrics), **end, "mesa_seed": self.seeds.of_mesa}
 
     def _spell(self, adapter: Function, request: Values) -> Values:

@@ -79,7 +79,8 @@ class PythonScript:
             else None
         )
         printed_from = os.fstat(PRINTED).st_size
-        self.seeds.start(request["seed"], is_passed=request["is_seed_passed"], is_shared=False)
+        is_shared = request["seeding"] == "shared"
+        self.seeds.start(request["seed"], is_passed=request["is_seed_passed"], is_shared=is_shared)
         module = self._run(request["notebook"])
         _wait_for_threads()
         if request["isolation"] != "none":  # or the handlers of libraries would end later runs too
@@ -105,6 +106,8 @@ class PythonScript:
                 "results: collect.attributes=[VARIABLE,...] or collect.file=results.csv. To call one of "
                 "its functions or classes, use --model FILE.py:NAME"
             )
+        for warning in self.seeds.warnings():
+            report.warn(warning)
         yield dict(report.done(metrics), source=source, mesa_seed=self.seeds.of_mesa)
 
     def _put_on_path(self) -> None:

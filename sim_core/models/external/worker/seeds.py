@@ -2,6 +2,7 @@
 
 The run's seed goes to one place: the model's parameter, or else its first Mesa model, or else
 `random` and `numpy.random`, which make different streams of it. All others get derived seeds.
+Only a seed of `experiment.seeds` that no parameter takes goes to all of them, as it would by hand.
 """
 
 from __future__ import annotations
@@ -17,10 +18,13 @@ from typing import Any
 from .arguments import Make, make_object, with_values
 from .generators import GENERATORS, derived_seed, is_loaded, state_of
 from .hooks import when_imported
-from .protocol import Values
+from .protocol import Values, doubt
 
 PLAIN = ("random", "numpy.random")
 """The generators that get the run's seed if the model does not."""
+MESA = "Mesa's model.random"
+TWINS = (("random", MESA), ("numpy.random", "numba", "torch"))
+"""Generators that make the same stream of one seed."""
 FIRST_SEED = 2_718_281_828
 """Seed of the import that describes a model. Models set small ones themselves."""
 SEED_TYPES = {
@@ -50,6 +54,9 @@ class Seeds:
         """What has the run's seed: `parameter`, `mesa` or `globals`."""
         self._is_shared = False
         self._states: dict[str, str] = {}
+        self._shared_states: dict[str, str] = {}
+        """The state in which a shared seed has left each generator."""
+        self._mesa_random: random.Random | None = None
         self.drawn_at_import: list[str] = []
         self.of_mesa: int | None = None
         """The seed for the run's first Mesa model, if any of its Mesa models had none."""
@@ -60,17 +67,28 @@ class Seeds:
     def start(self, seed: int, *, is_passed: bool, is_shared: bool) -> None:
         """Seed the generators for a run. `is_passed` says that a parameter takes the seed.
 
-        With `is_shared`, all get the same seed. Only replays of runs before 0.3.0 ask for that.
+        With `is_shared`, all get the same seed. Replays of runs before 0.3.0 ask for that too.
         """
         self._seed, self._is_shared, self._n_models = seed, is_shared, 0
         self._holder = "parameter" if is_passed else "globals"
         self.drawn_at_import, self.of_mesa = [], None
+        self._shared_states, self._mesa_random = {}, None
         self._seed_globals()
 
     def used(self) -> dict[str, str]:
         """Return the state of each generator that has changed since it was first seeded."""
         states = {name: state_of(name) for name in self._states}
         return {name: state for name, state in states.items() if state != self._states[name]}
+
+    def warnings(self) -> list[Values]:
+        """Warn of generators from which the run has drawn the same stream, since they share a seed."""
+        drawn = {name for name, state in self._shared_states.items() if state_of(name) != state}
+        if self._mesa_random and self._mesa_random.getstate() != self._first_state():
+            drawn.add(MESA)
+        text = "The model draws from generators that got the same seed, and so are not independent: {subjects}"
+        advice = "Draw from one of them only, or give the model a parameter `seed`."
+        groups = ([name for name in twins if name in drawn] for twins in TWINS)
+        return [doubt("same-stream", text, names, advice) for names in groups if len(names) > 1]
 
     def after_import(self, used: dict[str, str]) -> None:
         """Seed the generators again, except those that the import has drawn from with this seed.
@@ -85,7 +103,7 @@ class Seeds:
     def _add(self, module: Any) -> None:
         name = module.__name__
         if is_loaded(name):
-            GENERATORS[name].seed(module, self._seed_of(name))
+            self._seed_global(name)
             self._states[name] = state_of(name)
 
     def _seed_of(self, name: str) -> int:
@@ -95,7 +113,15 @@ class Seeds:
     def _seed_globals(self, keep: Collection[str] = ()) -> None:
         for name in self._states:
             if name not in keep:
-                GENERATORS[name].seed(sys.modules[name], self._seed_of(name))
+                self._seed_global(name)
+
+    def _seed_global(self, name: str) -> None:
+        GENERATORS[name].seed(sys.modules[name], self._seed_of(name))
+        if self._is_shared:
+            self._shared_states[name] = state_of(name)
+
+    def _first_state(self) -> object:
+        return random.Random(self._seed).getstate()  # noqa: S311 # nosec B311
 
     def _seed_for_mesa(self) -> int:
         """Return the seed of a Mesa model that has none. The first gets the run's, if that is free."""
@@ -112,7 +138,7 @@ class Seeds:
         return self.of_mesa
 
     def _are_globals_unused(self) -> bool:
-        if random.getstate() != random.Random(self._seed).getstate():  # noqa: S311 # nosec B311
+        if random.getstate() != self._first_state():
             return False
         numpy = sys.modules.get("numpy.random")
         if numpy is None:
@@ -135,6 +161,8 @@ class Seeds:
                 elif scenario.rng is None:
                     scenario.rng = self._seed_for_mesa()
             initialise(model, *arguments, **keywords)
+            if self._is_shared and model.random.getstate() == self._first_state():
+                self._mesa_random = model.random
 
         def before_mesa_3(cls: Any, *arguments: Any, **keywords: Any) -> Any:
             self._n_models += 1

@@ -1,0 +1,34 @@
+"""Which seed a model receives, and whether the user can choose it."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.model_interface.capabilities import Capability
+
+
+class SingleSeed(Capability):
+    """One number decides a run's randomness, so `experiment.seeds` can give it as `Replicate.seed`.
+
+    Other models make their streams of the root seed and the replicate's number.
+    """
+
+    def expect_seeds(self, settings: Any, seeds: Sequence[int]) -> None:
+        """Check that a point can get these seeds as they are.
+
+        Raises:
+            ConfigurationError: it cannot.
+        """
+        del seeds
+        raise ConfigurationError(
+            f"the model {settings.model} takes no single seed: it draws from experiment.seed and the "
+            "replicate's number together. Use experiment.seed and experiment.replicates instead",
+            key="experiment.seeds",
+        )
+
+    def received_seed(self, point: Mapping[str, Any], seed: int, replicate: int) -> int:
+        """Return the seed that the model gets in a run. `point` has the stored settings."""
+        del point, replicate
+        return seed
