@@ -48,6 +48,7 @@ HIDDEN = {
     "timed_by",
     "cost_of_resources",
     "seed_is_given",
+    "is_deterministic",
 }
 PAGE, RECORD, STEPS = "report.html", "made.json", "steps.parquet"
 SHOWN = [part.name for part in fields(RunRecord) if part.name not in HIDDEN]

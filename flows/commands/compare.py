@@ -90,6 +90,7 @@ def compare_experiments(
         origins.append(origin_of(experiment, configs[name], ledger.workspace, counts, versions))
         about.append(
             {"name": name, "model_versions": versions, "seed": seed, "points": results.labels}
+            | configs[name].experiment.model_dump(mode="json", include={"seeds"}, exclude_none=True)
         )
         prefix = f"{name}/" if len(names) > 1 else ""
         labels += [prefix + label for label in results.labels]
@@ -132,7 +133,9 @@ def compare_experiments(
         from quorumlab.tasks.report.page import ReportData, write_report
 
         page = findings_of_points(labels, records, report, time)
-        page = replace(page, warnings=run_doubts(records), footnotes=notes)
+        page = replace(
+            page, warnings=run_doubts(records, is_exact=question.is_deterministic), footnotes=notes
+        )
         pictures = render(page.charts(partial(steps_in_parts, ledger)))
         write_report(ReportData(title, origins, labels, records, page), pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)

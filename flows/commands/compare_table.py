@@ -12,6 +12,7 @@ from rich.console import Console
 
 from quorumlab.flows.commands.compare import parse_smallest
 from quorumlab.flows.terminal.comparison import show_report
+from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT
 from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.tables.layouts import SEEDS, named
@@ -75,7 +76,10 @@ def compare_table(
         tradeoff=tradeoff,
         over_draws=any(run.drawn for run in table.runs),
     )
-    report = replace(compare(table.runs, table.labels, question), warnings=tuple(table.warnings))
+    report, warnings = compare(table.runs, table.labels, question), list(table.warnings)
+    if any(ONLY_IF_EXACT in each.cautions for each in report.comparisons):
+        warnings.append(f"{ONLY_IF_EXACT.text}. If it has none, pass --deterministic")
+    report = replace(report, warnings=tuple(warnings))
     if not named(SEEDS, table.seeds):
         report = replace(report, shared=listed(table.seeds))
     notes = list(table.notes)
@@ -88,7 +92,7 @@ def compare_table(
     if html_file is not None:
         _write_page(source, table, report, notes, html_file)
         console.print(for_terminal(f"report: {html_file}"), soft_wrap=True)
-    return report, {"source": source, "notes": notes + table.warnings}
+    return report, {"source": source, "notes": notes + warnings}
 
 
 def _write_page(
@@ -96,7 +100,7 @@ def _write_page(
 ) -> None:
     from quorumlab.tasks.report.page import ReportData, write_report
 
-    warnings = [Doubt("table", text) for text in table.warnings]
+    warnings = [Doubt("table", text) for text in report.warnings]
     found = replace(findings_of_points(table.labels, table.runs, report), warnings=warnings)
     try:
         from quorumlab.sim_core.charts.gallery import render

@@ -59,7 +59,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
         totals = estimate(config, plan, missing, trials, measure_storage(trials), usage.peak_rss_mb)
         lines = [
             *_plan_lines(config, plan, len(missing)),
-            *_model_lines(plan, trials),
+            *_model_lines(config, plan, trials),
             *(Note("tables", text) for text in filter(None, [tables])),
             *_trial_lines(plan, trials),
             *_cost_lines(totals, is_complete=all(trial.segments for trial in trials.values())),
@@ -91,13 +91,13 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
         yield Note("reused", f"{n_runs - n_missing} of these runs have a result already")
 
 
-def _model_lines(plan: Plan, trials: Mapping[int, Trial]) -> list[Note]:
+def _model_lines(config: ExperimentConfig, plan: Plan, trials: Mapping[int, Trial]) -> list[Note]:
     """Return what the model says about the first point, and what it adds for a few others."""
     first, *others = list(trials)[:DESCRIBED_POINTS]
     configs = plan.examples
     model, lines = load_model(configs[first].model), notes_on(trials[first], configs[first])
     lines += [line for point in others for line in model.notes_on(configs[point])]
-    if plan.runs[0].spec.drawn:  # replicates differ in their draws
+    if plan.runs[0].spec.drawn or config.comparison.deterministic:  # the seed need not matter
         lines = [line for line in lines if line != SEED_HAS_NO_EFFECT]
     return list(dict.fromkeys(lines))
 

@@ -27,7 +27,9 @@ def replicates_differ(records: Sequence[RunRecord]) -> bool:
 
 
 def uses_no_randomness(records: Sequence[RunRecord]) -> bool:
-    """Return whether the model says so, and replicates bear it out."""
+    """Return whether the user or a plug-in model declares it, and replicates bear it out."""
+    if records and all(record.is_deterministic for record in records):
+        return not replicates_differ(records)
     n_finished = sum(record.state == State.FINISHED for record in records)
     return (
         any(record.details.get("uses_no_randomness") for record in records)

@@ -78,6 +78,8 @@ class RunRecord:
     """The seed that the model has received, or will. None for another program's table."""
     seed_is_given: bool = field(default=False, repr=False)
     """Whether `seed` is one of `experiment.seeds`, and not a root seed."""
+    is_deterministic: bool = field(default=False, repr=False)
+    """Whether its experiment declares that the model uses no randomness."""
 
     @property
     def pairing(self) -> tuple[int, int]:

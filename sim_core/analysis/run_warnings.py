@@ -18,41 +18,55 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt, merged
 
 
-def run_warnings(records: Sequence[RunRecord]) -> list[str]:
+def run_warnings(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[str]:
     """Return the sentences of `run_doubts`."""
-    return list(map(str, run_doubts(records)))
+    return list(map(str, run_doubts(records, is_exact=is_exact)))
 
 
-def run_doubts(records: Sequence[RunRecord]) -> list[Doubt]:
-    """Return a warning for each cause that runs have met, and one if they are copies."""
+def run_doubts(records: Sequence[RunRecord], *, is_exact: bool = False) -> list[Doubt]:
+    """Return a warning for each cause that runs have met, and one if they are copies.
+
+    `is_exact` declares a model without randomness, if the settings of the runs do not.
+    """
     added = dict.fromkeys(each for record in records for each in record.caveats.of_analysis)
     own = merged(as_doubts(each for record in records for each in record.caveats.of_model))
     found = [*(each for each in own if each not in added), *added]
     if doubts := _open_doubts(records):
         *others, last = map(str, merged(as_doubts(doubts.values())))
         found.append(Doubt("no-effect", " ".join([*map(as_sentence, others), last]), (*doubts,)))
-    if cut_off := _cut_off(records):
-        text = f"Some runs ended by themselves, but others were cut off at step {cut_off.horizon}, the default"
-        found.append(Doubt("cut-off", text, advice="To choose the length, set simulation.steps."))
     if _vary_without_a_seed(records):
         text = "The model gets no seed, so its runs cannot be repeated"
         found.append(Doubt("no-seed", text, advice=_seed_advice(records)))
-    if are_copies(records) and not uses_no_randomness(records):
-        advice = _seed_advice(records)
-        found.append(
-            Doubt(
-                "identical-replicates",
-                "all replicates of each point gave identical results, so they say nothing about chance",
-                advice=f"If the model is random, {advice[0].lower()}{advice[1:]}",
-            )
+    return [*found, *limitations(records, is_exact=is_exact)]
+
+
+def limitations(records: Sequence[RunRecord], *, is_exact: bool = False) -> Iterator[Doubt]:
+    """Yield the warnings that the methods of a paper must state too."""
+    if cut_off := _cut_off(records):
+        n_runs = sum(bool(record.metrics) for record in records)
+        yield Doubt(
+            "cut-off",
+            f"the model can end by itself, but {len(cut_off):,} of {n_runs:,} runs were cut off at "
+            f"step {cut_off[0].horizon}, the default, so their results are not those at its end",
+            advice="Set simulation.steps: high enough for runs to end, or to the length that you want.",
         )
-    return found
+    if are_copies(records) and not (is_exact or uses_no_randomness(records)):
+        advice = _seed_advice(records)
+        yield Doubt(
+            "identical-replicates",
+            "all replicates of each point gave identical results, so values, differences and "
+            "rankings are exact only if the model has no randomness",
+            advice="If it has none, set comparison.deterministic=true, or pass --deterministic to compare. "
+            "If it has rare events, run more replicates. "
+            f"Otherwise, {advice[0].lower()}{advice[1:]}",
+        )
 
 
-def _cut_off(records: Sequence[RunRecord]) -> RunRecord | None:
-    """Return a run that was still going on at the default horizon, if others had reached their end."""
+def _cut_off(records: Sequence[RunRecord]) -> list[RunRecord]:
+    """Return the runs that were still going on at the default horizon, if the model has an end."""
     has_ended = any(r.details.get("length", r.horizon) < r.horizon for r in records)
-    return next((r for r in records if has_ended and r.details.get("is_cut_off")), None)
+    going_on = (r for r in records if r.details.get("is_cut_off"))
+    return [r for r in going_on if has_ended or r.details.get("can_end")]
 
 
 def _vary_without_a_seed(records: Sequence[RunRecord]) -> bool:

@@ -75,7 +75,8 @@ def run_records(
     experiment, rows = ledger.experiment(name), ledger.runs_of(name, replicates=replicates)
     if experiment is None or not rows:
         return []
-    weights = validated(ComparisonConfig, experiment.config.get("comparison", {})).cost
+    comparison = validated(ComparisonConfig, experiment.config.get("comparison", {}))
+    weights, model = comparison.cost, Provenance.of(stored_model(experiment.config["model"]))
     settings = named_metrics(experiment.config)
     parts = settings.pop("comparison.cost")
     has_stopped = any(row.details.get(LENGTH, row.horizon) < row.horizon for row in rows)
@@ -90,7 +91,9 @@ def run_records(
     seeds = experiment.config.get("uncertainty", {}).get("seeds", 1)
     configs: dict[int, dict[str, Any]] = {}
     seeded = SingleSeed.of(stored_model(experiment.config["model"]))
-    points = {n: experiment.config | each["settings"] for n, each in enumerate(experiment.points)}
+    points = {
+        n: experiment.config | each.get("settings", {}) for n, each in enumerate(experiment.points)
+    }
     has_given_seeds = bool(experiment.config.get("experiment", {}).get("seeds"))
     for row in rows:
         if (drawn := row.config.get(DRAWN)) and row.point not in configs:
@@ -121,7 +124,7 @@ def run_records(
                 mlflow_run_id=row.mlflow_run_id,
                 published=row.published,
                 error=row.error,
-                details=row.details,
+                details=model.details_for(point, row.details),
                 meanings=meanings,
                 further_steps=row.timed_steps - row.steps_done,
                 scales=scales,
@@ -131,9 +134,10 @@ def run_records(
                 timed_by=(row.first_timed_by, row.timed_by),
                 model_seed=seeded.received_seed(point, row.seed, row.replicate),
                 seed_is_given=has_given_seeds,
+                is_deterministic=comparison.deterministic,
             )
         )
-    doubts = [*units.doubts(), *_doubts_about(experiment, rows)]
+    doubts = [*units.doubts(), *_doubts_about(experiment, rows, records)]
     records = [record.with_warnings(doubts) for record in records]
     on_cost = [n for n in named if weights and (t := parse_threshold(n)) and t.metric == COST]
     records = with_expressions(
@@ -152,7 +156,9 @@ def shared_units(ledger: Ledger, names: Sequence[str]) -> Units:
     return common_units(rows, _declared(first, rows[0]) if first and rows else {})
 
 
-def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Doubt]:
+def _doubts_about(
+    experiment: Experiment, rows: Sequence[RunRow], records: Sequence[RunRecord]
+) -> Iterator[Doubt]:
     """Yield the warnings about a whole experiment, and those that its uncertain inputs came with."""
     name, config = experiment.name, experiment.config
     n_open = sum(row.state not in ENDED for row in rows)
@@ -162,7 +168,7 @@ def _doubts_about(experiment: Experiment, rows: Sequence[RunRow]) -> Iterator[Do
     model = Provenance.of(stored_model(config["model"]))
     yield from map(as_doubt, model.caveats_of(config, (row.details for row in rows)))
     shared = shared_seed_doubt(config)
-    if shared and not any(row.details.get("uses_no_randomness") for row in rows):
+    if shared and not any(record.details.get("uses_no_randomness") for record in records):
         yield shared
     yield from map(Doubt.from_json, config.get("uncertainty", {}).get("warnings", ()))
 

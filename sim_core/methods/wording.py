@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import PurePath
 
 from quorumlab.sim_core.analysis.chance import uses_no_randomness
+from quorumlab.sim_core.analysis.run_warnings import limitations
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.prose import MAX_NAMED, factors_in_words, joined, span_of
 from quorumlab.sim_core.methods.history import History
@@ -15,7 +16,7 @@ from quorumlab.sim_core.text.doubts import Doubt
 
 
 def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
-    """Say how many replicates there were, and how they were seeded."""
+    """Say how many replicates there were, how they were seeded, and what limits them."""
     records, is_one = so_far.records, len(so_far.labels) == 1
     counts = span_of(Counter(record.point_index for record in records).values(), "replicate")
     text = f"{'We made' if is_one else 'Each had'} {counts}"
@@ -32,6 +33,7 @@ def on_replicates(so_far: History, config: ExperimentConfig) -> Iterator[str]:
         is_shared = not is_one and len({record.seed for record in records}) == 1
         shared = ", and replicates with the same number shared their seed (common random numbers)"
         yield f"{text}. Their seeds were derived from the seed {config.experiment.seed}{shared * is_shared}."
+    yield from map(as_limitation, limitations(records))
 
 
 def _seeds_in_words(seeds: Sequence[int]) -> str:

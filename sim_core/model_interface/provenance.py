@@ -75,6 +75,11 @@ class Provenance(Capability):
         """Return how a point drives the model. The report shows it."""
         return ()
 
+    def details_for(self, settings: Stored, details: dict[str, Any]) -> dict[str, Any]:
+        """Return a run's stored details as they hold for one of the points that share the run."""
+        del settings
+        return details
+
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt | str]:
         """Return warnings about a whole experiment, given the `Progress.details` of its runs."""
         return ()

@@ -9,7 +9,13 @@ from dataclasses import dataclass
 from typing import NamedTuple
 
 from quorumlab.sim_core.analysis.comparison.cautions import MEASURED_ONCE, unseen_outcome
-from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
+from quorumlab.sim_core.analysis.comparison.claims import (
+    ONLY_IF_EXACT,
+    Caution,
+    Cautions,
+    Claim,
+    worded,
+)
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.effects import Effect
 from quorumlab.sim_core.analysis.comparison.findings import Report
@@ -121,6 +127,7 @@ def _stated(
     claim: Claim, cautions: Cautions = (), lead: str = "", verdict: Verdict | None = None
 ) -> Statement:
     points = tuple(dict.fromkeys(claim.points))
+    cautions = tuple(each for each in cautions if each != ONLY_IF_EXACT)
     return Statement(
         claim.text, worded(cautions), lead, verdict, points, claim.aside, cautions=cautions
     )
@@ -131,7 +138,8 @@ def _of_tradeoff(found: TradeOff) -> list[Statement]:
 
 
 def _is_told(comparison: Comparison) -> bool:
-    return comparison.is_finding or comparison.verdict == Verdict.UNCERTAIN
+    is_open = comparison.verdict == Verdict.UNCERTAIN or ONLY_IF_EXACT in comparison.cautions
+    return comparison.is_finding or is_open
 
 
 def _mean(metric: str, found: Interval, unit: str) -> Statement:
@@ -205,9 +213,8 @@ def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Compar
 
 def _of_comparison(c: Comparison) -> Statement:
     cautions = () if c.verdict in EXPLAINED else c.cautions
-    return _stated(
-        c.wording, cautions, c.lead if _is_told(c) else "", c.verdict if c.is_finding else None
-    )
+    lead = c.lead if _is_told(c) and c.verdict not in EXPLAINED else ""
+    return _stated(c.wording, cautions, lead, c.verdict if c.is_finding else None)
 
 
 def _without_finding(

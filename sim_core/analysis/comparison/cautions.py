@@ -41,7 +41,8 @@ MEASURED_ONCE = Caution(
     ", because they ran in one batch or process",
 )
 SEED_WITHOUT_EFFECT = Caution(
-    "all replicates of each point are identical", ", so check that the seed has an effect"
+    "all replicates of each point are identical",
+    ", so check that the seed has an effect. If the model has no randomness, set comparison.deterministic=true",
 )
 FOLDS_OVERLAP = Caution("folds overlap", ", so this is too certain")
 

@@ -40,6 +40,12 @@ class Caution(NamedTuple):
 
 
 Cautions = tuple[Caution, ...]
+ONLY_IF_EXACT = Caution(
+    "all replicates of each point are identical",
+    ", so this is exact only if the model has no randomness",
+)
+"""One warning says this for the whole report, so a sentence only notes that it is `NOT_TESTED`."""
+NOT_TESTED = "not tested: identical replicates"
 
 
 def worded(cautions: Iterable[Caution]) -> str:

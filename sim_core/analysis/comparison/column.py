@@ -46,6 +46,8 @@ class Column:
     """Whether the replicates differ in anything, which shows that the seed has an effect."""
     is_exact: bool = False
     """Whether the model uses no randomness."""
+    are_copies: bool = False
+    """Whether all replicates are identical, and the model is not declared to be exact."""
     cautions: Cautions = ()
     """What speaks against every verdict on this metric."""
     courses: Courses = field(default_factory=dict)

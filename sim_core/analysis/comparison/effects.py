@@ -15,7 +15,14 @@ from itertools import combinations
 import numpy as np
 
 from quorumlab.sim_core.analysis.comparison.cautions import SEED_WITHOUT_EFFECT
-from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
+from quorumlab.sim_core.analysis.comparison.claims import (
+    NOT_TESTED,
+    ONLY_IF_EXACT,
+    Caution,
+    Cautions,
+    Claim,
+    worded,
+)
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import holm
 from quorumlab.sim_core.analysis.comparison.factors import Factor
@@ -55,6 +62,7 @@ class Effect:
     def claim(self) -> Claim:
         """The sentence without its caution."""
         p = "alike in all replicates" if self.p is None else probability(self.p_holm)
+        p = NOT_TESTED if ONLY_IF_EXACT in self.cautions else p
         names = " and ".join(self.factors)
         if not self.means:
             if self.is_shown:
@@ -115,7 +123,7 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
             effect, name = _projection(shape, term) @ means, " and ".join(names)
             caution = _tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
         elif is_shown and p is None and not (column.has_chance or column.is_exact):
-            caution = SEED_WITHOUT_EFFECT
+            caution = ONLY_IF_EXACT if column.are_copies else SEED_WITHOUT_EFFECT
         cautions = (timing if is_shown else ()) + ((caution,) if caution else ())
         effects.append(
             Effect(names, levels if len(term) == 1 else (), p, adjusted, is_shown, cautions)

@@ -106,7 +106,7 @@ def on_ranges(report: Report) -> Iterator[str]:
                 "through randomness (standard deviations)."
             )
     elif found.has_own_chance:
-        yield f"{text}, and include the model's randomness. To tell the two apart, set uncertainty.seeds=5."
+        yield f"{text}, and include the model's randomness, if it has any. To tell the two apart, set uncertainty.seeds=5."
     else:
         yield f"{text}."
     if found.n_draws < FEW_DRAWS:

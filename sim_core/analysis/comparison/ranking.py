@@ -20,7 +20,13 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
     MEASURED_ONCE,
     lacking,
 )
-from quorumlab.sim_core.analysis.comparison.claims import Caution, Cautions, Claim, worded
+from quorumlab.sim_core.analysis.comparison.claims import (
+    NOT_TESTED,
+    Caution,
+    Cautions,
+    Claim,
+    worded,
+)
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import p_of_lead
 from quorumlab.sim_core.analysis.comparison.effects import Effect
@@ -278,6 +284,8 @@ def _of_subset(field: _Field, order: Sequence[str]) -> tuple[list[str], Claim]:
         return best, Claim(f" and is the best in this metric{sure}")
     if column.are_facts(*best) and len({column.finite[x][0] for x in best}) == 1:
         return best, Claim(f" with {some(best[1:])}", first_few(best[1:]))
+    if column.are_copies:
+        return best, Claim(f", followed by {some(order[1:])}", first_few(order[1:]), NOT_TESTED)
     if len(best) < len(order):
         return best, Claim(f"; {some(best[1:])} could also be the best", first_few(best[1:]))
     if all(map(column.is_measured_once, order)):

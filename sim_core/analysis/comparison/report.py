@@ -15,7 +15,7 @@ from quorumlab.sim_core.analysis.comparison.cautions import (
     missing_runs,
     resource_cautions,
 )
-from quorumlab.sim_core.analysis.comparison.claims import Caution
+from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT, Caution
 from quorumlab.sim_core.analysis.comparison.column import Column
 from quorumlab.sim_core.analysis.comparison.differences import (
     holm,
@@ -115,7 +115,7 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         left_out=tuple(left_out(records, baseline, paired)),
         hint=baseline_hint(labels, factors, baseline),
         rankings=tuple(filter(None, rankings)),
-        warnings=tuple(run_warnings(records)),
+        warnings=tuple(run_warnings(records, is_exact=question.is_deterministic)),
         is_baseline_chosen=question.baseline is not None,
         is_reproducible=all(r.details.get("reproducible") is not False for r in records),
         is_exact=any(column.is_exact for column in columns),
@@ -176,6 +176,7 @@ def _columns(
     # Results that differ for one seed, such as timings, do not show that the seed has an effect.
     has_chance = differ and all(r.details.get("reproducible") is not False for r in records)
     is_exact = (question.is_deterministic and not has_chance) or uses_no_randomness(records)
+    are_identical = are_copies(records)
     priced = _priced(question.tradeoff, meanings)
     expect_known("metric", priced, known, "comparison.tradeoff")
     metrics += [metric for metric in priced if metric not in metrics]
@@ -187,7 +188,7 @@ def _columns(
         shared = shared_measurements(records, metric)
         points = outcomes_of(units, labels, metric)
         differs = len({value for own in points.values() for value in own.values()}) > 1
-        is_binary = is_binary_metric(units, metric) and not (differs and are_copies(records))
+        is_binary = is_binary_metric(units, metric) and not (differs and are_identical)
         courses: dict[str, dict[Key, Course]] = {}
         for r in records:
             if metric in r.courses and r.state == "finished":
@@ -200,6 +201,7 @@ def _columns(
             is_binary=is_binary and not is_exact,
             has_chance=has_chance,
             is_exact=is_exact and metric not in RESOURCES and not measured,
+            are_copies=are_identical and not (is_exact or metric in RESOURCES or measured),
             cautions=tuple(resource_cautions(records, metric)),
             courses=courses,
             beside=metrics,
@@ -260,6 +262,8 @@ def _judged(
             cautions.append(withheld)
         else:
             cautions += column.doubts(claim)
+    elif verdict == Verdict.UNTESTED and column.are_copies:
+        cautions.append(ONLY_IF_EXACT)
     elif verdict == Verdict.UNTESTED:
         cautions.append(TOO_FEW_FOR_A_FACT if column.has_chance else COPIES)
     plan = needed(found, least, question.alpha, n_tests) if verdict == Verdict.TOO_FEW else None
@@ -303,5 +307,5 @@ def _ranking(
         if c.metric == column.metric and not (c.verdict in EXPLAINED and has_infinity(c)):
             decided[c.point, c.baseline] = c.verdict == Verdict.BETTER
             decided[c.baseline, c.point] = c.verdict == Verdict.WORSE
-    ranking = rank_points(column, race, decided)
+    ranking = rank_points(column, None if column.are_copies else race, decided)
     return ranking and replace(ranking, effects=factor_effects(factors, column))

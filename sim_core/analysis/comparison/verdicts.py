@@ -9,7 +9,13 @@ from enum import StrEnum
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.claims import Cautions, Claim, worded
+from quorumlab.sim_core.analysis.comparison.claims import (
+    NOT_TESTED,
+    ONLY_IF_EXACT,
+    Cautions,
+    Claim,
+    worded,
+)
 from quorumlab.sim_core.analysis.comparison.differences import (
     EXACT,
     MAX_REPLICATES,
@@ -284,6 +290,10 @@ class Comparison:
             )
             others = "" if has_all else f". The other runs give {self.amount}, {p}"
             return f"is inconclusive, because {self.caution}{others}"
+        if self.cautions == (ONLY_IF_EXACT,):
+            means = " vs ".join(apart([found.mean or 0.0, found.baseline_mean or 0.0]))
+            means = f"{means} {self.meaning.unit}".rstrip()
+            return f"differs by {self.amount}, {means} ({NOT_TESTED})"
         if self.verdict == Verdict.UNTESTED:
             return f"differs by {self.amount}, but cannot be tested: {self.caution}"
         if self.verdict == Verdict.TOO_FEW and self._is_one_outcome:

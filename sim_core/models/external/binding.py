@@ -28,13 +28,21 @@ class Trial(Frozen):
     """What the attribute `running` is, if the model has one."""
     source: Source | None = None
     metrics: tuple[str, ...] = ()
-    collects: dict[str, Literal["first", "last", "between", "unknown"]] = Field(
+    collects: dict[str, Literal["first", "last", "between", "mixed", "unknown"]] = Field(
         default_factory=dict
     )
-    """For each Mesa collector, whether it collects before or after a step changes its values."""
+    """For each Mesa collector, whether it collects before or after a step changes its values.
+    With `between`, one value changes on both sides. With `mixed`, some change before and others after."""
     changed_later: tuple[str, ...] = ()
     """The metrics that changed both before and after they were collected."""
     failure: str | None = None
+    can_end: Added[bool | None] = None
+    """Whether the code that the steps have loaded can clear `running`. None in older trials."""
+
+    @property
+    def is_outdated(self) -> bool:
+        """Whether it says `first`, and is of a release that said so for `mixed` too."""
+        return self.can_end is None and "first" in self.collects.values()
 
     @property
     def is_clear(self) -> bool:
@@ -54,6 +62,8 @@ class Binding(Frozen):
     """Other parameters that take a seed. Each gets a value of its own."""
     stop_when: str | None = Field(None, pattern=STOP_WHEN)
     """As the setting. With None, only a `running` that is the boolean False ends a run."""
+    can_end: Added[bool] = False
+    """Whether the model is known to have a way to end a run of steps by itself."""
     source: Source | None = None
     """Where the metrics of a step come from, as far as that is known before a run."""
     read_again: tuple[str, ...] = ()

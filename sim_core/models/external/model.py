@@ -29,6 +29,7 @@ from quorumlab.sim_core.model_interface.planning_cache import current_planning_c
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Metrics, Replicate
 from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.models.external.ahead import look_ahead
+from quorumlab.sim_core.models.external.binding import Binding
 from quorumlab.sim_core.models.external.cluster import needs_of, on_node
 from quorumlab.sim_core.models.external.detection.detect import detected, with_binding
 from quorumlab.sim_core.models.external.frozen import (
@@ -143,7 +144,7 @@ class External(
     def renewed(self, values: dict[str, Any]) -> dict[str, Any]:
         """Give an older experiment a binding, today's seeding, and today's project if it has no version."""
         if values["binding"]:
-            return values
+            return _with_todays_reading(values)
         if "{" not in values["program"] and parts_of(values["program"]) is None:
             return values | self._renewed(values | {"run_as": "program"}) | {"run_as": None}
         return self._renewed(values)
@@ -222,7 +223,10 @@ class External(
         signature = host.signature(settings, binding.kind, binding.method)
         if names := missing(host.call(settings), binding, signature):
             assignments = " ".join(f"parameters.{name}=..." for name in names)
-            raise ConfigurationError(f"{name_of(settings.program)} needs values: {assignments}")
+            text = f"{name_of(settings.program)} needs values: {assignments}"
+            if set(names) & set(signature.get("of_step", ())):
+                text += f"\n{host.description['step_advice']}"
+            raise ConfigurationError(text)
         edited_files(settings, Replicate(0, 0), host)
 
     def start(
@@ -271,6 +275,17 @@ def _is_extendable(version: Version, settings: ExternalSettings) -> bool:
         f"horizons {version.code} {program}", lambda: horizons_in_keys(version, program)
     )
     return settings.simulation.steps not in horizons
+
+
+def _with_todays_reading(values: dict[str, Any]) -> dict[str, Any]:
+    """Return stored values, with a new binding if an earlier release was wrong to read again."""
+    stored = Binding.model_validate(values["binding"])
+    if not (stored.trial and stored.trial.is_outdated and "read_again" in stored.guessed):
+        return values
+    found = binding_of(_detected(_settings_in(values), values))
+    if "collects_first" not in found.corrections:
+        return values
+    return values | {"binding": found.model_dump(mode="json") | {"guessed": list(stored.guessed)}}
 
 
 def _settings_in(values: dict[str, Any]) -> ExternalSettings:

@@ -150,12 +150,6 @@ class RunFolder:
         )
         return sorted(str(self._checkout.original(path)) for path in shared)
 
-    def sources(self) -> list[Path]:
-        """Return the project's Python files and notebooks that the run may have used."""
-        use, version = Use.of(self.used), self._checkout.version
-        names = version.files if use is None else self._usage.contents.files_of(use)
-        return [self._checkout.root / name for name in names if name.endswith((".py", ".ipynb"))]
-
     def _note_use(self, opened: Opened, read: frozenset[str]) -> None:
         events = None if self._earlier is None else opened.used
         self.used = self._usage.record(events, read, self._earlier or NOTHING)

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Sequence
 from functools import lru_cache
 from pathlib import Path, PurePath
+from typing import Any
 
 from quorumlab.sim_core.compat.seeding import TWIN_STREAMS, may_have_twin_streams
 from quorumlab.sim_core.config.experiment import validated
@@ -14,7 +15,7 @@ from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
 from quorumlab.sim_core.models.external.binding_words import binding_lines
 from quorumlab.sim_core.models.external.request import binding_of
-from quorumlab.sim_core.models.external.settings import ExternalSettings
+from quorumlab.sim_core.models.external.settings import DEFAULT_STEPS, ExternalSettings
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.store import changed_files, has_only_added_files, version_of
 from quorumlab.sim_core.versions.use import Contents
@@ -64,6 +65,18 @@ class ExternalProvenance(Provenance):
     def how_it_runs(self, config: Stored) -> Sequence[Note]:
         """Return the binding in words."""
         return binding_notes(config)
+
+    def details_for(self, settings: Stored, details: dict[str, Any]) -> dict[str, Any]:
+        """Say that a run is cut off only if the point has the default number of steps.
+
+        Earlier releases have guessed `uses_no_randomness` from words in the code. It is left out.
+        """
+        found = {k: v for k, v in details.items() if k not in ("uses_no_randomness", "is_cut_off")}
+        binding = settings.get("binding") or {}
+        is_default = "steps" in binding.get("guessed", ())
+        if details.get("is_cut_off") and is_default and details["length"] == DEFAULT_STEPS:
+            found |= {"is_cut_off": True, "can_end": binding.get("can_end", False)}
+        return found
 
     def caveats_of(self, config: Stored, details: Iterable[Stored]) -> Sequence[Doubt]:
         """Warn of a way of its own to run that no run has tried, and of the seeds of earlier releases."""

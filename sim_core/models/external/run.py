@@ -18,7 +18,6 @@ from quorumlab.sim_core.models.external.check import Check
 from quorumlab.sim_core.models.external.detection.detect import with_binding
 from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, Collected, RunFolder
 from quorumlab.sim_core.models.external.pool import host_of
-from quorumlab.sim_core.models.external.randomness import uses_no_randomness
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.models.external.resuming import Saved, has_same_inputs, prove
 from quorumlab.sim_core.models.external.settings import (
@@ -249,15 +248,13 @@ class ExternalRun:
             details["length"] = length
         if length == 0:
             warnings.append(NO_STEP)
-        if done.get("is_running") and "steps" in self._binding.guessed:
+        if done.get("is_running"):  # `details_for` leaves it out where the user chose the steps
             details["is_cut_off"] = True
         if self._check is not None:
             if twice := self._folder.appended_in_place(opened):
                 warnings.append(replace(APPENDED_TWICE, subjects=tuple(twice)))
             self._verdict = self._check.verdict(done, self._ask, may_run_more=not twice)
         details |= self._verdict
-        if self._check is not None and uses_no_randomness(self._binding, self._folder.sources()):
-            details["uses_no_randomness"] = True
         warnings += map(from_stored, details.get("warnings", ()))
         # The checkpoint of an earlier release has the sentence of a warning that may come again.
         distinct = {str(each): each for each in warnings}.values()

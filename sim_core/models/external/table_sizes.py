@@ -12,7 +12,7 @@ from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.model_interface.recording import Recording, TableSizes
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.pool import described, host_of
-from quorumlab.sim_core.models.external.request import prepared_request
+from quorumlab.sim_core.models.external.request import binding_of, prepared_request
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
 from quorumlab.sim_core.models.external.worker.agent_tables import LAST_ONLY
 from quorumlab.sim_core.models.external.worker.kept_tables import MAX_BYTES
@@ -60,9 +60,7 @@ class ExternalRecording(Recording):
                     shortened.append(name)
             sizes += fixed + each * np.array(counts)
             sent += sent_of_each * counts[0]
-        may_end = settings.stop_when != "never" and bool(
-            settings.stop_when or "running" in host.description["words"]
-        )
+        may_end = binding_of(settings).can_end
         kept, whole, least = sizes.tolist()
         return TableSizes(
             kept, whole, least, sent / MAX_BYTES, tuple(shortened), bool(every), may_end

@@ -65,7 +65,7 @@ def test_table_of_the_tutorial_on_cohort_models_is_reproduced():
         "comparison.tradeoff={cost: cost, effect: qalys}",
         "output.tables=true",
     )
-    said = ran(*study, name="base").said
+    said = ran(*study, "comparison.deterministic=true", name="base").said
     points = {
         p["label"].removeprefix("strategy-"): p for p in comparison("base")["tradeoff"]["points"]
     }

@@ -24,6 +24,7 @@ from quorumlab.sim_core.models.external.settings import (
     name_of,
 )
 from quorumlab.sim_core.text.doubts import Doubt
+from quorumlab.sim_core.text.messages import listed
 
 Values = dict[str, Any]
 SEEDED_LIBRARIES = frozenset({"ciw", "mesa", "numba", "torch"})
@@ -64,6 +65,7 @@ def detected(
         corrections=("seed_parameter",) if is_corrected else (),
         confirmed=("seed_parameter", "further_seeds") if seeds.is_confirmed else (),
         trial=trial,
+        can_end=kind == "agentpy" and not method and description["can_end"],
         **seeds.fields(),
     )
     simulation = settings.simulation.model_copy(update={"steps": steps})
@@ -129,6 +131,7 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
     """Return the binding of a class that is stepped: what ends its runs, and when it is read."""
     binding, description = settings.binding, host.description
     assert binding is not None
+    _expect_callable_step(settings, description)
     may_collect = "mesa" in description["libraries"] and not description["has_metrics"]
     guesses_stop, guesses_reading = (
         settings.stop_when is None,
@@ -147,6 +150,7 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
         "stop_when": (settings.stop_when or stop_when) == "never"
         or (guesses_stop and is_flag_unseen),
         "read_again": guesses_reading and is_doubtful,
+        "collects_first": guesses_reading and "mixed" in seen.collects.values(),
         "source": seen.source == "recorder",
     }
     guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
@@ -165,6 +169,7 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
     return binding.model_copy(
         update={
             "stop_when": settings.stop_when or stop_when,
+            "can_end": _can_end(settings.stop_when or stop_when, description, seen),
             "source": "metrics" if description["has_metrics"] else seen.source,
             "read_again": tuple(first)
             if guesses_reading
@@ -181,6 +186,20 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
             "trial": trial,
         }
     )
+
+
+def _can_end(stop_when: str | None, description: Values, trial: Trial) -> bool:
+    if stop_when in (None, "not running"):  # `init` writes the latter for every Mesa model
+        return bool(description["can_end"] or trial.can_end)
+    return stop_when != "never"
+
+
+def _expect_callable_step(settings: ExternalSettings, description: Values) -> None:
+    if description["is_scheduled"] and (names := description["signatures"]["step"]["of_step"]):
+        raise ConfigurationError(
+            f"step() of {name_of(settings.program)} needs {listed(names)}, but this version of Mesa "
+            "calls it without arguments. Let __init__ take them instead"
+        )
 
 
 def own_way_advice(program: str, method: str) -> str:

@@ -38,7 +38,8 @@ def trial_of(
 
     def earlier() -> dict[str, Trial]:
         stored = map(Trial.model_validate, stored_trials(version, program))
-        return {f"stored {n}": trial for n, trial in enumerate(stored) if trial.is_clear}
+        usable = (trial for trial in stored if trial.is_clear and not trial.is_outdated)
+        return {f"stored {n}": trial for n, trial in enumerate(usable)}
 
     tried = current_planning_cache().once(f"trials {version.code} {program}", earlier)
     if clear := next((trial for trial in tried.values() if trial.is_clear), None):

@@ -206,6 +206,9 @@ class MainFunction:
             if has_mesa
             else "model.step()"
         )
+        if "call_step" in spelled:
+            yield f"call_step = {spelled['call_step']}"
+            step = "call_step(model)"
         named = (
             f"named = {self._attributes('model')[0]}" if self.settings.collect.attributes else ""
         )

@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
+import dis
 import inspect
 import sys
 import types
 from inspect import Parameter
+from operator import methodcaller
 from typing import Any, NamedTuple
 
 from . import arguments
-from .arguments import EMPTY, Make, call, class_of, converted, make_object, parameters_of
+from .arguments import (
+    EMPTY,
+    Make,
+    arguments_for,
+    call,
+    class_of,
+    converted,
+    make_object,
+    parameters_of,
+)
 from .hooks import is_from
 from .hydra_app import describe_app, overrides_of, run_app
 from .loading import find
@@ -115,7 +126,7 @@ class Steps(Function):
             self.parameters.pop("simulator", None) if is_from(factory, "mesa") else None
         )
         self.scenario = _scenario_of(factory, self.parameters.get("scenario"))
-        self.of_class = self.parameters
+        self.of_class, self.of_step = self.parameters, _needed_by_step(factory)
         if self.scenario is not None:
             defaults = dict(self.scenario._scenario_defaults, rng=None)  # noqa: SLF001
             self.of_class = {
@@ -126,10 +137,18 @@ class Steps(Function):
                 self.parameters[name] = Parameter(name, Parameter.KEYWORD_ONLY, default=default)
 
     def signature(self) -> Values:
-        """Return the parameters of the class and of its scenario."""
-        found = super().signature()
+        """Return the parameters of the class, of its scenario, and those `of_step`."""
+        found = arguments.describe({**self.parameters, **self.of_step})
         found["others"] += arguments.inherited_by(self.factory)
-        return found
+        for name in self.of_step:  # every step would get the same seed
+            found.setdefault("unlike_seeds", []).append(name)
+        return dict(found, names=[], of_step=list(self.of_step))
+
+    def step_caller(self, given: Values, request: Values, make: Make = make_object) -> Any:
+        """Return a function that calls a model's `step()` with its share of the parameters."""
+        own = {name: given[name] for name in self.of_step}
+        positional, keywords = arguments_for(self.of_step, own, request["classes"], make)
+        return make(methodcaller, "step", *positional, **keywords)
 
     def new_simulator(self, make: Make = make_object) -> Any:
         """Return the simulator that Mesa would give the model, or None if it takes none."""
@@ -144,7 +163,8 @@ class Steps(Function):
         self, given: Values, request: Values, make: Make = make_object, simulator: Any = None
     ) -> Any:
         """Make the model, with the scenario that Mesa would give it."""
-        given, classes = dict(given), request["classes"]
+        given = {k: v for k, v in given.items() if k in self.parameters or k not in self.of_step}
+        classes = request["classes"]
         if self.scenario is not None:
             values = {name: given.pop(name) for name in list(given) if name not in self.of_class}
             given["scenario"] = call(self.scenario, self.parameters, values, classes, make)
@@ -156,7 +176,21 @@ class Steps(Function):
         """Return the model ready for its first step."""
         simulator = self.new_simulator()
         model = self.make(given, request, simulator=simulator)
-        return Driver(model, request, self.parameters, simulator)
+        return Driver(model, request, self.parameters, simulator, self.step_caller(given, request))
+
+
+def _needed_by_step(factory: Any) -> dict[str, Parameter]:
+    """Return the parameters of `step()` without a default, unless other code may supply them."""
+    step = inspect.getattr_static(factory, "step", None)
+    constructor = getattr(factory.__init__, "__code__", None)
+    is_replaced = constructor is not None and any(
+        (each.opname, each.argval) == ("STORE_ATTR", "step")
+        for each in dis.get_instructions(constructor)
+    )
+    if not inspect.isfunction(step) or hasattr(step, "__wrapped__") or is_replaced:
+        return {}
+    found = parameters_of(types.MethodType(step, factory)).items()
+    return {k: v for k, v in found if v.default is EMPTY and v.kind is not v.VAR_KEYWORD}
 
 
 def _scenario_of(factory: Any, parameter: Parameter | None) -> Any:

@@ -181,6 +181,14 @@ def call(
     factory: Any, parameters: Parameters, given: Values, classes: Values, make: Make = make_object
 ) -> Any:
     """Call a function or class with the given values. `classes` has makers of arguments by name."""
+    positional, keywords = arguments_for(parameters, given, classes, make)
+    return make(factory, *positional, **keywords)
+
+
+def arguments_for(
+    parameters: Parameters, given: Values, classes: Values, make: Make
+) -> tuple[list[Any], Values]:
+    """Return the positional arguments and the keywords of a `call`."""
     arguments = {}
     for name, value in given.items():
         each = parameters.get(name) or Parameter("any", Parameter.KEYWORD_ONLY)
@@ -192,7 +200,7 @@ def call(
             arguments[name] = converted(value, each.default, each.annotation, make)
     ordered = [each for each in parameters.values() if each.kind is each.POSITIONAL_ONLY]
     positional = [arguments.pop(each.name, each.default) for each in ordered]
-    return make(factory, *positional, **arguments)
+    return positional, arguments
 
 
 def converted(value: Any, default: Any, annotation: Any = EMPTY, make: Make = make_object) -> Any:

@@ -68,6 +68,12 @@ def numbers_of(collector: Any) -> dict[str, str]:
     return {name: repr(value) for name, value in Report().flatten(newest(collector)).items()}
 
 
+def mesa_count(model: Any) -> str | None:
+    """Return Mesa's count of steps as `numbers_of` gives it. It rises before step() is called."""
+    steps = attribute_of(model, "steps")
+    return repr(float(steps)) if isinstance(steps, int) else None
+
+
 def _generators(model: Any) -> tuple[list[Any], list[Any]]:
     """Return the generators of `random` that a model may use, and its bit generators of NumPy."""
     held = [getattr(model, "random", None), *getattr(model, "__dict__", {}).values()]
@@ -121,7 +127,7 @@ class Collector:
         tables = [rows for _, _, rows in _agent_tables(self.collector)]
         return sum(map(len, self.collector.model_vars.values())), next(iter(tables), None)
 
-    def after_step(self, *, is_read_again: bool) -> Values:
+    def after_step(self, *, is_read_again: bool, is_declared: bool = False) -> Values:
         """Return the values of the step, or none if the model did not collect in it."""
         (size, rows), previous = self._mark(), self.current
         if size == self.mark[0] and rows is self.mark[1]:
@@ -129,14 +135,18 @@ class Collector:
             return {}
         self.current = self.collect_now() if is_read_again else self.collector
         if is_read_again and previous not in (None, self.collector):
-            self._expect_to_have_collected_first(previous)
+            self._expect_to_have_collected_first(previous, is_declared=is_declared)
         return newest(self.current)
 
-    def _expect_to_have_collected_first(self, previous: Any) -> None:
+    def _expect_to_have_collected_first(self, previous: Any, *, is_declared: bool) -> None:
+        """Warn if a reporter changed before it was collected.
+
+        If the user has asked for the values at the end, warn only of those that are lost.
+        """
         before, collected = numbers_of(previous), numbers_of(self.collector)
-        if before != collected:
-            after = numbers_of(self.current)  # a reporter of the step's number has its new value
-            if any(v not in (before.get(name), after.get(name)) for name, v in collected.items()):
+        if changed := collected.items() - before.items():
+            after, count = numbers_of(self.current), mesa_count(self.model)
+            if not all(v == after.get(name) and (is_declared or v == count) for name, v in changed):
                 self.report.warn(NOT_FIRST | {"subjects": [self.name]})
 
     def final(self) -> Values:

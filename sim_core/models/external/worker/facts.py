@@ -8,6 +8,7 @@ from typing import Any
 from .adapters import AgentPy, Function, HydraApp, Method, Steps
 from .hooks import is_from
 from .hydra_app import is_hydra_app
+from .own_end import can_end_itself
 from .protocol import NeedsWrapper, Values
 from .source import names_in
 
@@ -21,6 +22,8 @@ def facts_of(factory: Any, method: str, name: str) -> Values:
     Raises:
         NeedsWrapper: it is a class without a known method to run it.
     """
+    if not callable(factory):
+        raise NeedsWrapper(f"{name} is neither a function nor a class")
     if not inspect.isclass(factory):
         form, adapter = ("hydra", HydraApp) if is_hydra_app(factory) else ("function", Function)
         return {"form": form, "signatures": {"": adapter(factory).signature()}}
@@ -28,7 +31,8 @@ def facts_of(factory: Any, method: str, name: str) -> Values:
         own_run = (
             "" if inspect.getattr_static(factory, "run").__module__ == "agentpy.model" else "run"
         )
-        return {"form": "agentpy", "signatures": {own_run: AgentPy(factory).signature()}}
+        signatures = {own_run: AgentPy(factory).signature()}
+        return {"form": "agentpy", "signatures": signatures, "can_end": can_end_itself(factory)}
     own, in_constructor = _own_methods(factory), names_in(factory.__init__)
     runs = [each for each in RUN_METHODS if each in own] if method in ("", "step") else [method]
     signatures = {each: Method(factory, each).signature() for each in runs}
@@ -46,6 +50,8 @@ def facts_of(factory: Any, method: str, name: str) -> Values:
         "has_metrics": callable(getattr(factory, "metrics", None)),
         "has_collector": "datacollector" in in_constructor,
         "is_mesa": is_from(factory, "mesa"),
+        "is_scheduled": is_from(factory, "mesa") and hasattr(factory, "run_for"),
+        "can_end": "step" in signatures and can_end_itself(factory),
         "uncalled_setup": [each for each in SETUP_METHODS if _is_uncalled(factory, each)],
     }
 

@@ -47,13 +47,14 @@ from .trial import protect_shared_files, try_out
 
 EXIT_CODE = ("main", {"result": 0})
 """A function and its metrics, if it probably returns only that it has succeeded."""
+SAME_IN_EVERY_STEP = "step() gets the same values every time. If they must change, use a wrapper"
 WRAPPER = """{reason}.
-A few lines can tell quorumlab how to run it. Adapt these, save them as {file}, and use --model {file}:run
+A few lines can tell quorumlab how to run it. Adapt these, save them as {file}, and use --model {file}:{function}
 
     from {module} import {name}
 
-    def run({signature}):
-        model = {name}({arguments})
+    def {function}({signature}):
+        model = {name}{arguments}
         ...  # run it as you do by hand
         return {{"wait": model.wait}}  # your results"""
 
@@ -91,6 +92,8 @@ class PythonModel:
             facts = facts_of(factory, method, self.name)
         except (NeedsWrapper, TypeError) as error:
             self._show_wrapper(error)
+        if facts["signatures"].get("step", {}).get("of_step"):
+            facts["step_advice"] = self._wrapper(SAME_IN_EVERY_STEP)
         obstacle = forking.obstacle_to_fork(sockets)
         # What a machine loads at every start, as `sitecustomize`, must not change a guess.
         trees = syntax_trees(f for n, f in own.items() if earlier.get(n) is not sys.modules[n])
@@ -178,7 +181,7 @@ class PythonModel:
             yield from gathered(run_steps(started, request, self.module_name))
             report, metrics = started.report, started.final()
             keep(report, started.tables())
-            end = {"length": started.length, "is_running": started.running}
+            end = {"length": started.length, "is_running": started.would_go_on(request["steps"])}
         else:
             report = Report()
             names = [] if file is not None and started.value is None else collect["names"]
@@ -232,6 +235,8 @@ class PythonModel:
             code["call"] = adapter.make(given, request, speller.make, Code("simulator")).text
         else:
             code["call"] = adapter.make(given, request, speller.make).text
+        if isinstance(adapter, Steps) and adapter.of_step:
+            code["call_step"] = adapter.step_caller(given, request, speller.make).text
         if isinstance(adapter, Method):
             code["run"] = adapter.run(
                 Code(f"model.{adapter.method}"), given, request, speller.make
@@ -258,14 +263,17 @@ class PythonModel:
         if isinstance(error, NeedsWrapper):
             raise Unusable(self._wrapper(str(error))) from error
         raised_in = traceback.extract_tb(error.__traceback__)[-1].filename
-        if not raised_in.startswith(WORKER) or "argument" not in str(error):
+        is_our_call = raised_in.startswith(WORKER) or raised_in.endswith("/mesa/model.py")
+        if not is_our_call or "argument" not in str(error):
             raise error
         raise Unusable(self._wrapper(f"TypeError: {error}")) from error
 
     def _wrapper(self, reason: str) -> str:
         name, module = self.name.split(".")[0], sys.modules[self.module_name]
-        found = describe(parameters_of(getattr(module, name)))
+        named = getattr(module, name)
+        found = describe(parameters_of(named) if callable(named) else {})
         needed, defaults = found["needed"], found["parameters"]
+        arguments = ", ".join(f"{each}={each}" for each in (*needed, *defaults))
         root = Path(sys.path[0])
         return WRAPPER.format(
             reason=reason,
@@ -273,7 +281,8 @@ class PythonModel:
             module=self.module_name,
             name=name,
             signature=", ".join([*needed, *(f"{k}={v!r}" for k, v in defaults.items())]),
-            arguments=", ".join(f"{each}={each}" for each in (*needed, *defaults)),
+            arguments=f"({arguments})" if callable(named) else "",
+            function="wrapped" if name == "run" else "run",
         )
 
 

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from numbers import Real
+from operator import methodcaller
 from typing import Any
 
 from .agent_tables import Block, Members, final_agents, tables_of
@@ -40,6 +41,7 @@ NO_FLAG = doubt(
     "`running` is not a boolean, so runs went on after it had become 0",
     advice="If that means the end, set stop_when='not running', and otherwise stop_when=never.",
 )
+PLAIN_STEP = methodcaller("step")
 END_FLAGS = ("done", "finished", "terminated", "stopped", "is_done", "is_finished")
 
 
@@ -52,8 +54,9 @@ class Driver:
         request: Values,
         parameters: Collection[str] = (),
         simulator: Any = None,
+        call_step: Callable[[Any], Any] = PLAIN_STEP,
     ) -> None:
-        self.model, self.parameters = model, set(parameters)
+        self.model, self.parameters, self.call_step = model, set(parameters), call_step
         self.attributes, binding = request["collect"]["attributes"], request["binding"]
         self.stop_when, self.read_again = binding["stop_when"], binding["read_again"]
         self.looks_for_end = "stop_when" in binding["guessed"]
@@ -87,6 +90,10 @@ class Driver:
         negation, _, name = self.stop_when.rpartition(" ")
         return bool(named_attributes(self.model, [name], "stop_when")[name]) == bool(negation)
 
+    def would_go_on(self, horizon: int) -> bool:
+        """Return whether only the horizon has ended the run."""
+        return self.length >= horizon and self.running
+
     def step(self) -> Values:
         """Take one step and return its metrics."""
         if self.looks_for_end:
@@ -104,7 +111,7 @@ class Driver:
         elif hasattr(type(self.model), "run_for") and is_from(type(self.model), "mesa"):
             self.model.run_for(1)
         else:
-            returned = self.model.step()
+            returned = self.call_step(self.model)
             self.returned = (
                 returned if returned is not None and isinstance(returned, Mapping) else {}
             )
@@ -115,12 +122,14 @@ class Driver:
         collectors = self.find_collectors()
         if self.reported and not collectors:
             return self.reported
-        again = {
-            each.name: each.name in self.read_again or "*" in self.read_again for each in collectors
+        is_declared = "*" in self.read_again
+        collected = {
+            each.name: each.after_step(
+                is_read_again=is_declared or each.name in self.read_again, is_declared=is_declared
+            )
+            for each in collectors
         }
-        return self._metrics(
-            {each.name: each.after_step(is_read_again=again[each.name]) for each in collectors}
-        )
+        return self._metrics(collected)
 
     def final(self) -> Values:
         """Return the metrics at the end of the run."""
@@ -287,6 +296,10 @@ def _drives(simulator: Any, model: Any) -> bool:
 
 class AgentPyDriver(Driver):
     """An AgentPy model after `sim_setup()`. This takes the same steps as its `run()`."""
+
+    def would_go_on(self, horizon: int) -> bool:
+        """Return whether the run has reached the horizon, where AgentPy itself clears `running`."""
+        return self.length >= horizon
 
     def step(self) -> Values:
         """Take one step and return what was recorded in it."""

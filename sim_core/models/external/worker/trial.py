@@ -8,9 +8,10 @@ import traceback
 from pathlib import Path
 from typing import Any
 
-from .collectors import Collector, numbers_of, random_state
-from .hooks import before_call
+from .collectors import Collector, mesa_count, numbers_of, random_state
+from .hooks import before_call, is_from
 from .libraries import copy
+from .own_end import can_end_itself
 from .protocol import Unusable, Values, is_own_file
 from .stepping import Driver, is_boolean, optional
 
@@ -23,7 +24,7 @@ OF_A_NAME = ("os.rename", "os.remove", "os.rmdir")
 """They act on a link itself."""
 STARTS_A_PROGRAM = ("subprocess.Popen", "os.system", "os.exec", "os.spawn", "os.posix_spawn")
 LEAST_STEPS, MOST_STEPS = 5, 20
-"""A model with collectors takes the former, and goes on while none of their values has changed."""
+"""A model with collectors takes the former, and goes on while their values leave the order open."""
 
 
 class _Guard:
@@ -78,22 +79,30 @@ def try_out(driver: Driver, horizon: int) -> Values:
     """Return what the engine's `Trial` holds."""
     running = _kind_of_running(driver.model)
     orders = [_Order(each) for each in driver.find_collectors()]
+    for order in orders:
+        order.watch(orders)
     names: Values = {}
     while driver.length < min(horizon, MOST_STEPS):
         names.update(driver.step())
         running = running or _kind_of_running(driver.model)
         for order in orders:
             order.after_step(driver.length)
-        is_clear = driver.length >= LEAST_STEPS and all(each.timing != "unknown" for each in orders)
+        is_clear = driver.length >= LEAST_STEPS and all(each.is_settled for each in orders)
         if not orders or is_clear or (running == "boolean" and not driver.model.running):
             break
     return {
         "running": running,
+        "can_end": can_end_itself(type(driver.model), _agent_classes(driver.model)),
         "source": driver.source,
         "metrics": list(names),
         "collects": {each.collector.name: each.timing for each in orders},
         "changed_later": sorted({name for each in orders for name in each.changed_later}),
     }
+
+
+def _agent_classes(model: Any) -> list[type]:
+    kinds = optional(model, "agent_types", ()) if is_from(type(model), "mesa") else ()
+    return [each for each in kinds if isinstance(each, type)] if isinstance(kinds, list) else []
 
 
 def _kind_of_running(model: Any) -> str | None:
@@ -110,20 +119,50 @@ class _Order:
         self.collector, self.changed_later = collector, set[str]()
         self._has_changed_before = self._has_changed_after = self._has_drawn_after = False
         self._has_collected = False
+        self._follows_a_change = False
+        """Whether a reporter of any collector had changed in a step when this one collected."""
         self._before, self._states = self._read(), [random_state(collector.model)]
-        if hasattr(type(collector.collector), "collect"):
-            before_call(type(collector.collector), "collect", self._note)
+        self._unchanged = set(self._before)
+        self._counted: dict[str, str] = {}
+        """The reporters that give Mesa's count of steps, which rises before the model's step()."""
+
+    def watch(self, orders: list[_Order]) -> None:
+        """Look at the reporters of all these orders whenever this one's collector collects."""
+        own, model = self.collector.collector, self.collector.model
+
+        def note(collector: Any, *_: Any, **__: Any) -> None:
+            if collector is own:
+                self._states.append(random_state(model))
+                self._follows_a_change |= any(o.has_changed() for o in orders if o is not self)
+
+        if hasattr(type(own), "collect"):
+            before_call(type(own), "collect", note)
+        if "_user_step" in getattr(model, "__dict__", ()):
+            before_call(model, "_user_step", self._note_count)
 
     @property
     def timing(self) -> str:
-        """When the model collects: `first`, `last`, `between` two changes, or `unknown`."""
+        """When the model collects, as `Trial.collects` of the engine says it."""
         if self.changed_later:
             return "between"
+        early = "mixed" if self._follows_a_change else "first"
         if self._has_changed_after:
-            return "first"
+            return early
         if self._has_changed_before or (self._before and not self._has_collected):
             return "last"
-        return "first" if self._has_drawn_after else "unknown"
+        return early if self._has_drawn_after else "unknown"
+
+    @property
+    def is_settled(self) -> bool:
+        """Whether to stop. A reporter that has not changed yet may do so before it is collected."""
+        return self.timing != "unknown" and not (self.timing == "first" and self._unchanged)
+
+    def has_changed(self) -> bool:
+        """Return whether the model has changed a reporter since the step began."""
+        return self._is_new(self._read())
+
+    def _is_new(self, values: dict[str, str]) -> bool:
+        return not values.items() <= {**self._before, **self._counted}.items()
 
     def after_step(self, step: int) -> None:
         """Note the evidence of a step."""
@@ -135,19 +174,22 @@ class _Order:
         if self.collector.current is not None:
             self._has_collected = True
             self._has_drawn_after |= states[0] == states[-2] != states[-1]
-            for name, value in numbers_of(self.collector.collector).items():
+            collected = numbers_of(self.collector.collector)
+            self._follows_a_change |= self._is_new(collected)
+            for name, value in collected.items():
                 if after.get(name, value) == value:
-                    is_clock = value == repr(float(step))  # Mesa counts before it calls step()
+                    is_clock = value == repr(float(step))  # it does not show where the work is
                     self._has_changed_before |= before.get(name) != value and not is_clock
                 elif before.get(name) == value:
                     self._has_changed_after = True
                 elif name in before:
                     self.changed_later.add(name)
+        self._unchanged = {name for name in self._unchanged if before.get(name) == after.get(name)}
         self._before, self._states = after, states[-1:]
 
-    def _note(self, collector: Any, *_: Any, **__: Any) -> None:
-        if collector is self.collector.collector:
-            self._states.append(random_state(self.collector.model))
+    def _note_count(self, *_: Any, **__: Any) -> None:
+        count = mesa_count(self.collector.model)
+        self._counted = {name: value for name, value in self._read().items() if value == count}
 
     def _read(self) -> dict[str, str]:
         spare = self.collector.collect_now()

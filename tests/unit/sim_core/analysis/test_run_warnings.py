@@ -114,4 +114,4 @@ def test_doubts_are_one_warning_without_those_that_results_refute():
 def test_advice_on_identical_replicates_comes_from_the_checked_run():
     checked = record("a", 1, {"y": 4.2}, details={"seed_advice": "pass {seed} in the command"})
     (warning,) = run_warnings([record("a", 0, {"y": 4.2}), checked])
-    assert warning.endswith("If the model is random, pass {seed} in the command")
+    assert warning.endswith("Otherwise, pass {seed} in the command")

@@ -19,6 +19,7 @@ DELETED = {
     "quorumlab.sim_core.ledger.dead_claims",
     "quorumlab.sim_core.ledger.lost_results",
     "quorumlab.sim_core.models.external.foreign_runs",
+    "quorumlab.sim_core.models.external.randomness",
     "quorumlab.sim_core.models.external.repeat",
     "quorumlab.sim_core.models.external.worker.shapes",
     "quorumlab.tasks.early_validation",

@@ -90,7 +90,7 @@ def expect(row, figures):
         (
             "mesa_one_seed.csv --point rate --seed iteration --metric mood:higher",
             {"difference": 0.002, "p": None, "verdict": "not tested"},
-            "nothing could be tested: all replicates of each point are identical",
+            "exact only if the model has no randomness",
         ),
         (
             "near_one.csv --metric accuracy:higher",
