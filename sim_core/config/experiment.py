@@ -7,7 +7,7 @@ from functools import cache
 from pathlib import Path
 from typing import Any, ClassVar, Literal, Self, TypeVar
 
-from pydantic import Field, JsonValue, ValidationError, field_validator, model_validator
+from pydantic import Field, ValidationError, field_validator, model_validator
 
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.design import (
@@ -20,6 +20,8 @@ from quorumlab.sim_core.config.design import (
 from quorumlab.sim_core.config.ledger import LedgerConfig, RetentionConfig, SqliteLedger
 from quorumlab.sim_core.config.seeds import Seeds
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
+from quorumlab.sim_core.config.validation import OwnExpectation as OwnExpectation
+from quorumlab.sim_core.config.validation import ValidationConfig as ValidationConfig
 from quorumlab.sim_core.errors import ConfigurationError, HasPassword
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Name, Positive
 from quorumlab.sim_core.text.messages import describe_validation
@@ -161,34 +163,6 @@ class LimitsConfig(Frozen):
     start. Defaults to the machine's memory."""
     attempts: int = Field(3, ge=1, le=100)
     """Maximum attempts per run when its worker dies."""
-
-
-class OwnExpectation(Frozen):
-    """A custom expectation, in the format of Great Expectations."""
-
-    type: str = Field(pattern=r"^expect_\w{1,100}$")
-    """Expectation name, such as expect_column_values_to_be_between."""
-    kwargs: dict[str, JsonValue]
-    """Arguments of the expectation. Each run metric is a column."""
-
-    @field_validator("kwargs")
-    @classmethod
-    def _reject_code(cls, kwargs: dict[str, JsonValue]) -> dict[str, JsonValue]:
-        if code := {"row_condition", "condition_parser"} & kwargs.keys():
-            raise ValueError(
-                f"{min(code)} is code, which is not allowed in a configuration. Remove it"
-            )
-        return kwargs
-
-
-class ValidationConfig(Frozen):
-    """Validation of finished runs."""
-
-    mode: Literal["strict", "warn", "off"] = "strict"
-    """`strict` quarantines invalid runs and fails; `warn` reports them; `off` skips validation."""
-    expectations: tuple[OwnExpectation, ...] = Field((), max_length=100)
-    """Custom expectations on each run's metrics: a list or, on the command line, a YAML file with a
-    list."""
 
 
 MAX_COMMAND = 10_000
