@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.experiment import OwnExpectation
 from quorumlab.sim_core.errors import RunInvalid
 from quorumlab.sim_core.ledger.expectations import CHAIN, Run
 from quorumlab.sim_core.ledger.validation import (
@@ -19,7 +18,7 @@ from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
-from quorumlab.tasks.validation.user_expectations import check_results
+from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
 def validate(session: Session, effort: SimulationEffort | None = None) -> ValidationReport | None:
@@ -34,7 +33,10 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
         fault_point("validate.begin")
         finished = finished_runs(session.ledger, session.name)
         report = _validate_changed(session, finished)
-        report = with_own_expectations(report, finished, session.config.validation.expectations)
+        own, damaged = session.config.validation.expectations, {f.run_id for f in report.failed}
+        report += check_expectations(session.ledger, finished, own, damaged=damaged)
+    for text in report.warnings_in_words():
+        session.warn(text)
     reasons: dict[str, str] = {}
     for failure in report.failed:
         rule, detail = failure.expectation, failure.detail
@@ -85,19 +87,3 @@ def _validate_changed(session: Session, finished: Sequence[Run]) -> ValidationRe
         [(r.id, r.horizon, changed[r.id]) for r in rows if r.run_key not in broken]
     )
     return report
-
-
-def with_own_expectations(
-    report: ValidationReport, runs: Sequence[Run], expectations: Sequence[OwnExpectation]
-) -> ValidationReport:
-    """Check the user's expectations on the metrics of finished runs, and add them to the report.
-
-    Raises:
-        ConfigurationError: an expectation cannot be used.
-        ValidationFailed: no run has such a metric.
-    """
-    if not expectations or not runs:
-        return report
-    failed = (*report.failed, *check_results(runs, expectations))
-    names = (*report.expectations, *(each.type for each in expectations))
-    return ValidationReport(success=not failed, expectations=names, failed=failed)

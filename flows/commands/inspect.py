@@ -165,8 +165,8 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
     Raises:
         UserError: there is no such experiment or run.
     """
-    from quorumlab.tasks.validate import with_own_expectations
     from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
+    from quorumlab.tasks.validation.user_expectations import check_expectations
 
     broken = []
     with opened(folder) as (workspace, ledger):
@@ -199,7 +199,8 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
                 )
                 stored = find_experiment(ledger, name).config["validation"]  # plug-ins may be gone
                 settings = validated(ValidationConfig, stored)
-                report = with_own_expectations(report, runs, settings.expectations)
+                damaged = {failure.run_id for failure in report.failed}
+                report += check_expectations(ledger, runs, settings.expectations, damaged=damaged)
             failed = [f for f in report.failed if f.expectation != CHAIN]  # reported above
             broken += [f"run {f.run_id[:12]}: {f.expectation}: {f.detail}" for f in failed]
             console.print(f"{name}: {report.in_words()}")

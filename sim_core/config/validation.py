@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Any, Literal
 
 from pydantic import Field, JsonValue, field_validator
 
-from quorumlab.sim_core.schema import Frozen
+from quorumlab.sim_core.schema import Added, Frozen
+
+RUNS, STEPS = "runs", "steps"
+"""The tables that come from the ledger. All others are files of the runs."""
+OPERATORS = ("==", "!=", "<", "<=", ">", ">=", "IN", "NOT_IN")
+ONLY_FOR_THE_LIBRARY = ("id", "meta", "notes", "rendered_content")
+"""Keys of a saved expectation that have no effect on its verdict."""
 
 
 class OwnExpectation(Frozen):
@@ -15,16 +21,68 @@ class OwnExpectation(Frozen):
     type: str = Field(pattern=r"^expect_\w{1,100}$")
     """Expectation name, such as expect_column_values_to_be_between."""
     kwargs: dict[str, JsonValue]
-    """Arguments of the expectation. Each run metric is a column."""
+    """Arguments of the expectation."""
+    table: Added[str] = RUNS
+    """`runs` has a row of metrics per run, and `steps` one per step. Any other name, such as
+    `agents`, is a table that the runs record."""
+    severity: Added[Literal["critical", "warning", "info"]] = "critical"
+    """Only a critical failure quarantines a run. The others are reported."""
+    description: Added[str | None] = None
+    """What the expectation means, for the validation page and Data Docs."""
 
     @field_validator("kwargs")
     @classmethod
     def _reject_code(cls, kwargs: dict[str, JsonValue]) -> dict[str, JsonValue]:
-        if code := {"row_condition", "condition_parser"} & kwargs.keys():
-            raise ValueError(
-                f"{min(code)} is code, which is not allowed in a configuration. Remove it"
-            )
+        _columns_of_condition(kwargs.get("row_condition"))
         return kwargs
+
+    @property
+    def name(self) -> str:
+        """How reports call it."""
+        words = [self.type, *(f"{key}={value}" for key, value in self.kwargs.items())]
+        return " ".join(words if self.table == RUNS else [*words, f"table={self.table}"])
+
+    @property
+    def level(self) -> str:
+        """Its severity, which the library also takes among the arguments."""
+        return str(self.kwargs.get("severity", self.severity)).lower()
+
+    @property
+    def is_about_columns(self) -> bool:
+        """Whether it asks which columns a table has."""
+        return self.type.startswith(("expect_table_column", "expect_column_to_exist"))
+
+    @property
+    def columns(self) -> list[str]:
+        """The columns whose values it reads."""
+        if self.is_about_columns:
+            return []
+        names = [self.kwargs.get(key) for key in ("column", "column_A", "column_B")]
+        if isinstance(several := self.kwargs.get("column_list"), list):
+            names += several
+        names += _columns_of_condition(self.kwargs.get("row_condition"))
+        return list(dict.fromkeys(str(name) for name in names if name is not None))
+
+
+def _columns_of_condition(condition: Any) -> list[str]:
+    """Return the columns of a `row_condition`.
+
+    Raises:
+        ValueError: pandas would evaluate a part of it as code.
+    """
+    match condition:
+        case None:
+            return []
+        case {"type": "and" | "or", "conditions": [*parts]}:
+            return [name for part in parts for name in _columns_of_condition(part)]
+        case {"type": "comparison" | "nullity", "column": {"name": str(name)}} if (
+            name.isprintable() and "`" not in name and condition.get("operator", "==") in OPERATORS
+        ):
+            return [name]
+    raise ValueError(
+        "row_condition is code, which is not allowed in a configuration. Write it as "
+        "{type: comparison, column: {name: step}, operator: '>', parameter: 10}"
+    )
 
 
 class ValidationConfig(Frozen):
@@ -33,5 +91,25 @@ class ValidationConfig(Frozen):
     mode: Literal["strict", "warn", "off"] = "strict"
     """`strict` quarantines invalid runs and fails; `warn` reports them; `off` skips validation."""
     expectations: tuple[OwnExpectation, ...] = Field((), max_length=100)
-    """Custom expectations on each run's metrics: a list or, on the command line, a YAML file with a
-    list."""
+    """Custom expectations on the results: a list, a YAML file with a list, or a suite that Great
+    Expectations saved as JSON."""
+
+    @field_validator("expectations", mode="before")
+    @classmethod
+    def _unpack_suite(cls, given: Any) -> Any:
+        match given:
+            case {"expectations": [*saved]} if all(isinstance(each, dict) for each in saved):
+                return [
+                    _table_in_meta(given)
+                    | _table_in_meta(each)
+                    | {key: value for key, value in each.items() if key not in ONLY_FOR_THE_LIBRARY}
+                    for each in saved
+                ]
+        return given
+
+
+def _table_in_meta(saved: Any) -> dict[str, Any]:
+    match saved:
+        case {"meta": {"table": table}}:
+            return {"table": table}
+    return {}

@@ -8,16 +8,17 @@ from __future__ import annotations
 import hashlib
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import asdict, dataclass
 from functools import cache, partial
 from operator import attrgetter
 from pathlib import Path
-from typing import Any
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.expectations import CHAIN, Compared, Rules, Run, rules_of
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.validation_report import Failure as Failure
+from quorumlab.sim_core.ledger.validation_report import ValidationReport as ValidationReport
+from quorumlab.sim_core.ledger.validation_report import render_html as render_html
 from quorumlab.sim_core.ledger.verify import in_batches, verify_runs
 from quorumlab.sim_core.model_interface.model import Model
 
@@ -34,55 +35,6 @@ FINGERPRINTED = attrgetter(
     "summary_head",
 )
 """Columns of `Ledger.runs_of` that expectations read, besides the rows of steps."""
-
-
-@dataclass(frozen=True)
-class Failure:
-    """One failed expectation of one run."""
-
-    expectation: str
-    run_id: str
-    detail: str
-    """The first violation: its step, proposal or node, and the expected and found values."""
-
-
-@dataclass(frozen=True)
-class ValidationReport:
-    """The result of validating a set of runs."""
-
-    success: bool
-    expectations: tuple[str, ...]
-    """Names of the rules that were checked. Empty if no run has finished."""
-    failed: tuple[Failure, ...]
-
-    def in_words(self) -> str:
-        """Return the verdict as a sentence.
-
-        >>> ValidationReport(False, ("messages add up",), (Failure("messages add up", "5f14", "step 3"),)).in_words()
-        '1 of 1 expectations are not met, in 1 run.'
-        """
-        if not self.expectations:
-            return "No run is finished: nothing was validated."
-        if self.success:
-            return f"All {len(self.expectations)} expectations are met."
-        broken = {failure.expectation for failure in self.failed}
-        n_runs = len({failure.run_id for failure in self.failed})
-        return (
-            f"{len(broken)} of {len(self.expectations)} expectations are not met, in {n_runs} "
-            f"run{'s' if n_runs > 1 else ''}."
-        )
-
-    def to_json(self) -> dict[str, Any]:
-        """Return the report as plain values.
-
-        >>> ValidationReport(True, ("a", "b"), ()).to_json()
-        {'success': True, 'expectations': 2, 'failed': []}
-        """
-        return {
-            "success": self.success,
-            "expectations": len(self.expectations),
-            "failed": [asdict(failure) for failure in self.failed],
-        }
 
 
 def expectation_names(runs: Sequence[Run]) -> tuple[str, ...]:
@@ -123,10 +75,7 @@ def validate_runs(
                 at, expected, found = mismatches[0]
                 detail = f"expected {expected}, found {found}" if expected else found
                 broken.append((name, run.run_key, len(mismatches), f"{at}: {detail}"))
-            failed += [
-                Failure(name, key, detail if n == 1 else f"{detail} (and {n - 1} more)")
-                for name, key, n, detail in broken
-            ]
+            failed += [Failure.first_of(*each) for each in broken]
             n_done += len(part)
             on_progress(n_done)
     return ValidationReport(not failed, expectation_names(runs), tuple(failed))
@@ -180,18 +129,3 @@ def code_of_rules(model: Model) -> str:
     folders = Path(__file__).parent, Path(inspect.getfile(type(model))).parent
     code = [path.read_text("utf-8") for folder in folders for path in sorted(folder.glob("*.py"))]
     return content_hash([code, model.version()])
-
-
-def render_html(report: ValidationReport, experiment: str) -> str:
-    """Render the report as a self-contained HTML page.
-
-    >>> report = ValidationReport(False, ("a", "messages add up"), (Failure("messages add up", "5f14", "step 3"),))
-    >>> "1 of 2 expectations are not met, in 1 run." in render_html(report, "e")
-    True
-    """
-    from jinja2 import Environment
-
-    template = (Path(__file__).parent / "validation.html.jinja").read_text("utf-8")
-    page = Environment(autoescape=True, trim_blocks=True).from_string(template)
-    broken = {failure.expectation for failure in report.failed}
-    return page.render(experiment=experiment, report=report, broken=broken)

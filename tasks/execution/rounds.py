@@ -19,7 +19,7 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import similar_names
 from quorumlab.tasks.register import write_plan
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.validation.between_rounds import quarantine_failing, steering_checks
+from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 
 
 def expect_no_misspelt_metric(session: Session) -> None:
@@ -50,10 +50,11 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
     config, method = session.config, method_of(session.config)
     if note := method.opening_note():
         session.listener.note(note)
+    steering = Steering(session.ledger, config)
     for number in count(1):
         yield plan
         if method.is_adaptive and (number == 1 or steering_checks(config)):
-            quarantine_failing(session.ledger, session.name, config)
+            steering.quarantine_failing(session.name)
         so_far = History(session.ledger, session.experiment())
         if method.is_sample:
             _expect_named_metrics(session, so_far)

@@ -15,6 +15,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.row_checks import readable_config
 from quorumlab.sim_core.methods.choice import first_plan, method_of
 from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.schema import dump_for_key
 
 
 def named_apart(config: ExperimentConfig, points: Sequence[Point]) -> ExperimentConfig:
@@ -44,7 +45,7 @@ def generated_names(config: ExperimentConfig, key: str) -> tuple[str, str]:
 def _judgement(config: ExperimentConfig) -> list[Any]:
     """Return the settings that change the states or numbers of stored runs, or the points chosen."""
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
-    found = [[each.model_dump(mode="json") for each in checks], dict(config.comparison.cost)]
+    found = [[dump_for_key(each) for each in checks], dict(config.comparison.cost)]
     if (method := method_of(config)).chooses_points:
         return [*found, method.identity(), config.uncertainty.identity()]
     return found

@@ -24,7 +24,7 @@ from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Plan, Point, result_relevant
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed, shortened
-from quorumlab.tasks.validation.between_rounds import failing_runs, steering_checks
+from quorumlab.tasks.validation.between_rounds import Steering, steering_checks
 
 DECISIVE_PACKAGES = ("quorumlab", "numpy", "numba")
 
@@ -146,7 +146,8 @@ class Growth:
             return conflicts
         if steering_checks(before) != steering_checks(config):
             runs = finished_runs(self._ledger, self._existing.name)
-            if failing_runs(runs, before).keys() != failing_runs(runs, config).keys():
+            then, now = (Steering(self._ledger, each).failing(runs) for each in (before, config))
+            if then.keys() != now.keys():
                 return ["its points were chosen while other runs passed validation.expectations"]
         return []
 

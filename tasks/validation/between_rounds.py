@@ -5,34 +5,55 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.experiment import OwnExpectation
+from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
 from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.validation import finished_runs
+from quorumlab.sim_core.ledger.validation_report import CRITICAL, ValidationReport
 from quorumlab.sim_core.runs.run_row import is_damage
-from quorumlab.tasks.validation.user_expectations import check_results
-
-OF_THE_SAMPLE = "expect_column_value_z_scores_to_be_less_than"
+from quorumlab.tasks.validation.scope import is_final
+from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
 def steering_checks(config: ExperimentConfig) -> list[OwnExpectation]:
     """Return the checks that no later run can satisfy again. The others wait for the last round."""
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
-    return [c for c in checks if c.kwargs.get("mostly", 1) == 1 and c.type != OF_THE_SAMPLE]
+    return [check for check in checks if check.level == CRITICAL and is_final(check)]
 
 
-def failing_runs(runs: Sequence[Run], config: ExperimentConfig) -> dict[str, str]:
-    """Return the keys of the runs that fail those checks, with the first reason of each."""
-    if not runs or not (checks := steering_checks(config)):
-        return {}
-    failures = check_results(runs, checks, are_all=False)
-    return {each.run_id: f"{each.expectation}: {each.detail}" for each in reversed(failures)}
+class Steering:
+    """Applies those checks after each round. It remembers the verdicts on the tables of runs."""
+
+    def __init__(self, ledger: Ledger, config: ExperimentConfig) -> None:
+        self._ledger, checks = ledger, steering_checks(config)
+        self._of_metrics = [check for check in checks if check.table == RUNS]
+        self._of_tables = [check for check in checks if check.table != RUNS]
+        self._judged, self._reasons = set[str](), dict[str, str]()
+
+    def failing(self, runs: Sequence[Run]) -> dict[str, str]:
+        """Return the keys of the runs that fail, with a reason for each."""
+        sound = [run for run in runs if not is_damage(run.state, run.error)]
+        if new := [run for run in sound if run.run_key not in self._judged]:
+            report = self._check(new, self._of_tables)
+            if self._judged and len(report.rules) < len(self._of_tables):
+                report = self._check(sound, self._of_tables)  # only earlier runs have some column
+            self._reasons |= _reasons(report)
+            if len(report.rules) == len(self._of_tables):
+                self._judged.update(run.run_key for run in new)
+        return self._reasons | _reasons(self._check(runs, self._of_metrics))
+
+    def _check(self, runs: Sequence[Run], checks: Sequence[OwnExpectation]) -> ValidationReport:
+        return check_expectations(self._ledger, runs, checks, are_all=False)
+
+    def quarantine_failing(self, name: str) -> None:
+        """Quarantine the runs that fail today's checks, and release those that only failed earlier ones."""
+        runs = finished_runs(self._ledger, name)
+        reasons = self.failing(runs)
+        reasons |= {run.run_key: run.error or "" for run in runs if is_damage(run.state, run.error)}
+        if reasons or not all(run.is_finished for run in runs):
+            held = {run.id: reasons[run.run_key] for run in runs if run.run_key in reasons}
+            self._ledger.quarantine(name, held)
 
 
-def quarantine_failing(ledger: Ledger, name: str, config: ExperimentConfig) -> None:
-    """Quarantine the runs that fail today's checks, and release those that only failed earlier ones."""
-    runs = finished_runs(ledger, name)
-    reasons = failing_runs(runs, config)
-    reasons |= {run.run_key: run.error or "" for run in runs if is_damage(run.state, run.error)}
-    if reasons or not all(run.is_finished for run in runs):
-        ledger.quarantine(name, {r.id: reasons[r.run_key] for r in runs if r.run_key in reasons})
+def _reasons(report: ValidationReport) -> dict[str, str]:
+    return {each.run_id: f"{each.expectation}: {each.detail}" for each in reversed(report.failed)}

@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import os
 import warnings
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 
 @contextmanager
@@ -25,3 +28,20 @@ def new_context(great_expectations: Any, **options: Any) -> Any:
     context = great_expectations.get_context(mode="ephemeral", **options)
     context.variables.progress_bars = {"globally": False, "metric_calculations": False}
     return context
+
+
+def batches_of_frames(great_expectations: Any) -> Callable[[pd.DataFrame], Any]:
+    """Return a function that makes a batch of a data frame. Only its latest batch can be used."""
+    asset = (
+        new_context(great_expectations).data_sources.add_pandas("runs").add_dataframe_asset("rows")
+    )
+    definition = asset.add_batch_definition_whole_dataframe("all")
+    return lambda rows: definition.get_batch({"dataframe": rows})
+
+
+def error_of(outcome: Any) -> str | None:
+    """Return why the library could not evaluate an expectation, without any query that follows."""
+    info = outcome.exception_info or {}
+    errors = [info] if "raised_exception" in info else info.values()
+    texts = {str(each["exception_message"]) for each in errors if each["raised_exception"]}
+    return "; ".join(sorted({text.strip().partition("\n")[0] for text in texts})) or None

@@ -2,96 +2,140 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Collection, Iterable, Sequence
 from typing import Any
 
-from quorumlab.sim_core.config.experiment import OwnExpectation
-from quorumlab.sim_core.errors import ConfigurationError, ValidationFailed
+from quorumlab.sim_core.config.validation import RUNS, OwnExpectation
+from quorumlab.sim_core.errors import ConfigurationError, UserError, ValidationFailed
+from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.expectations import Run
-from quorumlab.sim_core.ledger.validation import (
-    Failure,
-)
-from quorumlab.sim_core.metrics.names import under_own_names
-from quorumlab.sim_core.text.messages import shortened
-from quorumlab.tasks.validation.library import imported_quietly, new_context
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.validation_report import CRITICAL, ValidationReport
+from quorumlab.sim_core.text.messages import expect_known, shortened
+from quorumlab.tasks.validation.library import imported_quietly
+from quorumlab.tasks.validation.suites import Judged, suite_result
 
 MAX_REASON = 400
+NEEDS_SQL = re.compile(r"like_pattern|other_table|query_results")
+SET_HERE = ("batch_id", "catch_exceptions", "condition_parser", "result_format", "severity")
+"""Arguments that say how to run an expectation, not what it demands."""
 
 
 def own_expectations(expectations: Sequence[OwnExpectation]) -> list[Any]:
     """Return a user's expectations as objects of Great Expectations.
 
     Raises:
-        ConfigurationError: an expectation is unknown, has wrong arguments, or is not row-wise.
+        ConfigurationError: an expectation is unknown, has wrong arguments, or needs a database.
     """
     with imported_quietly():
         from great_expectations.exceptions.exceptions import GreatExpectationsError
-        from great_expectations.expectations.expectation import (
-            ColumnMapExpectation,
-            ColumnPairMapExpectation,
-            MulticolumnMapExpectation,
-        )
-        from great_expectations.expectations.expectation_configuration import (
-            ExpectationConfiguration,
-        )
 
-        of_rows = ColumnMapExpectation, ColumnPairMapExpectation, MulticolumnMapExpectation
         found = []
         for place, each in enumerate(expectations):
-            name = " ".join([each.type, *(f"{key}={value}" for key, value in each.kwargs.items())])
-            wanted = ExpectationConfiguration(each.type, dict(each.kwargs), meta={"name": name})
             try:
-                made = wanted.to_domain_obj()
-            except (GreatExpectationsError, ValueError) as error:
+                found.append(_for_the_library(each))
+            except (GreatExpectationsError, ValueError, TypeError) as error:
                 reason = shortened(str(error), MAX_REASON)
                 raise ConfigurationError(f"validation.expectations.{place}: {reason}") from None
-            if not isinstance(made, of_rows):
-                raise ConfigurationError(
-                    f"validation.expectations.{place}: {each.type} checks the whole table, not single runs"
-                )
-            found.append(made)
         return found
 
 
-def check_results(
-    runs: Sequence[Run], expectations: Sequence[OwnExpectation], *, are_all: bool = True
-) -> tuple[Failure, ...]:
-    """Return the runs whose metrics fail the user's expectations.
+def _for_the_library(own: OwnExpectation) -> Any:
+    from great_expectations.expectations.expectation_configuration import ExpectationConfiguration
 
-    Unless these `are_all` runs, a metric that none has may still come, and its checks are left for then.
+    if NEEDS_SQL.search(own.type):
+        raise ValueError(
+            f"{own.type} works only in SQL. Choose an expectation that supports pandas"
+        )
+    kwargs = {key: value for key, value in own.kwargs.items() if key not in SET_HERE}
+    for key, value in kwargs.items():
+        if isinstance(value, dict) and "$PARAMETER" in value:
+            raise ValueError(f"{key} is a parameter of the suite. Write its value instead")
+    return ExpectationConfiguration(
+        own.type, kwargs, description=own.description, severity=own.level
+    ).to_domain_obj()
+
+
+def check_expectations(
+    ledger: Ledger,
+    runs: Sequence[Run],
+    expectations: Sequence[OwnExpectation],
+    *,
+    damaged: Collection[str] = (),
+    are_all: bool = True,
+) -> ValidationReport:
+    """Return the report on the user's expectations, with a suite for each table.
+
+    Of the runs whose keys are in `damaged`, only the metrics are read. Unless these `are_all` runs,
+    a table or column that none has may still come, and its checks are left for then.
 
     Raises:
         ConfigurationError: see `own_expectations`.
-        ValidationFailed: no run has such a metric.
+        ValidationFailed: no run has such a table or column.
+        WorkspaceError: the file of a table is missing or damaged.
     """
-    import pandas as pd
+    report = ValidationReport(success=True, expectations=(), failed=())
+    if not runs or not expectations:
+        return report
+    from quorumlab.tasks.validation.table_checks import Check, TableChecks  # imports pandas
+    from quorumlab.tasks.validation.tables import table_names
 
-    failed = []
-    suite = own_expectations(expectations)
-    table = pd.DataFrame(
-        [{"run": run.run_key, **under_own_names(run.metrics, ["run"])} for run in runs]
-    )
-    with imported_quietly() as great_expectations:
-        source = new_context(great_expectations).data_sources.add_pandas("results")
-        definition = source.add_dataframe_asset("results").add_batch_definition_whole_dataframe(
-            "all"
-        )
-        outcomes = definition.get_batch({"dataframe": table}).validate(
-            great_expectations.ExpectationSuite("results", expectations=suite),
-            result_format={"result_format": "COMPLETE", "unexpected_index_column_names": ["run"]},
-        )
-    for outcome in outcomes.results:
-        name = outcome.expectation_config.meta["name"]
-        if not outcome.result and are_all:
-            known = ", ".join(table.columns[1:])
-            raise ValidationFailed(f"{name}: no such metric. Available: {known}")
-        if outcome.success or not outcome.result:
+    checks = list(map(Check, expectations, own_expectations(expectations)))
+    tables, sound = table_names(runs), [run for run in runs if run.run_key not in damaged]
+    for table in dict.fromkeys(each.table for each in expectations):
+        own = [check for check in checks if check.own.table == table]
+        if not _are_known(own[0].own, "table", [table], tables, must_be=are_all):
             continue
-        broken = outcome.result.get("unexpected_index_list")
-        if not broken:  # the type of a column of numbers is checked for all rows at once
-            found = outcome.result.get("observed_value")
-            broken = [{"run": run.run_key, "the column": found} for run in runs]
-        for row in broken:
-            values = ", ".join(f"{key} is {value}" for key, value in row.items() if key != "run")
-            failed.append(Failure(name, row["run"], values))
-    return tuple(failed)
+        with imported_quietly() as great_expectations:
+            checking = TableChecks(great_expectations, own)
+            if table == RUNS:
+                columns = checking.check_runs(runs)
+            else:
+                columns = checking.check_each_run(ledger, sound, table) if sound else []
+        if table == RUNS or len(sound) == len(runs):
+            own = [
+                c
+                for c in own
+                if _are_known(c.own, "column", c.own.columns, columns, must_be=are_all)
+            ]
+        else:
+            for check in own:
+                check.n_runs_without_rows += len(runs) - len(sound)
+        report += _report(table, [check.judged(runs) for check in own])
+    return report
+
+
+def _are_known(
+    own: OwnExpectation, what: str, names: Iterable[str], known: Sequence[str], *, must_be: bool
+) -> bool:
+    try:
+        expect_known(what, names, known)
+    except UserError as error:
+        if must_be:
+            raise ValidationFailed(
+                f"{own.name}: {error}",
+                advice="The runs are stored. Correct validation.expectations, and repeat the command",
+            ) from None
+        return False
+    return True
+
+
+def _report(table: str, judged: Sequence[Judged]) -> ValidationReport:
+    failed = tuple(f for each in judged if each.rule.severity == CRITICAL for f in each.failures)
+    return ValidationReport(
+        success=not failed,
+        expectations=tuple(each.rule.name for each in judged),
+        failed=failed,
+        rules=tuple(each.rule for each in judged),
+        warnings=tuple(
+            f for each in judged if each.rule.severity != CRITICAL for f in each.failures
+        ),
+        suites=(suite_result(_suite_name(table), table, judged),),
+    )
+
+
+def _suite_name(table: str) -> str:
+    """Return a name that serves for files and links, and that no other table gets."""
+    plain = re.sub(r"[^a-z0-9]", "_", table.lower())[:60]
+    return f"results-{plain}" + ("" if plain == table else f"-{content_hash(table)[:6]}")

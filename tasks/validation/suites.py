@@ -1,0 +1,99 @@
+"""Join the library's results for many batches into one result of a suite, in its own JSON."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.ledger.validation_report import (
+    NOT_CHECKED,
+    Failure,
+    RuleResult,
+    SuiteResult,
+)
+from quorumlab.tasks.validation.library import imported_quietly
+
+MAX_EXAMPLES = 20
+COUNTS = ("element_count", "missing_count", "unexpected_count")
+
+
+class Total:
+    """The result of one expectation in all batches so far.
+
+    Counts add up. An observed value is that of the first batch that has failed, or else of the first.
+    """
+
+    def __init__(self, expectation: Any) -> None:
+        self.expectation, self.success = expectation, True
+        self._counts, self._examples = Counter[str](), list[Any]()
+        self._observed: dict[str, Any] | None = None
+
+    def add(self, outcome: Any) -> None:
+        """Add the library's result for a batch."""
+        result = outcome.result
+        if self._observed is None or (self.success and not outcome.success):
+            self._observed = {k: result[k] for k in ("observed_value", "details") if k in result}
+        self.success &= bool(outcome.success)
+        self._counts.update(
+            {key: int(result[key]) for key in COUNTS if result.get(key) is not None}
+        )
+        self._examples += result.get("partial_unexpected_list", [])
+        del self._examples[MAX_EXAMPLES:]
+
+    def result(self) -> dict[str, Any]:
+        """Return the fields of the library's result format BASIC."""
+        found = {**(self._observed or {}), **self._counts}
+        n, n_missing, n_unexpected = (self._counts[key] for key in COUNTS)
+        if "unexpected_count" in found and n > n_missing:
+            found["unexpected_percent"] = 100 * n_unexpected / (n - n_missing)
+            found["unexpected_percent_total"] = 100 * n_unexpected / n
+            found["partial_unexpected_list"] = self._examples
+        return found
+
+
+class Judged(NamedTuple):
+    """A rule, with what the library has made of it and the runs that fail it."""
+
+    rule: RuleResult
+    total: Total
+    failures: Sequence[Failure]
+
+
+def suite_result(name: str, table: str, judged: Sequence[Judged]) -> SuiteResult:
+    """Return a suite and its result. An expectation without rows has no result: it has not passed."""
+    with imported_quietly() as great_expectations:
+        results = [
+            great_expectations.core.ExpectationValidationResult(
+                success=total.success,
+                expectation_config=total.expectation.configuration,
+                result=total.result(),
+                meta={
+                    "rule": rule.name,
+                    "rows": rule.rows,
+                    "failed_runs": len(failures),
+                    "first_failures": {f.run_id: f.detail for f in failures[:MAX_EXAMPLES]},
+                },
+            )
+            for rule, total, failures in judged
+            if rule.status != NOT_CHECKED
+        ]
+        n, n_met = len(results), sum(each.success for each in results)
+        whole = great_expectations.core.ExpectationSuiteValidationResult(
+            success=n_met == n,
+            results=results,
+            suite_name=name,
+            statistics={
+                "evaluated_expectations": n,
+                "successful_expectations": n_met,
+                "unsuccessful_expectations": n - n_met,
+                "success_percent": 100 * n_met / n if n else None,
+            },
+            meta={
+                "great_expectations_version": great_expectations.__version__,
+                "not_checked": {r.name: r.reason for r, _, _ in judged if r.status == NOT_CHECKED},
+            },
+        )
+        expectations = [each.total.expectation for each in judged]
+        suite = great_expectations.ExpectationSuite(name, expectations, meta={"table": table})
+        return SuiteResult(suite.to_json_dict(), whole.to_json_dict())

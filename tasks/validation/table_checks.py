@@ -1,0 +1,199 @@
+"""Give the rows of a table to Great Expectations in batches, and trace failures to their runs."""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import pandas as pd
+
+from quorumlab.sim_core.config.validation import RUNS, STEPS, OwnExpectation
+from quorumlab.sim_core.ledger.expectations import Run
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.ledger.validation_report import (
+    NOT_CHECKED,
+    Failure,
+    RuleResult,
+    status_of,
+)
+from quorumlab.sim_core.text.messages import shortened
+from quorumlab.tasks.validation.library import batches_of_frames, error_of
+from quorumlab.tasks.validation.scope import Scope, scope_of
+from quorumlab.tasks.validation.suites import Judged, Total
+from quorumlab.tasks.validation.tables import Part, read_table, table_of_runs
+
+ROWS_AT_ONCE, PARTS_AT_ONCE = 250_000, 2_000
+MAX_VALUE = 200
+PLACES = ("step", "Step", "agent")
+"""Columns that say where a row is."""
+
+
+class Check:
+    """A user's expectation, and what it has found so far."""
+
+    def __init__(self, own: OwnExpectation, expectation: Any) -> None:
+        self.own, self.scope, self.total = own, scope_of(own), Total(expectation)
+        self.n_rows = self.n_runs_without_rows = 0
+        self._first, self._violations = dict[str, str](), Counter[str]()
+
+    def add(self, outcome: Any, parts: Sequence[Part], n_rows: int) -> None:
+        """Take the library's result for a batch of these parts."""
+        self.total.add(outcome)
+        result = outcome.result
+        self.n_rows += int(result.get("element_count", n_rows) - (result.get("missing_count") or 0))
+        if outcome.success:
+            return
+        if places := result.get("unexpected_index_list"):
+            self._blame_rows(parts, np.sort(places))
+        elif places := result.get("partial_unexpected_index_list"):
+            (part,) = parts
+            self._blame(part.runs[0], self._row(part, places[0]), result["unexpected_count"])
+        else:
+            where = "the runs of its point" if self.own.table == RUNS else "its table"
+            found = shortened(str(result.get("observed_value", "no such column")), MAX_VALUE)
+            error = shortened(error_of(outcome) or "", MAX_VALUE)
+            detail = f"cannot be checked: {error}" if error else f"found {found} in {where}"
+            for run in {run for part in parts for run in part.runs} - self._first.keys():
+                self._blame(run, detail, 1)
+
+    def _blame_rows(self, parts: Sequence[Part], places: Any) -> None:
+        starts = np.cumsum([0, *(len(part.rows) for part in parts[:-1])])
+        by_part = np.split(places, np.searchsorted(places, starts[1:]))
+        for part, start, own in zip(parts, starts, by_part, strict=True):
+            if len(part.runs) > 1:
+                for place in own - start:
+                    self._blame(part.runs[place], self._row(part, place), 1)
+            elif len(own):
+                self._blame(part.runs[0], self._row(part, own[0] - start), len(own))
+
+    def _blame(self, run: str, detail: str, n: int) -> None:
+        self._first.setdefault(run, detail)
+        self._violations[run] += int(n)
+
+    def _row(self, part: Part, place: int) -> str:
+        def value(column: str) -> str:
+            return shortened(str(part.rows[column].iloc[place]), MAX_VALUE)
+
+        values = ", ".join(f"{name} is {value(name)}" for name in self.own.columns)
+        if self.own.table == RUNS:
+            return values
+        if self.own.table == STEPS:
+            return f"step {value('step')} (from 0): {values}"
+        where = ", ".join(f"{name} {value(name)}" for name in PLACES if name in part.rows)
+        return f"{where or f'row {part.rows.index[place]} (from 0)'}: {values}"
+
+    def judged(self, runs: Sequence[Run]) -> Judged:
+        """Return the verdict, with the failures in the order of the runs."""
+        own, keys = self.own, (run.run_key for run in runs if run.run_key in self._first)
+        failures = [
+            Failure.first_of(own.name, k, self._violations[k], self._first[k]) for k in keys
+        ]
+        status, reason = status_of(self.n_rows, has_failed=bool(failures)), None
+        if status == NOT_CHECKED:
+            reason = "no run has values to check"
+        elif self.n_runs_without_rows:
+            reason = f"no rows to check in {self.n_runs_without_rows:,} of {len(runs):,} runs"
+        rule = RuleResult(
+            own.name, own.table, self.n_rows, status, reason, own.level, own.description
+        )
+        return Judged(rule, self.total, failures)
+
+
+class TableChecks:
+    """The checks of one table. A column that a run lacks has missing values there."""
+
+    def __init__(self, great_expectations: Any, checks: Sequence[Check]) -> None:
+        self._library, self._batch_of = great_expectations, batches_of_frames(great_expectations)
+        self._checks = {scope: [c for c in checks if c.scope is scope] for scope in Scope}
+        self._read = list(dict.fromkeys(name for check in checks for name in check.own.columns))
+
+    def check_runs(self, runs: Sequence[Run]) -> list[str]:
+        """Check the table `runs`, and return its columns."""
+        every = table_of_runs(runs)
+        names, every = list(every.rows.columns), self._complete(every)
+        for check in (*self._checks[Scope.ROW], *self._checks[Scope.EXPERIMENT]):
+            self._ask(check, [every])
+        points = defaultdict[int, list[Run]](list)
+        for run in runs if self._checks[Scope.GROUP] else ():
+            points[run.point].append(run)
+        for part in map(table_of_runs, points.values()):
+            self._check_group(self._complete(part), list(part.rows.columns))
+        return names
+
+    def check_each_run(self, ledger: Ledger, runs: Sequence[Run], table: str) -> list[str]:
+        """Check another table, and return the columns that any run has."""
+        known: dict[str, None] = {}
+        waiting, n_waiting = list[Part](), 0
+        for stored, names in read_table(ledger, runs, table, dict.fromkeys([*PLACES, *self._read])):
+            known |= dict.fromkeys(names)
+            part = self._complete(stored)
+            self._check_group(part, names)
+            for check in self._checks[Scope.ROW]:
+                check.n_runs_without_rows += not len(part.rows)
+            for first in range(0, len(part.rows), ROWS_AT_ONCE):
+                waiting.append(Part(part.runs, part.rows.iloc[first : first + ROWS_AT_ONCE]))
+                n_waiting += len(waiting[-1].rows)
+                if n_waiting >= ROWS_AT_ONCE or len(waiting) >= PARTS_AT_ONCE:
+                    self._check_rows(waiting)
+                    waiting, n_waiting = [], 0
+        self._check_rows(waiting)
+        return list(known)
+
+    def _complete(self, part: Part) -> Part:
+        lacking = [name for name in self._read if name not in part.rows]
+        return (
+            Part(part.runs, part.rows.reindex(columns=[*part.rows, *lacking])) if lacking else part
+        )
+
+    def _check_rows(self, parts: Sequence[Part]) -> None:
+        """Only parts with the same types share a batch, since pandas would convert the others."""
+        alike = defaultdict[tuple[Any, ...], list[Part]](list)
+        for part in parts:
+            alike[tuple(part.rows.dtypes.items())].append(part)
+        for same in alike.values():
+            rows = pd.concat([part.rows for part in same], ignore_index=True)
+            for check in self._checks[Scope.ROW]:
+                self._ask(check, same, rows)
+
+    def _check_group(self, part: Part, names: Sequence[str]) -> None:
+        for check in self._checks[Scope.GROUP]:
+            if check.own.is_about_columns:
+                outcome = self._batch_of(pd.DataFrame(columns=names)).validate(
+                    check.total.expectation
+                )
+                check.add(outcome, [part], len(part.rows))
+            elif (n := self._n_selected(check, part)) or "row_count" in check.own.type:
+                check.add(self._validate(check, part.rows), [part], n)
+            else:
+                check.n_runs_without_rows += len(part.runs)
+
+    def _n_selected(self, check: Check, part: Part) -> int:
+        """Return how many rows meet the expectation's condition."""
+        if not (condition := check.own.kwargs.get("row_condition")):
+            return len(part.rows)
+        counting = self._library.expectations.ExpectTableRowCountToEqual(
+            value=0, row_condition=condition
+        )
+        outcome = self._batch_of(part.rows[check.own.columns]).validate(counting)
+        return int(outcome.result.get("observed_value", len(part.rows)))  # or the check fails too
+
+    def _ask(self, check: Check, parts: Sequence[Part], joined: pd.DataFrame | None = None) -> None:
+        rows = parts[0].rows if joined is None else joined
+        outcome = self._validate(check, rows)
+        if len(parts) > 1 and error_of(outcome):  # one run's value must not fail the others
+            for part in parts:
+                self._ask(check, [part])
+        else:
+            check.add(outcome, parts, len(rows))
+
+    def _validate(self, check: Check, rows: pd.DataFrame) -> Any:
+        """Return the library's result. It lists every unexpected row if they may be of several runs."""
+        is_mixed = check.scope is Scope.ROW or check.own.table == RUNS
+        form = {
+            "result_format": "COMPLETE" if is_mixed else "SUMMARY",
+            "return_unexpected_index_query": False,
+        }
+        batch = self._batch_of(rows[check.own.columns].reset_index(drop=True))
+        return batch.validate(check.total.expectation, result_format=form)

@@ -1,0 +1,103 @@
+"""Read the table that a user's expectation names, a run at a time.
+
+Unlike the tables of results, these include quarantined runs, and keep each run's own types and
+units: what is checked must not depend on the other runs, or on an earlier verdict.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import contextmanager
+from typing import NamedTuple
+
+import numpy as np
+import pandas as pd
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from quorumlab.sim_core.config.validation import RUNS, STEPS
+from quorumlab.sim_core.errors import WorkspaceError
+from quorumlab.sim_core.ledger.expectations import Run
+from quorumlab.sim_core.ledger.row_checks import model_of
+from quorumlab.sim_core.ledger.series import read_series
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.metrics.names import under_own_names
+from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.run_files import RunFiles
+
+STEPS_AT_ONCE, RUNS_AT_ONCE = 50_000, 50
+
+
+class Part(NamedTuple):
+    """Rows of one run, or one row of each of several runs."""
+
+    runs: Sequence[str]
+    rows: pd.DataFrame
+
+
+def table_names(runs: Sequence[Run]) -> list[str]:
+    """Return the tables that any of the runs has."""
+    return [RUNS, STEPS, *sorted({name for run in runs for name in descriptions(run.details)})]
+
+
+def table_of_runs(runs: Sequence[Run]) -> Part:
+    """Return the key and the metrics of each run."""
+    keys = [run.run_key for run in runs]
+    metrics = pd.DataFrame([under_own_names(run.metrics, ["run"]) for run in runs], dtype=float)
+    return Part(keys, pd.concat([pd.Series(keys, name="run"), metrics], axis=1))
+
+
+def read_table(
+    ledger: Ledger, runs: Sequence[Run], name: str, wanted: Collection[str]
+) -> Iterator[tuple[Part, list[str]]]:
+    """Yield the wanted columns that each run's table has, and the names of all its columns.
+
+    A run without the table has no rows.
+
+    Raises:
+        WorkspaceError: a file is missing or damaged.
+    """
+    if name == STEPS:
+        n = max(1, min(RUNS_AT_ONCE, STEPS_AT_ONCE // max(run.horizon for run in runs)))
+        for first in range(0, len(runs), n):
+            steps = dict(_steps(ledger, runs[first : first + n]))
+            for run in runs[first : first + n]:
+                rows = steps[run.id] if run.id in steps else pd.DataFrame()
+                yield Part([run.run_key], rows.filter(wanted)), list(rows.columns)
+        return
+    for run in runs:
+        if name not in descriptions(run.details):
+            yield Part([run.run_key], pd.DataFrame()), []
+            continue
+        with _opened(ledger, run, name) as file:
+            names = [each for each in file.schema_arrow.names if each != "replicate"]
+            rows = file.read([n for n in names if n in wanted], use_threads=False).to_pandas()
+        yield Part([run.run_key], rows), names
+
+
+def _steps(ledger: Ledger, runs: Sequence[Run]) -> Iterator[tuple[int, pd.DataFrame]]:
+    horizons = {run.id: run.horizon for run in runs}
+    if (own := OwnEntries.of(model_of(runs[0])).step_metrics(ledger, list(horizons))) is not None:
+        for number, horizon in horizons.items():
+            rows = own[(own["run"] == number) & (own["step"] < horizon)]
+            yield number, rows.drop(columns="run").sort_values("step", ignore_index=True)
+        return
+    for number, series in read_series(ledger, horizons):
+        n = max(map(len, series.values()), default=0)
+        padded = {k: np.append(each, np.full(n - len(each), np.nan)) for k, each in series.items()}
+        yield number, pd.DataFrame({"step": np.arange(n), **under_own_names(padded, ["step"])})
+
+
+@contextmanager
+def _opened(ledger: Ledger, run: Run, name: str) -> Iterator[pq.ParquetFile]:
+    folder = RunFiles(ledger.workspace).of(run.run_key, run.horizon, run.attempt)
+    path = folder / table_file(name, descriptions(run.details))
+    try:
+        with pq.ParquetFile(path) as file:
+            yield file
+    except (OSError, pa.ArrowInvalid) as error:
+        raise WorkspaceError(
+            f"the table {name} in {path} is missing or damaged",
+            advice=f"To restore it: quorumlab replay {run.run_key[:12]}",
+        ) from error
