@@ -114,6 +114,7 @@ nav:
       - guides/agents.md
       - guides/reuse-and-checkpoints.md
       - guides/model-options.md
+      - guides/validation.md
       - guides/project.md
       - guides/traffic.md
       - guides/plugins.md

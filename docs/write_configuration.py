@@ -41,7 +41,7 @@ DESCRIBED = {
     "detector": "detectors.md",
     "dissemination": "../explanation/model.md#76-disseminate",
     "topology": "../explanation/model.md#76-disseminate",
-    "validation": "../guides/your-own-model.md#validate-results",
+    "validation": "../guides/validation.md",
 }
 """Groups whose choices another page explains."""
 

@@ -26,6 +26,7 @@ from quorumlab.tasks.history.deleted_files import remove_files
 from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 from quorumlab.tasks.monitoring.environment import describe_environment
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.validate import try_new_expectations
 
 TURN_POLL_SECONDS = 0.2
 
@@ -57,6 +58,8 @@ def register(session: Session, plan: Plan) -> Plan:
         growth = Growth(ledger, existing, plan, config)
         growth.check()
         plan = growth.plan
+        if existing.key == plan.key:
+            try_new_expectations(session, existing)
         _keep_result(session, existing, plan)
         if config.validation.mode != "strict":
             ledger.quarantine(plan.name, {})

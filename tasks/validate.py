@@ -6,18 +6,18 @@ from collections.abc import Sequence
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunInvalid
+from quorumlab.sim_core.ledger.coverage import report_on
 from quorumlab.sim_core.ledger.expectations import CHAIN, Run
-from quorumlab.sim_core.ledger.validation import (
-    ValidationReport,
-    changed_runs,
-    expectation_names,
-    finished_runs,
-    validate_runs,
-)
+from quorumlab.sim_core.ledger.row_checks import readable_config
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.ledger.validation import changed_runs, find_failures, finished_runs
+from quorumlab.sim_core.ledger.validation_report import Failure, ValidationReport, tally
 from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.outcome import SimulationEffort
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
+from quorumlab.tasks.validation.files import has_suites
+from quorumlab.tasks.validation.ledger_rules import with_suites
 from quorumlab.tasks.validation.user_expectations import check_expectations
 
 
@@ -32,9 +32,7 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
     with session.stage("validate", "validating the ledger"):
         fault_point("validate.begin")
         finished = finished_runs(session.ledger, session.name)
-        report = _validate_changed(session, finished)
-        own, damaged = session.config.validation.expectations, {f.run_id for f in report.failed}
-        report += check_expectations(session.ledger, finished, own, damaged=damaged)
+        report = _report(session, finished)
     for text in report.warnings_in_words():
         session.warn(text)
     reasons: dict[str, str] = {}
@@ -42,14 +40,27 @@ def validate(session: Session, effort: SimulationEffort | None = None) -> Valida
         rule, detail = failure.expectation, failure.detail
         session.log.error("%s", RunInvalid(run=failure.run_id[:12], rule=rule, detail=detail))
         reasons.setdefault(failure.run_id, f"{rule}: {detail}")
-    n_failed = len(report.failed)
-    session.log.info("validation: %d expectations, %d failures", len(report.expectations), n_failed)
+    session.log.info("validation: %s", tally(report.rules))
     fault_point("validate.end")
     if session.config.validation.mode == "strict":
         held = {run.id: reasons[run.run_key] for run in finished if run.run_key in reasons}
         session.ledger.quarantine(session.name, held)
         _mark_damage(session, finished, report)
     return report
+
+
+def try_new_expectations(session: Session, existing: Experiment) -> None:
+    """Refuse expectations that cannot be checked, before they replace those of a finished experiment.
+
+    Raises:
+        QuorumlabError: see `check_expectations`.
+    """
+    settings = session.config.validation
+    if existing.state != State.FINISHED or settings.mode == "off" or not settings.expectations:
+        return
+    before = readable_config(existing).validation.expectations
+    if new := [each for each in settings.expectations if each not in before]:
+        check_expectations(session.ledger, finished_runs(session.ledger, existing.name), new)
 
 
 def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport) -> None:
@@ -62,28 +73,33 @@ def _mark_damage(session: Session, runs: Sequence[Run], report: ValidationReport
 
 
 def uses_great_expectations(config: ExperimentConfig) -> bool:
-    """Return whether it runs the queries. `orchestrator=none` does without, for a quick start."""
+    """Return whether it evaluates the ledger's rules. `orchestrator=none` does without, for a quick start."""
     return config.validation.mode != "off" and config.orchestrator.kind != "none"
 
 
-def _validate_changed(session: Session, finished: Sequence[Run]) -> ValidationReport:
-    """Validate the runs that have changed, and record which of them have passed."""
+def _report(session: Session, finished: Sequence[Run]) -> ValidationReport:
+    ledger, expectations = session.ledger, session.config.validation.expectations
+    of_ledger = report_on(ledger, finished, _check_changed(session, finished))
+    damaged = {failure.run_id for failure in of_ledger.failed}
+    own = check_expectations(ledger, finished, expectations, damaged=damaged)
+    if uses_great_expectations(session.config) and not has_suites(session.folder, of_ledger + own):
+        of_ledger = with_suites(ledger, finished, of_ledger)
+    return of_ledger + own
+
+
+def _check_changed(session: Session, finished: Sequence[Run]) -> list[Failure]:
+    """Check the runs that have changed, and record which of them have passed."""
     ledger = session.ledger
     changed = changed_runs(ledger, finished)
     rows = [row for row in finished if row.id in changed]
-    if not rows:
-        return ValidationReport(success=True, expectations=expectation_names(finished), failed=())
 
     def show_progress(n_done: int) -> None:
         if n_done < len(rows):
             session.listener.stage(f"validating the ledger: {n_done:,} of {len(rows):,} runs")
 
-    if uses_great_expectations(session.config):
-        report = validate_with_great_expectations(ledger, rows, show_progress)
-    else:
-        report = validate_runs(ledger, rows, on_progress=show_progress)
-    broken = {failure.run_id for failure in report.failed}
+    failed = find_failures(ledger, rows, show_progress)
+    broken = {failure.run_id for failure in failed}
     ledger.set_validated(
         [(r.id, r.horizon, changed[r.id]) for r in rows if r.run_key not in broken]
     )
-    return report
+    return failed

@@ -16,7 +16,7 @@ from quorumlab.sim_core.compat.first_optimisation import keep_first_optimisation
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash
-from quorumlab.sim_core.ledger.validation import ValidationReport, render_html
+from quorumlab.sim_core.ledger.validation import ValidationReport
 from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.records.stored import descriptions
 from quorumlab.sim_core.text.escaping import for_json, yaml_text
@@ -27,6 +27,7 @@ from quorumlab.tasks.report.json_files import read_json, write_json
 from quorumlab.tasks.report.page import APPENDIX, report_data, write_report
 from quorumlab.tasks.report.paper import write_paper
 from quorumlab.tasks.session import Session
+from quorumlab.tasks.validation.files import write_validation
 
 if TYPE_CHECKING:  # it is slow to import
     from quorumlab.sim_core.charts.theme import Picture
@@ -135,8 +136,7 @@ def _write_details(session: Session, outcome: Outcome, report: ValidationReport 
         if len(samples := read_resources(session.folder)):
             write_whole(session.folder / "resources.parquet", samples.to_parquet(index=False))
     if report is not None:
-        write_json(session.folder / "validation.json", report.to_json())
-        write_whole(session.folder / "validation.html", render_html(report, outcome.name))
+        write_validation(session.folder, report, outcome.name)
 
 
 def _hash(origin: object) -> str:

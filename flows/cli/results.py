@@ -304,11 +304,14 @@ def verify(
         Argument(metavar="EXPERIMENT|RUN", help="Experiment name or run ID. Default: all."),
     ] = None,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+    docs: Annotated[
+        bool, Option("--docs", help="Also build the Data Docs of Great Expectations.")
+    ] = False,
 ) -> None:
     """Check the hashes of stored results and validate them again."""
     from quorumlab.flows.commands.inspect import verify_workspace
 
-    if not verify_workspace(workspace, target, Console(highlight=False)):
+    if not verify_workspace(workspace, target, Console(highlight=False), docs=docs):
         raise typer.Exit(1)
 
 

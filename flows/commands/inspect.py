@@ -17,7 +17,12 @@ from rich.table import Table
 from quorumlab.flows.failed_extension import way_back
 from quorumlab.flows.stored_plan import stored_plan
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
-from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.errors import (
+    ConfigurationError,
+    UserError,
+    ValidationFailed,
+    WorkspaceError,
+)
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
@@ -28,12 +33,13 @@ from quorumlab.sim_core.ledger.row_checks import label_of, model_of
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
+from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import ABSENT
 from quorumlab.sim_core.records.checks import damaged_tables
 from quorumlab.sim_core.records.stored import descriptions
 from quorumlab.sim_core.runs.run_files import RunFiles
-from quorumlab.sim_core.runs.run_row import RunRow, State, is_damage
+from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import once_in_full
@@ -157,18 +163,20 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         console.print(for_terminal(advice))
 
 
-def verify_workspace(folder: Path, target: str | None, console: Console) -> bool:
+def verify_workspace(
+    folder: Path, target: str | None, console: Console, *, docs: bool = False
+) -> bool:
     """Verify hash chains, repeat the validation, print failures, and return whether all passed.
 
     `target` is an experiment or the start of a run's key; without it, all experiments are verified.
+    With `docs`, each experiment gets its Data Docs.
 
     Raises:
         UserError: there is no such experiment or run.
     """
-    from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
-    from quorumlab.tasks.validation.user_expectations import check_expectations
+    from quorumlab.tasks.validation.data_docs import write_data_docs
 
-    broken = []
+    broken, unmet = list[str](), list[str]()
     with opened(folder) as (workspace, ledger):
         names = [each.name for each in ledger.experiments()]
         chosen = names if target is None else [target] if target in names else []
@@ -177,6 +185,8 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
             uses = [row for row in uses if row.run_key.startswith(target)]
             if not uses:
                 raise UserError(f"no experiment or run {target!r} in {workspace.folder}")
+            if docs:
+                raise UserError(f"--docs needs the name of an experiment, and {target!r} is a run")
         rows = {row.id: row for row in uses}
         lost = (row for row in uses if row.state == State.QUARANTINED and not row.has_result)
         broken += [f"run {row.run_key[:12]}: {row.error}" for row in lost]
@@ -192,25 +202,51 @@ def verify_workspace(folder: Path, target: str | None, console: Console) -> bool
             note = f"the model {model} is not installed: rules of its own, if any, are not checked"
             console.print(for_terminal(note))
         for name in chosen:
-            runs = finished_runs(ledger, name)
-            with console.status("validating") as status:
-                report = validate_with_great_expectations(
-                    ledger, runs, lambda n: status.update(f"{n:,} runs validated")
-                )
-                stored = find_experiment(ledger, name).config["validation"]  # plug-ins may be gone
-                settings = validated(ValidationConfig, stored)
-                damaged = {failure.run_id for failure in report.failed}
-                report += check_expectations(ledger, runs, settings.expectations, damaged=damaged)
-            failed = [f for f in report.failed if f.expectation != CHAIN]  # reported above
-            broken += [f"run {f.run_id[:12]}: {f.expectation}: {f.detail}" for f in failed]
-            console.print(f"{name}: {report.in_words()}")
-    for text in broken:
-        console.print(f"[red]broken:[/] {escape(text)}")
+            report, problems = _validate_again(ledger, name, console)
+            unmet += problems
+            for failure in (f for f in report.failed if f.expectation != CHAIN):  # reported above
+                text = f"run {failure.run_id[:12]}: {failure.expectation}: {failure.detail}"
+                (unmet if failure.expectation.startswith(OWN_EXPECTATION) else broken).append(text)
+            if docs and report.suites:
+                page = write_data_docs(workspace.experiment(name), name, report.suites)
+                console.print(for_terminal(f"Data Docs: {page}"), soft_wrap=True)
+    for text in (*broken, *unmet):
+        console.print("[red]broken:[/]", for_terminal(text))
     if broken:
         console.print("[red]ledger NOT verified[/]; to restore a run: quorumlab replay RUN")
+    elif unmet:
+        console.print("[red]your expectations are NOT met[/]; the ledger itself is intact")
     else:
         console.print("[green]ledger verified[/]")
-    return not broken
+    return not broken and not unmet
+
+
+def _validate_again(
+    ledger: Ledger, name: str, console: Console
+) -> tuple[ValidationReport, list[str]]:
+    """Print an experiment's verdict. Return it, and what has kept the user's expectations from running."""
+    from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
+    from quorumlab.tasks.validation.user_expectations import check_expectations
+
+    runs, problems = finished_runs(ledger, name), []
+    stored = find_experiment(ledger, name).config["validation"]  # plug-ins may be gone
+    own = validated(ValidationConfig, stored).expectations
+    with console.status("validating") as status:
+        report = validate_with_great_expectations(
+            ledger, runs, lambda n: status.update(f"{n:,} runs validated")
+        )
+        try:
+            report += check_expectations(
+                ledger, runs, own, damaged={f.run_id for f in report.failed}
+            )
+        except (ConfigurationError, ValidationFailed, WorkspaceError) as error:
+            problems.append(f"{name}: your expectations cannot be checked: {error}")
+    console.print(f"{name}{', without your expectations' * bool(problems)}: {report.in_words()}")
+    for reason, n in Counter(r.reason for r in report.rules if r.status == NOT_CHECKED).items():
+        console.print(for_terminal(f"  {n} not checked: {reason}"))
+    for text in report.warnings_in_words():
+        console.print(for_terminal(f"warning: {text}"))
+    return report, problems
 
 
 def _broken_tables(

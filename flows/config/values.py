@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -149,8 +150,10 @@ def in_point(label: str) -> Iterator[None]:
 
 
 def _read_list(file: Path) -> Any:
-    """Return the content of a YAML file. The schema validates it later."""
+    """Return the content of a YAML or JSON file. The schema validates it later."""
     try:
+        if file.suffix.lower() == ".json":  # OmegaConf would take `${` for an interpolation
+            return json.load(open_yaml(file))
         return OmegaConf.to_container(OmegaConf.load(open_yaml(file)))
     except (OSError, ValueError, YAMLError, OmegaConfBaseException) as error:
         raise ConfigurationError(

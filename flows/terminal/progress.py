@@ -32,9 +32,11 @@ from quorumlab.flows.services.processes import MLFLOW, address_of
 from quorumlab.flows.terminal.findings import show_findings, show_warning
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
+from quorumlab.sim_core.ledger.validation_report import RuleResult, tally
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
@@ -204,7 +206,11 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
     counts, records = outcome.counts, outcome.results.records
     validity = "ledger not validated"
     if outcome.validation is not None:
-        validity = "ledger valid" if outcome.validation["success"] else "[red]ledger NOT valid[/]"
+        unmet = (failure["expectation"] for failure in outcome.validation["failed"])
+        is_sound = all(name.startswith(OWN_EXPECTATION) for name in unmet)
+        validity = "ledger valid" if is_sound else "[red]ledger NOT valid[/]"
+        if is_sound and not outcome.validation["success"]:
+            validity += ", [red]your expectations NOT met[/]"
     states = "".join(f", {counts[s]} {s}" for s in ("failed", "quarantined") if counts[s])
     finished = f"{counts['finished']} of {counts['planned']} runs finished"
     seconds = f"{outcome.wall_seconds:.0f} s without start-up"
@@ -236,7 +242,7 @@ def _what_happened(outcome: Outcome, session: Session) -> str:
     parts = [outcome.effort.executor or "nothing simulated"]
     parts.append(f"{_counted(outcome.n_checkpoints, 'checkpoint')} kept")
     if outcome.validation is not None:
-        parts.append(f"{_counted(outcome.validation['expectations'], 'expectation')} checked")
+        parts.append(tally(RuleResult(**rule) for rule in outcome.validation["rules"]))
     if outcome.publication is not None:  # the experiment has a run of its own
         n_points = len(outcome.publication.runs) if outcome.conclusion.is_sample else 0
         parts.append(_counted(n_points + 1, "MLflow run"))

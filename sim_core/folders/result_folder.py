@@ -36,6 +36,8 @@ user's file, such as `.config.yaml.template`."""
 FOR_PAPERS = ("plots/", "paper/")
 """No command reads these files, so an edited one can stay until there is a different result."""
 DATA_SETS = "tables/"
+SUITES, DATA_DOCS = "expectations/", "data_docs/"
+"""The folders for the files of Great Expectations."""
 Hashes = dict[str, list[str]]
 
 
@@ -65,7 +67,7 @@ class ResultFolder:
         self._begin_record(self._hashes())  # an interrupted removal can then be repeated
         for path in self.own_files():
             path.unlink(missing_ok=True)
-        self._remove_empty_data_sets()
+        self._remove_empty(DATA_SETS, SUITES, DATA_DOCS)
         if not self._of_earlier_releases():  # or what is left would pass for their files
             (self.folder / RECORD).unlink(missing_ok=True)
         profiles = self.folder / "profiles"
@@ -76,11 +78,17 @@ class ResultFolder:
 
     def keep_data_sets(self, files: Collection[Path]) -> None:
         """Remove quorumlab's other files from the data sets, where they would count as rows."""
+        self.keep_only(DATA_SETS, files)
+
+    def keep_only(self, folder: str, files: Collection[Path]) -> None:
+        """Remove quorumlab's other files from an inner folder, whose name ends with a slash."""
+        if not (self.folder / folder).is_dir():
+            return
         hashes = self._hashes()
-        for name in [name for name in self._names() if name.startswith(DATA_SETS)]:
+        for name in [name for name in self._names() if name.startswith(folder)]:
             if self.folder / name not in files and self._is_own(name, hashes):
                 (self.folder / name).unlink(missing_ok=True)
-        self._remove_empty_data_sets()
+        self._remove_empty(folder)
 
     def changed_data_sets(self) -> list[str]:
         """Return the files of the data sets that are not as quorumlab wrote them."""
@@ -88,8 +96,8 @@ class ResultFolder:
         names = (name for name in self._names() if name.startswith(DATA_SETS) and name in hashes)
         return [name for name in names if not self._is_own(name, hashes)]
 
-    def _remove_empty_data_sets(self) -> None:
-        own = (Path(name) for name in self._hashes() if name.startswith(DATA_SETS))
+    def _remove_empty(self, *folders: str) -> None:
+        own = (Path(name) for name in self._hashes() if name.startswith(folders))
         for name in sorted({inner for file in own for inner in file.parents[:-1]}, reverse=True):
             path = self.folder / name
             if not path.is_symlink() and path.is_dir() and not any(path.iterdir()):

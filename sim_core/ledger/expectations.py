@@ -8,9 +8,10 @@ booleans as numbers, and cast to NUMERIC before adding so that sums cannot overf
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from dataclasses import replace
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field, replace
 from functools import cache
+from typing import Any, NamedTuple
 
 from quorumlab.sim_core.config.ledger import DETAILS
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
@@ -34,24 +35,48 @@ MISSING_BLOCKS = f"""
             AND e.step / {BLOCK_EVERY} * {BLOCK_EVERY} = e.step
         ) AS found FROM {{batch}} AS r
     ) AS counted WHERE found <> due"""
+RUN = "run"
+"""The table of a rule that does not name one, such as a plug-in's."""
+
+
+class ColumnRule(NamedTuple):
+    """An expectation of Great Expectations that says the same as a rule's query."""
+
+    type: str
+    kwargs: Mapping[str, Any]
+
+
+@dataclass(frozen=True)
+class LedgerRules(Rules):
+    """Rules that also say what they look at."""
+
+    tables: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The tables whose rows each rule judges, by its name."""
+    on_columns: Mapping[str, ColumnRule] = field(default_factory=dict)
+    """The rules that are one expectation on the columns of their table."""
+    views: Mapping[str, str] = field(default_factory=dict)
+    """The query that selects those columns, by table."""
 
 
 @cache
-def rules_of(model: Model) -> Rules:
+def rules_of(model: Model) -> LedgerRules:
     """Return the common rules plus the model's own."""
     stored = OwnEntries.of(model)
     kinds, own = stored.entries, stored.expectations() or Rules()
+    if not isinstance(own, LedgerRules):
+        own = LedgerRules(own.queries, own.settings, own.comparisons, own.compare)
     blocks = Query("every step has a block", gaps("block"))
     if stored.has_series:
         blocks = Query(f"every {BLOCK_EVERY}th step has a block", MISSING_BLOCKS)
     common = (
-        blocks,
         Query("entries of committed steps only", " UNION ALL ".join(map(uncommitted, kinds))),
         Query(
             "entries of kept kinds only", " UNION ALL ".join(unkept(stored.kept, k) for k in kinds)
         ),
     )
-    return replace(own, queries=(*common, *own.queries))
+    tables = {query.name: tuple(kind.name for kind in kinds) for query in common}
+    tables |= {blocks.name: ("block",), CHAIN: ("block",), **own.tables}
+    return replace(own, queries=(blocks, *common, *own.queries), tables=tables)
 
 
 # In all queries, `r` is a run of the batch and `e` is one of its entries.

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Any
 
@@ -206,7 +206,14 @@ class ExperimentTables(Database):
 
     def row_counts(self, steps: Mapping[int, int]) -> dict[int, int]:
         """Return how many entries and blocks attempts have in so many steps. Each value is an entry."""
-        counts, by_steps = dict.fromkeys(steps, 0), defaultdict[int, list[int]](list)
+        counts = dict.fromkeys(steps, 0)
+        for _, run, count in self.rows_by_table(steps):
+            counts[run] += count
+        return counts
+
+    def rows_by_table(self, steps: Mapping[int, int]) -> Iterator[tuple[str, int, int]]:
+        """Yield the parts of `row_counts`: table, attempt and count."""
+        by_steps = defaultdict[int, list[int]](list)
         for run, n_steps in steps.items():
             by_steps[n_steps].append(run)
         with self.reading() as connection:
@@ -217,8 +224,7 @@ class ExperimentTables(Database):
                     for part in in_parts(runs):
                         wanted = _counting(table, n_steps).where(among(table.c.run, part))
                         for run, count in connection.execute(wanted).all():
-                            counts[run] += int(count)
-        return counts
+                            yield table.name, run, int(count)
 
     def count_checkpoints(self, name: str) -> int:
         """Return how many checkpoints the runs of an experiment have."""

@@ -1,18 +1,19 @@
-"""Validate the finished runs of an experiment and render the report.
+"""Find the rules of the ledger that finished runs break.
 
-`quorumlab.tasks.validation` runs the same queries through Great Expectations.
+`quorumlab.tasks.validation` states the same rules as suites of Great Expectations.
 """
 
 from __future__ import annotations
 
 import hashlib
 import inspect
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from functools import cache, partial
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 from operator import attrgetter
 from pathlib import Path
 
 from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.ledger.coverage import by_model, report_on
 from quorumlab.sim_core.ledger.expectations import CHAIN, Compared, Rules, Run, rules_of
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.store import Ledger
@@ -37,16 +38,8 @@ FINGERPRINTED = attrgetter(
 """Columns of `Ledger.runs_of` that expectations read, besides the rows of steps."""
 
 
-def expectation_names(runs: Sequence[Run]) -> tuple[str, ...]:
-    """Return the names of the rules that apply to the runs."""
-    models = dict.fromkeys(map(model_of, runs))
-    return tuple(dict.fromkeys(name for model in models for name in rules_of(model).names))
-
-
 Broken = tuple[str, str, int, str]
 """Expectation, run key, number of violations, and a description of the first."""
-Ask = Callable[[Rules, Sequence[Run]], Iterable[Broken]]
-"""Executes the rules' queries for a batch of runs."""
 
 
 def finished_runs(ledger: Ledger, experiment: str) -> list[Run]:
@@ -55,22 +48,22 @@ def finished_runs(ledger: Ledger, experiment: str) -> list[Run]:
 
 
 def validate_runs(
-    ledger: Ledger,
-    runs: Sequence[Run],
-    ask: Ask | None = None,
-    on_progress: Callable[[int], None] = lambda _: None,
+    ledger: Ledger, runs: Sequence[Run], on_progress: Callable[[int], None] = lambda _: None
 ) -> ValidationReport:
-    """Validate runs returned by `finished_runs`.
+    """Return the report on runs of `finished_runs`, see `find_failures`."""
+    return report_on(ledger, runs, find_failures(ledger, runs, on_progress))
 
-    By default, queries go directly to the database. `on_progress` receives the number of validated
-    runs after each batch.
-    """
+
+def find_failures(
+    ledger: Ledger, runs: Sequence[Run], on_progress: Callable[[int], None]
+) -> list[Failure]:
+    """Return the rules that runs break. `on_progress` gets the number of runs done after each batch."""
     failed: list[Failure] = []
     n_done = 0
-    for model in dict.fromkeys(map(model_of, runs)):
-        rules, model_runs = rules_of(model), [run for run in runs if model_of(run) is model]
+    for model, model_runs in by_model(runs).items():
+        rules = rules_of(model)
         for part in in_batches(model_runs):
-            broken = list((ask or partial(ask_database, ledger))(rules, part))
+            broken = list(ask_database(ledger, rules, part))
             for name, run, mismatches in compare_runs(ledger, rules, part):
                 at, expected, found = mismatches[0]
                 detail = f"expected {expected}, found {found}" if expected else found
@@ -78,11 +71,14 @@ def validate_runs(
             failed += [Failure.first_of(*each) for each in broken]
             n_done += len(part)
             on_progress(n_done)
-    return ValidationReport(not failed, expectation_names(runs), tuple(failed))
+    return failed
 
 
 def ask_database(ledger: Ledger, rules: Rules, runs: Sequence[Run]) -> Iterator[Broken]:
     """Execute the rules' queries and yield the violations."""
+    with ledger.reading() as connection:
+        if connection.exec_driver_sql(f"{rules.violations(runs)} LIMIT 1").first() is None:
+            return
     for query in rules.queries:
         with ledger.reading() as connection:
             statement = query.by_run.format(batch=f"({rules.batch(runs)})")

@@ -20,6 +20,7 @@ from urllib.parse import unquote, urlsplit
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
+from quorumlab.sim_core.folders.result_folder import DATA_DOCS
 from quorumlab.sim_core.folders.workspace_identity import MARK
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
@@ -260,10 +261,11 @@ def _upload(target: Target, run_id: str, texts: Mapping[str, str], folder: Path 
 
 
 def _uploaded(folder: Path) -> list[Path]:
-    """Return an experiment's folder, or its parts other than the tables of runs, which may be huge."""
-    if not (folder / TABLES).is_dir():
+    """Return an experiment's folder, or its parts without the large ones: tables of runs and Data Docs."""
+    large = folder / TABLES, folder / DATA_DOCS
+    if not any(map(Path.is_dir, large)):
         return [folder]
-    return [part for part in folder.iterdir() if part.name != TABLES]
+    return [part for part in folder.iterdir() if part not in large]
 
 
 def _successors(

@@ -1,25 +1,33 @@
-"""Check the rules of a valid ledger with Great Expectations."""
+"""State each rule of the ledger as an expectation of Great Expectations, and evaluate it.
+
+A rule that fits one of its column expectations runs on the rows in the database, in the suite
+`ledger-TABLE`. The suite `ledger` expects of each other rule that no run has violations.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from functools import partial
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import URL
 
 from quorumlab.sim_core.errors import ValidationFailed
+from quorumlab.sim_core.ledger.coverage import by_model
 from quorumlab.sim_core.ledger.engine import reading_url
-from quorumlab.sim_core.ledger.expectations import Rules, Run
+from quorumlab.sim_core.ledger.expectations import LedgerRules, Run, rules_of
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation import (
-    Broken,
-    ValidationReport,
-    ask_database,
-    validate_runs,
+from quorumlab.sim_core.ledger.validation import validate_runs
+from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
+from quorumlab.sim_core.ledger.verify import in_batches
+from quorumlab.tasks.validation.library import (
+    batches_of_frames,
+    error_of,
+    imported_quietly,
+    new_context,
 )
-from quorumlab.tasks.validation.library import imported_quietly, new_context
+from quorumlab.tasks.validation.suites import Judged, Total, suite_result
 
 ADDRESS = "QUORUMLAB_LEDGER"
 """Placeholder for the database URL, so that Great Expectations never shows its password."""
@@ -28,15 +36,90 @@ ADDRESS = "QUORUMLAB_LEDGER"
 def validate_with_great_expectations(
     ledger: Ledger, runs: Sequence[Run], on_progress: Callable[[int], None] = lambda _: None
 ) -> ValidationReport:
-    """Return the report on finished runs, see `validate_runs`.
+    """Return the report of `validate_runs`, `with_suites`."""
+    return with_suites(ledger, runs, validate_runs(ledger, runs, on_progress))
+
+
+def with_suites(ledger: Ledger, runs: Sequence[Run], report: ValidationReport) -> ValidationReport:
+    """Return the report on the ledger of an experiment with the library's suites and results.
 
     Raises:
-        ValidationFailed: the database does not answer, or an expectation cannot be checked.
+        ValidationFailed: the library cannot check an expectation, or contradicts the report.
     """
     if not runs:
-        return validate_runs(ledger, runs)
+        return report
+    model, own = next(iter(by_model(runs).items()))  # only a damaged run can name another
+    rules = rules_of(model)
+    counted, by_table = list[Judged](), dict[str, list[Judged]]()
+    with imported_quietly() as library:
+        for rule in {rule.name: rule for rule in report.rules}.values():
+            own_failures = [
+                failure for failure in report.failed if failure.expectation == rule.name
+            ]
+            suite = (
+                by_table.setdefault(rule.table, []) if rule.name in rules.on_columns else counted
+            )
+            suite.append(Judged(rule, Total(_expectation(rules, rule.name)), own_failures))
+        _evaluate(ledger, batches_of_frames(library)(_violations(runs, counted)), counted)
+        if by_table:
+            _check_columns(ledger, rules, own, by_table)
+    for rule, total, failures in (
+        each for suite in (counted, *by_table.values()) for each in suite
+    ):
+        if total.success == bool(failures):
+            reason = f"Great Expectations and the query disagree on the rule {rule.name!r}"
+            raise ValidationFailed(place=repr(ledger.engine.url), reason=reason)
+    suites = (suite_result(f"ledger-{table}", table, each) for table, each in by_table.items())
+    return replace(report, suites=(suite_result("ledger", "violations by run", counted), *suites))
+
+
+def _expectation(rules: LedgerRules, name: str) -> Any:
+    from great_expectations.expectations.expectation_configuration import ExpectationConfiguration
+
+    no_violations = "expect_column_sum_to_be_between", {"column": name, "max_value": 0}
+    kind, kwargs = rules.on_columns.get(name, no_violations)
+    text = name if name in rules.on_columns else f"no violations of: {name}"
+    return ExpectationConfiguration(
+        kind, dict(kwargs), meta={"rule": name}, description=text
+    ).to_domain_obj()
+
+
+def _violations(runs: Sequence[Run], judged: Sequence[Judged]) -> Any:
+    """Return a data frame with the number of violations by run and rule."""
+    import pandas as pd
+
+    counts = {each.rule.name: {f.run_id: f.violations for f in each.failures} for each in judged}
+    return pd.DataFrame(
+        {name: [own.get(r.run_key, 0) for r in runs] for name, own in counts.items()}
+    )
+
+
+def _check_columns(
+    ledger: Ledger,
+    rules: LedgerRules,
+    runs: Sequence[Run],
+    by_table: Mapping[str, Sequence[Judged]],
+) -> None:
     with _source(reading_url(ledger.engine)) as source:
-        return validate_runs(ledger, runs, partial(_ask, source, ledger), on_progress)
+        for part in in_batches(runs):
+            for table, judged in by_table.items():
+                if judged[0].rule.status != NOT_CHECKED:
+                    query = rules.views[table].format(batch=f"({rules.batch(part)})")
+                    asset = source.add_query_asset(f"{table} from run {part[0].id}", query)
+                    batch = asset.add_batch_definition_whole_table("all").get_batch()
+                    _evaluate(ledger, batch, judged)
+
+
+def _evaluate(ledger: Ledger, batch: Any, judged: Sequence[Judged]) -> None:
+    """Add the results for a batch to the totals of the rules that have rows."""
+    from great_expectations import ExpectationSuite
+
+    totals = {rule.name: total for rule, total, _ in judged if rule.status != NOT_CHECKED}
+    suite = ExpectationSuite("ledger", [total.expectation for total in totals.values()])
+    for outcome in batch.validate(suite, result_format="BASIC").results:
+        if reason := error_of(outcome):
+            raise ValidationFailed(place=repr(ledger.engine.url), reason=reason)
+        totals[outcome.expectation_config.meta["rule"]].add(outcome)
 
 
 @contextmanager
@@ -61,25 +144,3 @@ def _source(url: URL) -> Iterator[Any]:
         source.get_execution_engine().close()
         for engine in engines:
             engine.dispose()
-
-
-def _ask(source: Any, ledger: Ledger, rules: Rules, runs: Sequence[Run]) -> Iterator[Broken]:
-    """Expect that no rule finds a violation in these runs. If one does, the database names them all.
-
-    `UnexpectedRowsExpectation` would execute each query twice, and return only its first rows.
-    """
-    with imported_quietly() as great_expectations:
-        has_no_rows = great_expectations.expectations.ExpectTableRowCountToEqual(value=0)
-    asset = source.add_query_asset(f"runs from {runs[0]['id']}", rules.violations(runs))
-    batch = asset.add_batch_definition_whole_table("violations").get_batch()
-    outcome = batch.validate(has_no_rows)
-    if not outcome.result:
-        raise ValidationFailed(place=repr(ledger.engine.url), reason=_reason(outcome))
-    if not outcome.success:
-        yield from ask_database(ledger, rules, runs)
-
-
-def _reason(outcome: Any) -> str:
-    """Return why an expectation could not be checked, without the query that follows it."""
-    errors = [each["exception_message"] for each in outcome.exception_info.values()]
-    return "; ".join(error.partition("\n")[0] for error in errors)

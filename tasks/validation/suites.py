@@ -12,7 +12,7 @@ from quorumlab.sim_core.ledger.validation_report import (
     RuleResult,
     SuiteResult,
 )
-from quorumlab.tasks.validation.library import imported_quietly
+from quorumlab.tasks.validation.library import error_of, imported_quietly
 
 MAX_EXAMPLES = 20
 COUNTS = ("element_count", "missing_count", "unexpected_count")
@@ -27,25 +27,26 @@ class Total:
     def __init__(self, expectation: Any) -> None:
         self.expectation, self.success = expectation, True
         self._counts, self._examples = Counter[str](), list[Any]()
+        self.error: str | None = None
         self._observed: dict[str, Any] | None = None
 
     def add(self, outcome: Any) -> None:
         """Add the library's result for a batch."""
         result = outcome.result
         if self._observed is None or (self.success and not outcome.success):
-            self._observed = {k: result[k] for k in ("observed_value", "details") if k in result}
+            self._observed = {} if "element_count" in result else dict(result)
         self.success &= bool(outcome.success)
-        self._counts.update(
-            {key: int(result[key]) for key in COUNTS if result.get(key) is not None}
-        )
-        self._examples += result.get("partial_unexpected_list", [])
-        del self._examples[MAX_EXAMPLES:]
+        self.error = self.error or error_of(outcome)
+        if "element_count" in result:
+            self._counts.update({key: int(result.get(key) or 0) for key in COUNTS})
+            self._examples += result.get("partial_unexpected_list", [])
+            del self._examples[MAX_EXAMPLES:]
 
     def result(self) -> dict[str, Any]:
         """Return the fields of the library's result format BASIC."""
         found = {**(self._observed or {}), **self._counts}
         n, n_missing, n_unexpected = (self._counts[key] for key in COUNTS)
-        if "unexpected_count" in found and n > n_missing:
+        if n > n_missing:
             found["unexpected_percent"] = 100 * n_unexpected / (n - n_missing)
             found["unexpected_percent_total"] = 100 * n_unexpected / n
             found["partial_unexpected_list"] = self._examples
@@ -68,6 +69,11 @@ def suite_result(name: str, table: str, judged: Sequence[Judged]) -> SuiteResult
                 success=total.success,
                 expectation_config=total.expectation.configuration,
                 result=total.result(),
+                exception_info={
+                    "raised_exception": bool(total.error),
+                    "exception_message": total.error,
+                    "exception_traceback": "",
+                },
                 meta={
                     "rule": rule.name,
                     "rows": rule.rows,

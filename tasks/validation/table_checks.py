@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -42,7 +42,9 @@ class Check:
         """Take the library's result for a batch of these parts."""
         self.total.add(outcome)
         result = outcome.result
-        self.n_rows += int(result.get("element_count", n_rows) - (result.get("missing_count") or 0))
+        if "element_count" in result:
+            n_rows = int(result["element_count"] - (result.get("missing_count") or 0))
+        self.n_rows += n_rows
         if outcome.success:
             return
         if places := result.get("unexpected_index_list"):
@@ -52,9 +54,8 @@ class Check:
             self._blame(part.runs[0], self._row(part, places[0]), result["unexpected_count"])
         else:
             where = "the runs of its point" if self.own.table == RUNS else "its table"
-            found = shortened(str(result.get("observed_value", "no such column")), MAX_VALUE)
             error = shortened(error_of(outcome) or "", MAX_VALUE)
-            detail = f"cannot be checked: {error}" if error else f"found {found} in {where}"
+            detail = f"cannot be checked: {error}" if error else f"{_observed(result)} in {where}"
             for run in {run for part in parts for run in part.runs} - self._first.keys():
                 self._blame(run, detail, 1)
 
@@ -99,6 +100,13 @@ class Check:
             own.name, own.table, self.n_rows, status, reason, own.level, own.description
         )
         return Judged(rule, self.total, failures)
+
+
+def _observed(result: Mapping[str, Any]) -> str:
+    """Say what an expectation on a whole column or table has found."""
+    lists = {word: result.get(f"partial_{word}_list") for word in ("unexpected", "missing")}
+    of_set = " and ".join(f"{word} {values}" for word, values in lists.items() if values)
+    return shortened(of_set or f"found {result.get('observed_value', 'no such column')}", MAX_VALUE)
 
 
 class TableChecks:
@@ -157,7 +165,7 @@ class TableChecks:
             for check in self._checks[Scope.ROW]:
                 self._ask(check, same, rows)
 
-    def _check_group(self, part: Part, names: Sequence[str]) -> None:
+    def _check_group(self, part: Part, names: list[str]) -> None:
         for check in self._checks[Scope.GROUP]:
             if check.own.is_about_columns:
                 outcome = self._batch_of(pd.DataFrame(columns=names)).validate(

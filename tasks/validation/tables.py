@@ -64,7 +64,7 @@ def read_table(
             steps = dict(_steps(ledger, runs[first : first + n]))
             for run in runs[first : first + n]:
                 rows = steps[run.id] if run.id in steps else pd.DataFrame()
-                yield Part([run.run_key], rows.filter(wanted)), list(rows.columns)
+                yield Part([run.run_key], rows.filter(list(wanted))), list(rows.columns)
         return
     for run in runs:
         if name not in descriptions(run.details):
@@ -72,8 +72,20 @@ def read_table(
             continue
         with _opened(ledger, run, name) as file:
             names = [each for each in file.schema_arrow.names if each != "replicate"]
-            rows = file.read([n for n in names if n in wanted], use_threads=False).to_pandas()
+            rows = _frame(file.read([n for n in names if n in wanted], use_threads=False))
         yield Part([run.run_key], rows), names
+
+
+def _frame(table: pa.Table) -> pd.DataFrame:
+    """Lists, such as positions, become tuples: pandas would take equal arrays for different values."""
+    rows: pd.DataFrame = table.to_pandas()
+    for name in (field.name for field in table.schema if pa.types.is_list(field.type)):
+        rows[name] = pd.Series(map(_as_tuple, table[name].to_pylist()), dtype=object)
+    return rows
+
+
+def _as_tuple(value: object) -> object:
+    return tuple(map(_as_tuple, value)) if isinstance(value, list) else value
 
 
 def _steps(ledger: Ledger, runs: Sequence[Run]) -> Iterator[tuple[int, pd.DataFrame]]:

@@ -43,6 +43,7 @@ def own_expectations(expectations: Sequence[OwnExpectation]) -> list[Any]:
 
 def _for_the_library(own: OwnExpectation) -> Any:
     from great_expectations.expectations.expectation_configuration import ExpectationConfiguration
+    from great_expectations.expectations.metadata_types import FailureSeverity
 
     if NEEDS_SQL.search(own.type):
         raise ValueError(
@@ -53,7 +54,7 @@ def _for_the_library(own: OwnExpectation) -> Any:
         if isinstance(value, dict) and "$PARAMETER" in value:
             raise ValueError(f"{key} is a parameter of the suite. Write its value instead")
     return ExpectationConfiguration(
-        own.type, kwargs, description=own.description, severity=own.level
+        own.type, kwargs, description=own.description, severity=FailureSeverity(own.level)
     ).to_domain_obj()
 
 

@@ -196,9 +196,9 @@ class Network(
 
     def expectations(self) -> Rules:
         """Return the rules of the protocol."""
-        from quorumlab.sim_core.models.network.checks import EXPECTATIONS
+        from quorumlab.sim_core.models.network.rule_tables import RULES
 
-        return EXPECTATIONS
+        return RULES
 
     def step_metrics(self, ledger: LedgerReader, runs: Sequence[int]) -> pd.DataFrame:
         """Return the rows of table `metrics`, and the ratios that follow from them."""

@@ -91,7 +91,9 @@ def test_more_detail_needs_the_runs_again_and_is_kept(tmp_path: Path) -> None:
 def test_files_have_their_documented_contents(finished: Path) -> None:
     folder = finished / "experiments" / "sweep"
     summary = json.loads((folder / "summary.json").read_text())
-    assert summary["validation"] == {"success": True, "expectations": 37, "failed": []}
+    assert (
+        summary["validation"].items() >= {"success": True, "expectations": 37, "failed": []}.items()
+    )
     assert set(summary) >= {"experiment", "key", "state", "counts", "wall_seconds", "environment"}
     assert set(summary["runs"][0]) >= RUN
     assert set(summary["runs"][0]["metrics"]) >= METRICS

@@ -50,3 +50,13 @@ def test_broken_run_is_quarantined_whether_it_broke_before_or_after(run: Session
     assert quarantined_after_breaking(run, first) == {first}
     assert [bool(row.validated) for row in run.ledger.runs_of("early")] == [False, *[True] * 4]
     assert quarantined_after_breaking(run, third) == {first, third}
+
+
+def test_rules_say_what_they_saw_also_when_the_runs_have_passed_before(run: Session) -> None:
+    first = validate(run)
+    rules = {rule.name: rule for rule in first.rules}
+    assert (rules["messages add up"].status, rules["messages add up"].rows) == ("passed", 5 * 6)
+    votes = rules["one vote per node and proposal"]
+    assert (votes.status, votes.rows) == ("not_checked", 0)
+    assert "set ledger.detail=votes" in votes.reason
+    assert validate(run) == first

@@ -16,7 +16,7 @@ from sqlalchemy.engine import make_url
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.ledger.expectations import Query, Rules
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.validation import finished_runs, validate_runs
+from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.verify import MAX_RUNS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.tasks.validation.ledger_rules import validate_with_great_expectations
@@ -50,15 +50,22 @@ def postgres_ledger(corrupted: Path, postgres: Postgres) -> Iterator[Ledger]:
     engine.dispose()
 
 
-def test_great_expectations_finds_what_either_database_finds(
+def test_expectation_of_each_corrupted_rule_fails_in_either_database(
     ledger: Ledger, postgres_ledger: Ledger, capfd: pytest.CaptureFixture[str]
 ) -> None:
     found = []
     for each in (ledger, postgres_ledger):
         runs = finished_runs(each, "e")
-        report, alone = validate_with_great_expectations(each, runs), validate_runs(each, runs)
-        assert set(report.failed) == set(alone.failed)
-        assert (report.success, report.expectations) == (False, alone.expectations)
+        report = validate_with_great_expectations(each, runs)
+        results = [result for suite in report.suites for result in suite.result["results"]]
+        by_rule = {result["expectation_config"]["meta"]["rule"]: result for result in results}
+        assert len(results) == len(by_rule) == len({c.rule for c in CORRUPTIONS.values()}) == 37
+        assert {rule.status for rule in report.rules} == {"failed"}
+        for name, corruption in CORRUPTIONS.items():
+            assert not by_rule[corruption.rule]["success"], name
+            assert (key_of(name), corruption.rule) in {
+                (f.run_id, f.expectation) for f in report.failed
+            }
         found.append({(failure.run_id, failure.expectation) for failure in report.failed})
     assert found[0] == found[1]
     assert {run_id for run_id, _ in found[0]} == {key_of(name) for name in CORRUPTIONS}

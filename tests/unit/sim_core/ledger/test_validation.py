@@ -61,7 +61,9 @@ def found(sound: Path, tmp_path_factory: pytest.TempPathFactory) -> dict[str, di
 
 
 def test_what_runs_write_is_valid(sound: Path) -> None:
-    assert validate(sound) == ValidationReport(True, RULES.names, ())
+    report = validate(sound)
+    assert (report.success, report.expectations, report.failed) == (True, RULES.names, ())
+    assert RULES.tables.keys() == set(RULES.names)
     assert validate(sound, "another experiment") == ValidationReport(True, (), ())
     with closing(sqlite3.connect(sound)) as db:
         outcomes = db.execute("SELECT DISTINCT outcome FROM decision ORDER BY 1").fetchall()
