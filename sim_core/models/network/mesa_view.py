@@ -2,32 +2,69 @@
 
 from __future__ import annotations
 
+import warnings
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Literal
 
 import mesa
 import numpy as np
 from mesa.agent import AgentSet
 
+from quorumlab.sim_core.network.entries import METRIC_COUNTS, METRIC_VALUES
 from quorumlab.sim_core.network.settings import NetworkConfig
 from quorumlab.sim_core.network.simulated_network import SimulatedNetwork
+
+BEHAVIOUR = ("step", "advance", "observe", "detect", "learn", "propose", "vote", "respond")
+"""Methods with which a subclass would try to change what a node does."""
+
+
+class StepMetrics(mesa.DataCollector):  # type: ignore[misc]  # mesa has no types
+    """Collects the engine's metrics of each step."""
+
+    def __init__(self) -> None:
+        names = (*METRIC_COUNTS, *METRIC_VALUES)
+        super().__init__({name: partial(_step_metric, name) for name in names})
+
+
+def _step_metric(name: str, model: NetworkModel) -> float | list[float]:
+    if model.entries:
+        values: list[float] = model.entries["metrics"][name].tolist()
+    else:  # before the first step
+        values = [0 if name in METRIC_COUNTS else np.nan] * model.n_replicates
+    return values[0] if model.n_replicates == 1 else values
 
 
 class NetworkModel(SimulatedNetwork, mesa.Model):  # type: ignore[misc]  # mesa has no types
     """A simulated network that Mesa's tools can step, watch and collect from.
 
     `agents` are lazily created views of the state arrays. Results are bit-identical to those of
-    `SimulatedNetwork`.
+    `SimulatedNetwork`. To change what a node does, use `AnomalyModel`.
+
+    `datacollector` has a row for the start, and then the metrics of each step. With several
+    replicates, each value is a list. If you replace it with your own, call its `collect` yourself.
     """
 
-    def __init__(self, config: NetworkConfig, *, seed: int = 0, **kwargs: Any) -> None:
+    def __init__(self, config: NetworkConfig, *, seed: int | None = 0, **kwargs: Any) -> None:
         """Create the model. Takes the same arguments as `SimulatedNetwork`.
+
+        With `seed=None`, which Mesa's `batch_run` may pass, the seed is random.
 
         Raises:
             DataError: a data file of the traffic or topology is missing or damaged.
         """
         mesa.Model.__init__(self, rng=seed)
+        seed = self.random.getrandbits(31) if seed is None else seed
         SimulatedNetwork.__init__(self, config, seed=seed, **kwargs)
+        if not hasattr(self, "datacollector"):  # a subclass may have made its own
+            self.datacollector = StepMetrics()
+            self.datacollector.collect(self)
+
+    def step(self) -> None:
+        """Run the ten phases, and collect the step's metrics."""
+        super().step()
+        if isinstance(self.datacollector, StepMetrics):
+            self.datacollector.collect(self)
 
     @property
     def agents(self) -> AgentSet:
@@ -51,7 +88,18 @@ class Message:
 
 
 class NodeAgent(mesa.Agent):  # type: ignore[misc]  # mesa has no types
-    """A live view of one node in the model's arrays."""
+    """A live view of one node in the model's arrays. The model never calls its methods."""
+
+    def __init_subclass__(cls, **kwargs: Any) -> None:
+        super().__init_subclass__(**kwargs)
+        for name in BEHAVIOUR:
+            if getattr(cls, name, None) is not getattr(NodeAgent, name, None):
+                warnings.warn(
+                    f"NetworkModel never calls {cls.__name__}.{name}(), because a NodeAgent is only "
+                    "a view of the engine's arrays. For real agents, subclass "
+                    "quorumlab.mesa.AnomalyAgent, and pass it to AnomalyModel(agent_class=...)",
+                    stacklevel=2,
+                )
 
     def __init__(self, model: NetworkModel, node: int) -> None:
         """Register the node with zero-based index `node`."""

@@ -174,3 +174,35 @@ def test_agents_know_the_alarms_of_their_neighbours(make_model: MakeModel):
             assert agent.neighbour_alerts == expected
         total += int(flagged.sum())
     assert total
+
+
+def test_own_collector_has_the_start_and_each_step(make_model: MakeModel):
+    model = make_model(**LIVELY)
+    plain, alerts = SimulatedNetwork(model.config, seed=1), [0]
+    for _ in range(8):
+        model.step()
+        plain.step()
+        alerts.append(len(plain.entries["alert"]))
+    assert model.datacollector.get_model_vars_dataframe()["alerts"].tolist() == alerts
+
+
+@pytest.mark.parametrize(("replicates", "nodes_up"), [([0], 8), ([0, 1], [8, 8])])
+def test_batch_run_works(make_config: Callable[..., Any], replicates: list[int], nodes_up: Any):
+    parameters = {"config": [make_config()], "seed": [None], "replicates": [replicates]}
+    (row,) = mesa.batch_run(NetworkModel, parameters, max_steps=5, display_progress=False)
+    assert (row["Step"], row["nodes_up"]) == (5, nodes_up)
+
+
+def test_collector_of_the_user_gets_no_further_rows(make_model: MakeModel):
+    model = make_model()
+    model.datacollector = mesa.DataCollector({"steps": "steps"})
+    model.step()
+    model.datacollector.collect(model)
+    assert model.datacollector.model_vars == {"steps": [1]}
+
+
+@pytest.mark.parametrize("method", ["step", "vote"])
+def test_subclass_with_behaviour_is_told_of_the_real_agents(method: str):
+    type("Quiet", (NodeAgent,), {"colour": lambda _: "red"})
+    with pytest.warns(UserWarning, match=rf"never calls Mine\.{method}.*only a view.*AnomalyAgent"):
+        type("Mine", (NodeAgent,), {method: lambda _: None})
