@@ -2,6 +2,7 @@
 kind: synthetic
 mixture_alpha: 0.3 # each node sees mostly one or two services
 warmup_flows: 256
+# The last wave ends with step 94, however long the run is.
 campaigns: # three waves, each on half of the nodes and in 30 % of their flows
   - {family: port_scan, start: 15, duration: 40, node_share: 0.5, flow_share: 0.3, intensity: 1.0}
   - {family: ddos, start: 35, duration: 40, node_share: 0.5, flow_share: 0.3, intensity: 1.0}

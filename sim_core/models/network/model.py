@@ -32,6 +32,7 @@ from quorumlab.sim_core.model_interface.simulation import (
 )
 from quorumlab.sim_core.model_interface.wide_model import ReleasedMembers
 from quorumlab.sim_core.models.network.metric_meanings import METRICS
+from quorumlab.sim_core.models.network.quiet_end import quiet_end
 from quorumlab.sim_core.network.arrays import Ints
 from quorumlab.sim_core.network.entries import ENTRIES, KEPT, METRIC_COUNTS, METRIC_VALUES, digest
 from quorumlab.sim_core.network.plugins import PLUGINS
@@ -207,7 +208,9 @@ class Network(
         return step_metrics(ledger, runs)
 
     def notes_on(self, settings: NetworkConfig) -> Iterator[Note]:
-        """Yield a description of the replayed traffic."""
+        """Yield a description of the replayed traffic, or of attacks that end early."""
+        for doubt in quiet_end(settings, settings.simulation.steps):
+            yield Note("note", str(doubt))  # a real run has it among the warnings of its results
         if settings.traffic.kind != "synthetic":
             from quorumlab.sim_core.models.network.dry_run import describe_traffic
 
@@ -261,7 +264,8 @@ class Networks:
         entries = {kind: by_replicate(parts) for kind, parts in steps.items() if parts}
         state = network.collect()
         metrics = summarise(state, network.traffic.targets, to_step)
-        warnings = [each.to_json() for each in changed_values(network.traffic)]
+        doubts = [*changed_values(network.traffic), *quiet_end(network.config, to_step)]
+        warnings = [each.to_json() for each in doubts]
         return [
             Progress(
                 results=metrics[index],
