@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Annotated
 
 from rich.console import Console
-from typer import Argument
+from typer import Argument, Option
 
 from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
 from quorumlab.flows.cli.experiments import PANEL, ModelOption, PythonOption
@@ -18,6 +18,12 @@ def init(
     folder: Annotated[Path, Argument(help="Folder of the project.")] = Path(),
     model: ModelOption = None,
     python: PythonOption = None,
+    example: Annotated[
+        str | None,
+        Option(
+            metavar="NAME", help="fishery (the default), or network: agents that vote on threats."
+        ),
+    ] = None,
 ) -> None:
     """Start a project: a model, a study, a form and a schedule.
 
@@ -25,7 +31,7 @@ def init(
     """
     from quorumlab.flows.commands.init import init_project
 
-    init_project(folder, Console(), model=model, python=python)
+    init_project(folder, Console(), model=model, python=python, example=example)
 
 
 @app.command(rich_help_panel=PANEL)

@@ -9,7 +9,7 @@ import sys
 from collections.abc import Mapping
 from contextlib import chdir
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 from jinja2 import Environment, PackageLoader, StrictUndefined, select_autoescape
 from rich.console import Console
@@ -24,22 +24,66 @@ from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.text.escaping import yaml_text
+from quorumlab.sim_core.text.messages import expect_known
 
 STUDY = "example"
 MAX_NAME = 40
 
 
+class Example(NamedTuple):
+    """An example project. The template of its model's file is `KIND_model.yaml`."""
+
+    folder: str
+    """The suggested folder, and the model's name if no folder is given."""
+    program: str
+    files: dict[str, str]
+    """The template of each file of code or data."""
+    question: str
+    points: dict[str, str]
+    sweep: str
+
+
+EXAMPLES = {
+    "fishery": Example(
+        folder="fishery",
+        program="model.py:Fishery",
+        files={"model.py": "fishery.py", "data/growth.csv": "growth.csv"},
+        question="Does a stricter quota pay?",
+        points={"loose": "parameters.quota=10.0", "strict": "parameters.quota=4.0"},
+        sweep="parameters.boats: 10,20,30",
+    ),
+    "network": Example(
+        folder="voting",
+        program="model.py:Network",
+        files={"model.py": "network.py"},
+        question="Do lenient witnesses catch more attacks?",
+        points={"plain": "parameters.voter=plain", "witness": "parameters.voter=witness"},
+        sweep="parameters.liars: 0.0,0.2,0.4",
+    ),
+}
+
+
 def init_project(
-    folder: Path, console: Console, *, model: str | None = None, python: Path | None = None
+    folder: Path,
+    console: Console,
+    *,
+    model: str | None = None,
+    python: Path | None = None,
+    example: str | None = None,
 ) -> None:
     """Write the files that a project lacks, and say what to do next. Nothing is overwritten.
 
     Raises:
-        UserError: the model cannot be loaded, or the folder cannot be written.
+        UserError: the example is unknown, the model cannot be loaded, or the folder cannot be written.
     """
     if python is not None and model is None:
         raise UserError("--python belongs to a model of your own. Add --model FILE.py:NAME")
-    files, advice = _example(folder) if model is None else _own(folder, model, python)
+    if model is None:
+        files, advice = _example(folder, "fishery" if example is None else example)
+    elif example is None:
+        files, advice = _own(folder, model, python)
+    else:
+        raise UserError("an example brings its own model. Leave out --example or --model")
     for name, text in (files | {".gitignore": "workspace/\n__pycache__/\n"}).items():
         file = folder / name
         if os.path.lexists(file):
@@ -58,29 +102,38 @@ def init_project(
     console.out("\n  ".join(["\nNext:", *enter, *advice, "quorumlab up"]), highlight=False)
 
 
-def _example(folder: Path) -> tuple[dict[str, str], list[str]]:
-    """Return the example's files by name, and the next steps."""
+def _example(folder: Path, kind: str) -> tuple[dict[str, str], list[str]]:
+    """Return an example's files by name, and the next steps."""
+    expect_known("example", [kind], list(EXAMPLES), "--example")
+    example = EXAMPLES[kind]
     code, registered = folder / "model.py", sorted(folder.glob("conf/model/*.yaml"))
-    earlier = [
-        file.stem for file in registered if b"program: model.py:Fishery" in file.read_bytes()
-    ]
+    line = f"program: {example.program}".encode()
+    earlier = [file.stem for file in registered if line in file.read_bytes()]
+    elsewhere = f"the example into a new folder: quorumlab init {example.folder} --example {kind}"
     if code.exists() and not earlier:
-        raise UserError(
-            f"{code} exists. Use it with --model {code}:NAME, or put the example into a new folder: "
-            "quorumlab init fishery"
-        )
-    name = earlier[0] if earlier else _model_name(folder.name or "fishery")
-    points = {"loose": "parameters.quota=10.0", "strict": "parameters.quota=4.0"}
-    question, sweep = "Does a stricter quota pay?", "parameters.boats: 10,20,30"
+        raise UserError(f"{code} exists. Use it with --model {code}:NAME, or put {elsewhere}")
+    name = earlier[0] if earlier else _model_name(folder.name or example.folder)
+    study = _study_name(folder, name)
     return {
-        "model.py": _render("model.py"),
-        "data/growth.csv": _render("growth.csv"),
-        f"conf/model/{name}.yaml": _render("example_model.yaml", name=name),
-        f"conf/study/{STUDY}.yaml": _render(
-            "study.yaml", name=name, study=STUDY, question=question, points=points, sweep=sweep
+        **{file: _render(template) for file, template in example.files.items()},
+        f"conf/model/{name}.yaml": _render(f"{kind}_model.yaml", name=name),
+        f"conf/study/{study}.yaml": _render(
+            "study.yaml",
+            name=name,
+            study=study,
+            question=example.question,
+            points=example.points,
+            sweep=example.sweep,
         ),
-        "prefect.yaml": _render("prefect.yaml", name=name, study=STUDY),
-    }, [f"quorumlab run +study={STUDY}"]
+        "prefect.yaml": _render("prefect.yaml", name=name, study=study),
+    }, [f"quorumlab run +study={study}"]
+
+
+def _study_name(folder: Path, model: str) -> str:
+    """Return `example`, or the model's name if that study belongs to another model."""
+    example = folder / "conf" / "study" / f"{STUDY}.yaml"
+    is_taken = example.exists() and f'/model: "{model}"'.encode() not in example.read_bytes()
+    return model if is_taken else STUDY
 
 
 def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str], list[str]]:
@@ -105,9 +158,7 @@ def _own(folder: Path, model: str, python: Path | None) -> tuple[dict[str, str],
         needed=yaml_text(needed).rstrip() if needed else "",
         defaults=yaml_text(defaults) if defaults else "NAME: VALUE",
     )
-    example = folder / "conf" / "study" / f"{STUDY}.yaml"
-    is_taken = example.exists() and f'/model: "{name}"'.encode() not in example.read_bytes()
-    study = name if is_taken else STUDY
+    study = _study_name(folder, name)
     advice = [f"set {', '.join(needed)} in conf/model/{name}.yaml"] if needed else []
     return {
         f"conf/model/{name}.yaml": model_file,
