@@ -98,6 +98,7 @@ nav:
       - concepts.md
       - tutorial/first-experiment.md
       - tutorial/your-project.md
+      - tutorial/your-own-agent.md
       - tutorial/whole-study.md
       - tutorial/as-a-service.md
   - Guides:
