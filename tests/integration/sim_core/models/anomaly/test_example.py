@@ -1,0 +1,48 @@
+"""The project of `init --example network`. tests/nightly runs it from the wheel."""
+
+import runpy
+from pathlib import Path
+
+import pytest
+from rich.console import Console
+
+import quorumlab
+from quorumlab.flows.commands.init import init_project
+
+QUICK = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")
+SMALL = ("experiment.replicates=1", "parameters.nodes=9", "simulation.steps=15")
+
+
+@pytest.fixture(autouse=True)
+def _project(tmp_path, monkeypatch):
+    monkeypatch.delenv("QUORUMLAB_WORKSPACE", raising=False)
+    init_project(tmp_path / "voting", Console(quiet=True), example="network")
+    monkeypatch.chdir(tmp_path / "voting")
+
+
+def test_study_gives_what_the_model_gives_by_hand():
+    done = quorumlab.run("+study=example", *QUICK, *SMALL, "validation=off")
+    assert list(done.runs.label) == ["plain", "witness"]
+    network = runpy.run_path("model.py")["Network"]
+    for run in done.runs.itertuples():
+        votes = done.table("votes").query("label == @run.label")
+        model = network(run.label, nodes=9, rng=int(votes.model_seed.iloc[0]))
+        for _ in range(15):
+            model.step()
+        assert run.recall == model.datacollector.model_vars["recall"][-1]
+        assert list(votes.ballot) == model.datacollector.tables["votes"]["ballot"]
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ({"example": "netwrk"}, "did you mean network"),
+        ({"example": "network", "model": "model.py:Network"}, "Leave out --example or --model"),
+        ({"example": "fishery"}, "model.py exists"),
+    ],
+)
+def test_init_refuses_and_writes_nothing(options, message):
+    before = set(Path().rglob("*"))
+    with pytest.raises(quorumlab.UserError, match=message):
+        init_project(Path(), Console(quiet=True), **options)
+    assert set(Path().rglob("*")) == before
