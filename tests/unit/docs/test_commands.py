@@ -19,7 +19,7 @@ GROUPS = {group.name for group in app.registered_groups}
 def test_commands_exist_and_compose(page: Path) -> None:
     for name, *argv in commands_of(page):
         assert name in COMMANDS | GROUPS
-        if "--model" in argv:
+        if "--model" in argv or "model=voting" in argv:  # the latter is made by `init`
             continue  # a process of its own describes it, see tests/integration/docs
         if page.name in WITH_PLUGINS or any(word.startswith("+study=") for word in argv):
             continue  # studies are run by tests/nightly/docs/test_studies.py
