@@ -32,6 +32,8 @@ WORD = re.compile(r"[\w~./*-]*[./][\w~./*-]+")
 QUOTED = re.compile(r"""["']([^"'\n]+)["']""")
 PLACEHOLDER = re.compile(r"(\{[^{}]*\}|%\d*[sd]|\*)+")
 MAGIC = re.compile(r"^([ \t]*)(?:[%!?].*|.*\?)$", re.MULTILINE)
+AGENT_CLASSES = re.compile(rb"\bAnomaly(Agent|Model)\b")
+"""With these, `quorumlab.mesa` is a library. Models that use only its other names keep their keys."""
 MAX_PATH = 1_000
 
 
@@ -73,6 +75,8 @@ def find_mentions(entries: Iterable[Path], start: Path) -> Mentions:
                 pending += [file for base in bases for file in module_files(module, base)]
                 if not level:
                     found.modules.add(module.partition(".")[0])
+                if module.startswith("quorumlab.mesa") and AGENT_CLASSES.search(content):
+                    found.modules |= {"quorumlab.mesa", "mesa", "numpy"}
         for text, base in candidates:
             if (name := existing(text, base, start)) is not None:
                 found.paths.add(name)

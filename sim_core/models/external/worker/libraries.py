@@ -17,6 +17,9 @@ COPY = "QUORUMLAB_COPY"
 user's `isolation`."""
 MAX_HASHED_BYTES = 2**20
 """Larger files of a library count by their size."""
+AGENTS = "quorumlab.mesa"
+"""Stands for the source of `AnomalyModel`, the only part of quorumlab that is a library for models."""
+AGENTS_PACKAGE = "sim_core.models.anomaly"
 AT_START = {name for name in sys.modules if name.startswith("_") or name.endswith("customize")}
 
 
@@ -47,6 +50,9 @@ def library_versions() -> dict[str, str]:
             versions[name] = _version_of(name, place)
         elif name not in sys.modules and is_own_file(str(place)):  # a command would load it unseen
             versions[name] = _hash_of(place)
+    has_agents = f"quorumlab.{AGENTS_PACKAGE}" in sys.modules or AGENTS in copy().get("modules", ())
+    if has_agents and (place := _place_of("quorumlab")):
+        versions[AGENTS] = _hash_of(place.joinpath(*AGENTS_PACKAGE.split(".")))
     return versions
 
 
