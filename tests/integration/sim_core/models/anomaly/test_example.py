@@ -8,6 +8,7 @@ from rich.console import Console
 
 import quorumlab
 from quorumlab.flows.commands.init import init_project
+from tests.support.docs.pages import ROOT, blocks_of
 
 QUICK = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")
 SMALL = ("experiment.replicates=1", "parameters.nodes=9", "simulation.steps=15")
@@ -31,6 +32,15 @@ def test_study_gives_what_the_model_gives_by_hand():
             model.step()
         assert run.recall == model.datacollector.model_vars["recall"][-1]
         assert list(votes.ballot) == model.datacollector.tables["votes"]["ballot"]
+
+
+def test_agent_that_votes_twice_is_quarantined():
+    blocks = blocks_of(ROOT / "docs/tutorial/your-own-agent.md")
+    with Path("model.py").open("a") as file:
+        file.writelines(block.text for block in blocks if "class Eager" in block.text)
+    points = {voter: [f"parameters.voter={voter}"] for voter in ("plain", "eager")}
+    done = quorumlab.run("model=voting", *QUICK, *SMALL, points=points)
+    assert list(done.runs.state) == ["finished", "quarantined"]
 
 
 @pytest.mark.parametrize(
