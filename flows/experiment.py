@@ -157,8 +157,10 @@ def expect_finished(outcome: Outcome) -> Outcome:
 def _why_unfinished(outcome: Outcome) -> str:
     counts, records = outcome.counts, outcome.results.records
     parts = [f"{counts[s]} {s}" for s in (State.FAILED, State.QUARANTINED) if counts[s]]
-    damaged = (r for r in records if is_damage(r.state, r.error))
-    advice = f"To {'restore a quarantined' if any(damaged) else 'repeat a failed'} run: quorumlab replay RUN"
+    is_damaged = any(is_damage(r.state, r.error) for r in records)
+    advice = f"To {'restore a quarantined' if is_damaged else 'repeat a failed'} run: quorumlab replay RUN"
+    if counts[State.QUARANTINED] and not (counts[State.FAILED] or is_damaged):
+        advice = "validation.html in the experiment's folder lists all failures"
     if n_left := sum(record.state not in ENDED for record in records):
         parts.append(f"{n_left} not run")
         advice = f"To run them all: quorumlab resume {outcome.name}"

@@ -22,7 +22,7 @@ from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.validation.library import batches_of_frames, error_of
 from quorumlab.tasks.validation.scope import Scope, scope_of
 from quorumlab.tasks.validation.suites import Judged, Total
-from quorumlab.tasks.validation.tables import Part, read_table, table_of_runs
+from quorumlab.tasks.validation.tables import Part, read_table, table_of_runs, unseen_steps
 
 ROWS_AT_ONCE, PARTS_AT_ONCE = 250_000, 2_000
 MAX_VALUE = 200
@@ -96,6 +96,7 @@ class Check:
             reason = "no run has values to check"
         elif self.n_runs_without_rows:
             reason = f"no rows to check in {self.n_runs_without_rows:,} of {len(runs):,} runs"
+        reason = "; ".join(filter(None, [reason, unseen_steps(runs, own.table)])) or None
         rule = RuleResult(
             own.name, own.table, self.n_rows, status, reason, own.level, own.description
         )
@@ -107,6 +108,20 @@ def _observed(result: Mapping[str, Any]) -> str:
     lists = {word: result.get(f"partial_{word}_list") for word in ("unexpected", "missing")}
     of_set = " and ".join(f"{word} {values}" for word, values in lists.items() if values)
     return shortened(of_set or f"found {result.get('observed_value', 'no such column')}", MAX_VALUE)
+
+
+def check_table(
+    great_expectations: Any, ledger: Ledger, runs: Sequence[Run], checks: Sequence[Check]
+) -> list[str]:
+    """Apply checks to the table that they all name, and return the columns that any run has."""
+    if (table := checks[0].own.table) == RUNS:
+        return TableChecks(great_expectations, checks).check_runs(runs)
+    together, columns = defaultdict[tuple[str, ...], list[Check]](list), list[str]()
+    for check in checks if runs else ():  # the series of a function may differ in length
+        together[tuple(check.own.columns) if table == STEPS else ()].append(check)
+    for group in together.values():
+        columns = TableChecks(great_expectations, group).check_each_run(ledger, runs, table)
+    return columns
 
 
 class TableChecks:
@@ -134,7 +149,8 @@ class TableChecks:
         """Check another table, and return the columns that any run has."""
         known: dict[str, None] = {}
         waiting, n_waiting = list[Part](), 0
-        for stored, names in read_table(ledger, runs, table, dict.fromkeys([*PLACES, *self._read])):
+        places = PLACES[:1] if table == STEPS else PLACES
+        for stored, names in read_table(ledger, runs, table, dict.fromkeys([*places, *self._read])):
             known |= dict.fromkeys(names)
             part = self._complete(stored)
             self._check_group(part, names)
@@ -172,20 +188,25 @@ class TableChecks:
                     check.total.expectation
                 )
                 check.add(outcome, [part], len(part.rows))
-            elif (n := self._n_selected(check, part)) or "row_count" in check.own.type:
+            elif "row_count" in check.own.type:
+                check.add(self._validate(check, part.rows), [part], len(part.rows))
+            elif n := self._n_selected(check, part):
                 check.add(self._validate(check, part.rows), [part], n)
             else:
                 check.n_runs_without_rows += len(part.runs)
 
     def _n_selected(self, check: Check, part: Part) -> int:
-        """Return how many rows meet the expectation's condition."""
+        """Return how many rows meet the expectation's condition, and have a value if it needs one."""
+        rows = part.rows[check.own.columns]
+        if "column" in check.own.kwargs and "null" not in check.own.type:
+            rows = rows.dropna(subset=str(check.own.kwargs["column"]))
         if not (condition := check.own.kwargs.get("row_condition")):
-            return len(part.rows)
+            return len(rows)
         counting = self._library.expectations.ExpectTableRowCountToEqual(
             value=0, row_condition=condition
         )
-        outcome = self._batch_of(part.rows[check.own.columns]).validate(counting)
-        return int(outcome.result.get("observed_value", len(part.rows)))  # or the check fails too
+        outcome = self._batch_of(rows).validate(counting)
+        return int(outcome.result.get("observed_value", len(rows)))  # or the check fails too
 
     def _ask(self, check: Check, parts: Sequence[Part], joined: pd.DataFrame | None = None) -> None:
         rows = parts[0].rows if joined is None else joined

@@ -21,9 +21,10 @@ from quorumlab.sim_core.ledger.expectations import Run
 from quorumlab.sim_core.ledger.row_checks import model_of
 from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.metrics.expressions import LENGTH
 from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
-from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
 
 STEPS_AT_ONCE, RUNS_AT_ONCE = 50_000, 50
@@ -38,7 +39,17 @@ class Part(NamedTuple):
 
 def table_names(runs: Sequence[Run]) -> list[str]:
     """Return the tables that any of the runs has."""
-    return [RUNS, STEPS, *sorted({name for run in runs for name in descriptions(run.details)})]
+    return [
+        RUNS,
+        STEPS,
+        *sorted(
+            {
+                name
+                for run in runs
+                for name in (*descriptions(run.details), *run.details.get(EMPTY, ()))
+            }
+        ),
+    ]
 
 
 def table_of_runs(runs: Sequence[Run]) -> Part:
@@ -61,7 +72,7 @@ def read_table(
     if name == STEPS:
         n = max(1, min(RUNS_AT_ONCE, STEPS_AT_ONCE // max(run.horizon for run in runs)))
         for first in range(0, len(runs), n):
-            steps = dict(_steps(ledger, runs[first : first + n]))
+            steps = dict(_steps(ledger, runs[first : first + n], wanted))
             for run in runs[first : first + n]:
                 rows = steps[run.id] if run.id in steps else pd.DataFrame()
                 yield Part([run.run_key], rows.filter(list(wanted))), list(rows.columns)
@@ -76,6 +87,21 @@ def read_table(
         yield Part([run.run_key], rows), names
 
 
+def unseen_steps(runs: Sequence[Run], table: str) -> str | None:
+    """Say so if a table lacks steps, so that a passed check claims no more than it has seen."""
+    for run in runs:
+        own = descriptions(run.details)
+        if table not in own or own[table].last_step is None or table.endswith(FINAL_AGENTS):
+            continue
+        every = run.config.get("collect", {}).get("every")
+        if every != 1 and (every or not table.endswith("model")):
+            kept = "the last step" if every in (None, -1) else f"one step in {every}"
+            return f"only {kept} is kept; to check all, set collect.every=1"
+        if (final := table.removesuffix("agents") + FINAL_AGENTS) in own:
+            return f"the state at the end is in the table {final}"
+    return None
+
+
 def _frame(table: pa.Table) -> pd.DataFrame:
     """Lists, such as positions, become tuples: pandas would take equal arrays for different values."""
     rows: pd.DataFrame = table.to_pandas()
@@ -88,17 +114,24 @@ def _as_tuple(value: object) -> object:
     return tuple(map(_as_tuple, value)) if isinstance(value, list) else value
 
 
-def _steps(ledger: Ledger, runs: Sequence[Run]) -> Iterator[tuple[int, pd.DataFrame]]:
+def _steps(
+    ledger: Ledger, runs: Sequence[Run], wanted: Collection[str]
+) -> Iterator[tuple[int, pd.DataFrame]]:
+    """Yield the steps that each run has taken. Those of a function end with its longest wanted series."""
     horizons = {run.id: run.horizon for run in runs}
     if (own := OwnEntries.of(model_of(runs[0])).step_metrics(ledger, list(horizons))) is not None:
         for number, horizon in horizons.items():
             rows = own[(own["run"] == number) & (own["step"] < horizon)]
             yield number, rows.drop(columns="run").sort_values("step", ignore_index=True)
         return
-    for number, series in read_series(ledger, horizons):
-        n = max(map(len, series.values()), default=0)
-        padded = {k: np.append(each, np.full(n - len(each), np.nan)) for k, each in series.items()}
-        yield number, pd.DataFrame({"step": np.arange(n), **under_own_names(padded, ["step"])})
+    lengths = {run.id: run.details.get(LENGTH) for run in runs}
+    for number, stored in read_series(ledger, horizons):
+        series = under_own_names(stored, ["step"])
+        read = [each for name, each in series.items() if name in wanted]
+        n = lengths[number]
+        n = max(map(len, read or series.values()), default=0) if n is None else n
+        padded = {k: np.append(each, np.full(n, np.nan))[:n] for k, each in series.items()}
+        yield number, pd.DataFrame({"step": np.arange(n), **padded})
 
 
 @contextmanager

@@ -79,7 +79,7 @@ def check_expectations(
     report = ValidationReport(success=True, expectations=(), failed=())
     if not runs or not expectations:
         return report
-    from quorumlab.tasks.validation.table_checks import Check, TableChecks  # imports pandas
+    from quorumlab.tasks.validation.table_checks import Check, check_table  # imports pandas
     from quorumlab.tasks.validation.tables import table_names
 
     checks = list(map(Check, expectations, own_expectations(expectations)))
@@ -89,12 +89,8 @@ def check_expectations(
         if not _are_known(own[0].own, "table", [table], tables, must_be=are_all):
             continue
         with imported_quietly() as great_expectations:
-            checking = TableChecks(great_expectations, own)
-            if table == RUNS:
-                columns = checking.check_runs(runs)
-            else:
-                columns = checking.check_each_run(ledger, sound, table) if sound else []
-        if table == RUNS or len(sound) == len(runs):
+            columns = check_table(great_expectations, ledger, runs if table == RUNS else sound, own)
+        if table == RUNS or (columns and len(sound) == len(runs)):
             own = [
                 c
                 for c in own

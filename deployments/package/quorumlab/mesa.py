@@ -10,15 +10,17 @@ from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
     from quorumlab.sim_core.models.anomaly.agents import AnomalyAgent
+    from quorumlab.sim_core.models.anomaly.ledger import Proposal
     from quorumlab.sim_core.models.anomaly.model import AnomalyModel
     from quorumlab.sim_core.models.network.mesa_view import NetworkModel, NodeAgent
 
-__all__ = ["AnomalyAgent", "AnomalyModel", "NetworkModel", "NodeAgent"]
+__all__ = ["AnomalyAgent", "AnomalyModel", "NetworkModel", "NodeAgent", "Proposal"]
 _HOMES = {
     "AnomalyAgent": "anomaly.agents",
     "AnomalyModel": "anomaly.model",
     "NetworkModel": "network.mesa_view",
     "NodeAgent": "network.mesa_view",
+    "Proposal": "anomaly.ledger",
 }
 """Each name is imported on first use, so that neither model loads the other or its libraries."""
 

@@ -21,6 +21,7 @@ class AnomalyAgent(CellAgent):  # type: ignore[misc]  # mesa has no types
     """A node that watches its own traffic, and agrees with the others on what to block.
 
     Override `observe`, `detect`, `learn`, `propose`, `vote` or `respond`, or change a class attribute.
+    Only `vote` returns something. `__init__` fits the detector, so set what that needs before you call it.
 
     Attributes:
         flows: This step's flows, with a row for each flow and a column for each feature.
@@ -88,8 +89,9 @@ class AnomalyAgent(CellAgent):  # type: ignore[misc]  # mesa has no types
     def warm_up(self, benign: Floats) -> None:
         """Fit the detector and its threshold to benign flows."""
         self.mean, self.variance = benign.mean(axis=0), benign.var(axis=0)
-        share = 1 - self.false_alarm_share
-        self.threshold = float(np.quantile(self.score(benign), share, method="inverted_cdf"))
+        if not hasattr(type(self), "threshold"):  # a subclass may fix it
+            share = 1 - self.false_alarm_share
+            self.threshold = float(np.quantile(self.score(benign), share, method="inverted_cdf"))
 
     def score(self, flows: Floats) -> Floats:
         """Return how unusual each flow is: its mean squared z-score."""
@@ -98,12 +100,25 @@ class AnomalyAgent(CellAgent):  # type: ignore[misc]  # mesa has no types
 
     def step(self) -> None:
         """Do the part of a step that needs no other node."""
-        self.observe()
-        self.detect()
+        self.perform("observe", "is_attack")
+        self.perform("detect", "scores", "blocked", "flagged")
+        self.is_attack, self.blocked, self.flagged = np.array(
+            [self.is_attack, self.blocked, self.flagged], dtype=bool
+        )
         self.learn()
+        self.recent = np.concatenate([self.recent, self.flows[~self.flagged]])[-RECENT_FLOWS:]
+
+    def perform(self, method: str, *arrays: str) -> None:
+        """Call a method that a subclass may have replaced, and check that it sets these arrays."""
+        returned = getattr(self, method)()
+        if returned is not None or any(len(getattr(self, a)) != len(self.flows) for a in arrays):
+            task = getattr(AnomalyAgent, method).__doc__
+            raise TypeError(
+                f"{type(self).__name__}.{method}() must return nothing, and do this: {task}"
+            )
 
     def observe(self) -> None:
-        """Draw `flows` and `is_attack`. An attack shifts every feature."""
+        """Set `flows`, and `is_attack` for each of them."""
         model = self.model
         share = model.flow_share if self.is_target and model.steps > model.attack_start else 0
         self.is_attack = self.rng.random(model.flows_per_node) < share
@@ -111,7 +126,7 @@ class AnomalyAgent(CellAgent):  # type: ignore[misc]  # mesa has no types
         self.flows[self.is_attack] += model.intensity
 
     def detect(self) -> None:
-        """Set `scores`, `blocked` and `flagged`."""
+        """Set `scores`, `blocked` and `flagged` for each flow."""
         self.scores = self.score(self.flows)
         self.blocked = np.zeros(len(self.flows), dtype=bool)
         for signature in self.blacklist:
@@ -119,7 +134,7 @@ class AnomalyAgent(CellAgent):  # type: ignore[misc]  # mesa has no types
         self.flagged = self.blocked | (self.scores > self.threshold)
 
     def learn(self) -> None:
-        """Move the detector towards the flows that looked normal, and remember them."""
+        """Move the detector towards the flows that looked normal."""
         normal = self.flows[~self.flagged]
         if len(normal) == 0:
             return
@@ -127,14 +142,13 @@ class AnomalyAgent(CellAgent):  # type: ignore[misc]  # mesa has no types
         shift = rate * deviations.mean(axis=0)
         variance = (1 - rate) * self.variance + rate * (deviations**2).mean(axis=0) - shift**2
         self.mean, self.variance = self.mean + shift, np.maximum(variance, MIN_VARIANCE)
-        self.recent = np.concatenate([self.recent, normal])[-RECENT_FLOWS:]
 
     def evidence(self) -> Mask:
         """Return which flows it wants blocked: the alarms that no signature explains."""
         return self.flagged & ~self.blocked
 
     def propose(self) -> None:
-        """Send a signature of its evidence to the ledger, if it has enough and need not wait."""
+        """Pass a `Proposal` of its evidence to `model.ledger.submit`, if it has enough and need not wait."""
         ledger, chosen = self.model.ledger, self.evidence()
         if chosen.sum() < self.min_support or self.model.steps < self.ready_step:
             return

@@ -40,7 +40,7 @@ class Proposal:
     """Whether most of the flows were attacks. It is for metrics: a real node would not know."""
     number: int = 0
     voters: list[int] = field(default_factory=list)
-    votes: list[tuple[int, str]] = field(default_factory=list)
+    votes: tuple[tuple[int, str], ...] = ()
     """Each voter so far, with "accept", "reject" or "abstain"."""
     outcome: str = "pending"
     """Later "confirmed", "rejected" or "expired"."""
@@ -100,7 +100,7 @@ class Ledger:
 
     def add_vote(self, proposal: Proposal, node: int, ballot: str) -> None:
         """Add a vote. The ledger trusts the nodes to vote once, and only where they have a seat."""
-        proposal.votes.append((node, ballot))
+        proposal.votes += ((node, ballot),)
         self.model.counts.update(["messages_sent", f"votes_{ballot}"])
         self._record("votes", proposal, node, ballot)
 
@@ -118,7 +118,7 @@ class Ledger:
                 self._record("decisions", proposal, outcome, accept, reject, abstain, seats)
 
     def forget(self) -> None:
-        """Drop the decisions that have finished travelling, and the signatures that nobody keeps."""
+        """Drop the decisions that have finished travelling, and the signatures that no node keeps."""
         agents = self.model.agents
         for message, step in list(self.news.items()):
             is_old = self.model.steps >= step + NEWS_LIFETIME

@@ -102,7 +102,7 @@ class AnomalyModel(mesa.Model):  # type: ignore[misc]  # mesa has no types
         for place in range(nodes):
             kind = liar_class if place in lying else honest_class
             agent = kind(self, self.grid[place % width, place // width])
-            agent.is_honest = place not in lying
+            agent.is_honest &= place not in lying
 
         self.datacollector = make_collector()
         self.datacollector.collect(self)
@@ -111,7 +111,7 @@ class AnomalyModel(mesa.Model):  # type: ignore[misc]  # mesa has no types
         """Let all nodes go through each phase, and collect the data."""
         self.counts = Counter()
         self.agents.do("step")  # observe, detect, learn
-        self._in_activation_order().do("propose")
+        self._in_activation_order().do("perform", "propose")
         self._disseminate()
         self.agents.do("cast_votes")
         self.ledger.decide()

@@ -17,7 +17,7 @@ from typing import Any
 
 from .forking import descriptors
 from .hooks import before_call, when_imported
-from .protocol import is_own_file
+from .protocol import WORKER, is_own_file
 
 
 class ImportedTwice(BaseException):
@@ -121,7 +121,10 @@ def own_modules(module_name: str) -> dict[str, str]:
     return {
         name: file
         for name, file in files.items()
-        if file and file.endswith(".py") and (is_own_file(file) or file.startswith(beside))
+        if file
+        and file.endswith(".py")
+        and (is_own_file(file) or file.startswith(beside))
+        and not file.startswith(WORKER)
     }
 
 

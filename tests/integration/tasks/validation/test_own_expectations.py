@@ -27,8 +27,16 @@ def shop(x=0, seed=0):
         [(1, 0, 0.5), (2, 0, None)],
         [],
     ][x]
-    rows = [dict(step=s, agent=a, price=p, pos=(s, a), **{{{ODD!r}: {ODD!r}}}) for s, a, p in sales]
-    return {{"y": x, "stock": [3, 1 - x, 4], "sales": rows}}
+    rows = [dict(step=s, agent=a, price=p, pos=(s, a), tip=None, **{{{ODD!r}: {ODD!r}}}) for s, a, p in sales]
+    return {{"y": x, "stock": [3, 1 - x, 4], "sales": rows, "short": [1, 2], "none": []}}
+
+class Early:
+    running, day = True, 0
+    def __init__(self):
+        self.agents = [{{"cash": 1}}]
+    def step(self):
+        self.day += 1
+        self.running = self.day < 3
 """
 SWEEP = ("-m", "--model", "m.py:shop", "parameters.x=0,1,2,3", "check_seed=false")
 LATE = {"type": "comparison", "column": {"name": "step"}, "operator": ">", "parameter": 1}
@@ -92,6 +100,33 @@ def test_expectation_without_rows_is_not_checked(check, kind):
         "sales", kind, column="price", min_value=9, row_condition=LATE | {"parameter": 2}
     )
     assert (rule.status, rule.rows) == ("not_checked", 0)
+
+
+@pytest.mark.parametrize(
+    ("table", "kind", "kwargs", "expected"),
+    [
+        ("steps", "column_values_to_not_be_null", {"column": "short"}, ("passed", 16)),
+        ("sales", "column_sum_to_be_between", {"column": "tip", "max_value": 1}, ("not_checked", 0)),
+        ("sales", "column_max_to_be_between", {"column": "price", "max_value": 9}, ("passed", 14)),
+        ("sales", "table_row_count_to_equal", {"value": 0, "row_condition": LATE | {"parameter": 2}}, ("passed", 16)),
+        ("none", "column_values_to_not_be_null", {"column": "age"}, ("not_checked", 0)),
+    ],
+)  # fmt: skip
+def test_only_what_the_model_gave_counts(check, table, kind, kwargs, expected):
+    rule, _ = check(table, kind, **kwargs)
+    assert (rule.status, rule.rows) == expected
+
+
+def test_rules_claim_no_steps_that_were_not_taken_or_not_kept():
+    ran("--model", "m.py:Early", "collect.attributes=[day,agents.cash]", SWEEP[-1], name="early")
+    own = [
+        OwnExpectation(type="expect_column_values_to_not_be_null", kwargs={"column": c}, table=t)
+        for t, c in (("steps", "day"), ("agents", "cash"))
+    ]
+    with opened(Path("workspace")) as (_, ledger):
+        steps, agents = check_expectations(ledger, finished_runs(ledger, "early"), own).rules
+    assert (steps.status, steps.rows, steps.reason) == ("passed", 6, None)
+    assert agents.reason == "only the last step is kept; to check all, set collect.every=1"
 
 
 def test_mistakes_are_named(check):

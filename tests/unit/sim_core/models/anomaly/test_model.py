@@ -74,6 +74,29 @@ def test_second_vote_is_recorded_and_counted():
     assert set(tables["decisions"]["accept"]) == {18}
 
 
+@pytest.mark.parametrize(
+    ("method", "returned"),
+    [("observe", [[1.0]]), ("detect", [True]), ("detect", None), ("propose", "draft")],
+)
+def test_method_whose_work_would_be_ignored_is_refused(method, returned):
+    with pytest.raises(TypeError, match=f"Odd.{method}.. must return nothing"):
+        run(agent_class=type("Odd", (AnomalyAgent,), {method: lambda _: returned}))
+
+
+def test_natural_overrides_mean_what_they_say():
+    class Frozen(AnomalyAgent):
+        def learn(self):
+            pass
+
+        def detect(self):
+            super().detect()
+            self.flagged = self.flagged.astype(int)
+
+    without_rate = type("Slow", (AnomalyAgent,), {"learning_rate": 0})
+    assert records(run(agent_class=Frozen)) == records(run(agent_class=without_rate))
+    assert run(agent_class=type("Calm", (AnomalyAgent,), {"threshold": 1e9})).totals["tp"] == 0
+
+
 def test_liars_may_be_a_class_of_the_user():
     liar = voting(False)
     model = run(nodes=10, liars=0.3, adversary=liar)
