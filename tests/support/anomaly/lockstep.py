@@ -1,4 +1,8 @@
-"""Give the agents the engine's random draws. They must then do the same in every step."""
+"""Give the agents the engine's random draws. They must then do the same in every step.
+
+The engine has 32-bit floats. About one flow in a million lies so near a threshold or a radius that
+the models judge it differently, so keep the runs small.
+"""
 
 import pytest
 from mesa.agent import AgentSet

@@ -12,7 +12,7 @@ FLOOD = {"dissemination": "flood", "walk_rate": 0.5, "liars": 0.3}
 EDGES = {
     "one node": {"nodes": 1},
     "a torus of two rows": FLOOD | {"nodes": 5},
-    "votes that expire": FLOOD | {"nodes": 150, "committee": 5},
+    "votes that come late": FLOOD | {"nodes": 150, "committee": 5, "flows_per_node": 6},
     "abstentions": {"flows_per_node": 4, "liars": 0.3, "attack_start": 0, "flow_share": 0.8},
     "many proposals": FLOOD | {"nodes": 40, "features": 64, "flow_share": 0.15, "intensity": 0.8},
 }
@@ -24,6 +24,7 @@ def test_means_are_equivalent(setting):
     assert set(found.verdict) == {"equivalent"}, found.to_string()
 
 
+@pytest.mark.filterwarnings("ignore:Precision loss")  # a fault can make a count constant
 @pytest.mark.parametrize("fault", FAULTS)
 def test_means_differ_with_a_planted_fault(fault, monkeypatch):
     setting, *change = FAULTS[fault]
