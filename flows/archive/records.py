@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +17,7 @@ from quorumlab.flows.archive.privacy import is_secret
 from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import sha256_of_file
+from quorumlab.sim_core.records.stored import TABLES, descriptions, table_file
 from quorumlab.sim_core.versions.fingerprints import MISSING, fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Contents, Record, Use
@@ -26,7 +27,11 @@ from quorumlab.sim_core.versions.version import Entry, File, Kind, Version
 class Records:
     """The versions of an archive. They keep their codes, so runs keep their keys."""
 
-    def __init__(self, project: ProjectFiles, every: Sequence[Needs], names: Names) -> None:
+    def __init__(
+        self, project: ProjectFiles, every: Sequence[Needs], names: Names, tables: Container[str]
+    ) -> None:
+        """`tables` are the files of those that stay out."""
+        self._withheld = tables
         self._project, self._names, self._paths = project, names, project.paths
         self._inputs = dict(pair for needs in every for pair in self._kept_inputs(needs))
         self.versions = {needs.version.id: self._reduced(needs) for needs in every}
@@ -62,6 +67,9 @@ class Records:
             details["inputs"] = {
                 n: self._inputs[n] or was for n, was in inputs if n in self._inputs
             }
+        if own := descriptions(details):
+            kept = (name for name in own if table_file(name, own) not in self._withheld)
+            details[TABLES] = {name: own[name]._asdict() for name in kept}
         if "appended" in details:
             details["appended"] = [n for n in details["appended"] if not self._names.is_hidden(n)]
         if "warnings" in details:

@@ -16,6 +16,7 @@ from quorumlab.flows.archive.privacy import LocalPaths
 from quorumlab.flows.archive.project import ProjectFiles
 from quorumlab.flows.archive.records import Records
 from quorumlab.flows.archive.settings import add_named_files, named_files, portable
+from quorumlab.flows.archive.tables import withheld_tables
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.copying import copy_experiments
@@ -61,19 +62,20 @@ def stage(
     project.add_all(choices.included)
     project.add_descriptions()
     folders = {str(Path(file.name).parent) for file in files}  # runs expect to find them
-    files = list(publishable(files, project, every))
-    outputs = {file.name for file in files}
+    public = list(publishable(files, project, every))
+    outputs = {file.name for file in public}
 
     settings = {text for row in rows for text in texts_in(row.config)}
     settings |= {project.name_of_setting(n) for each in experiments for *_, n in named_files(each)}
     names = Names(project, every, settings, outputs | folders)
-    copy_run_files(files, project, names)
-    _copy_records(ledger, experiments, project, Records(project, every, names))
+    withheld = withheld_tables(rows, files, project, names)
+    copy_run_files((file for file in public if file.name not in withheld), project, names)
+    _copy_records(ledger, experiments, project, Records(project, every, names, withheld))
 
     models = sorted({each.config["model"] for each in experiments} - {*MODELS})
     plugins = {f"the model {model}": "it is a plug-in. Install its package" for model in models}
     listing = [
-        *contents_in_words(project, outputs),
+        *contents_in_words(project, outputs - withheld),
         *(f"left out {n}: {why}" for n, why in plugins.items()),
     ]
     warnings += doubts_in_words(project, every, names)

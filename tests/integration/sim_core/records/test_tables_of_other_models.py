@@ -1,5 +1,8 @@
 """Tables of functions, files, and agents without reporters."""
 
+import re
+import zipfile
+
 import pytest
 
 import quorumlab
@@ -55,6 +58,10 @@ def clinic(triage=False, seed=0):
 
 def stamped(seed=0):
     return [{"wait": 3, "id": f"id {uuid.uuid4()}"}]
+
+def leaks(seed=0):
+    keys, places = [{"api" + "_key": "sk-" + "1" * 9}], [{"at": [str(pathlib.Path.home() / "x")]}]
+    return {"x": 1, "logins": keys, "places": places, "wards": [{"ward": "A"}], "beds": [{"n": 2}]}
 
 def writes(seed=0):
     pathlib.Path("visits.csv").write_text("ward;wait;seen\\n007;2,5;true\\nA&E;4;false\\n")
@@ -148,3 +155,18 @@ def test_replay_names_the_column_that_the_seed_does_not_decide():
     done = call("replay", key[:12])
     assert done.code == 1
     assert "the table result differs in id" in done.out
+
+
+def test_archive_has_no_private_table(tmp_path):
+    ran("--model", "m.py:leaks", *ONE, name="leaks")
+    ran("--model", "m.py:writes", "collect.file=visits.csv", *ONE, name="file")
+    archive, excluded = (
+        str(tmp_path / "a.zip"),
+        ("--exclude=visits.csv", "--exclude=tables/beds.parquet"),
+    )
+    done = call("archive", "leaks", "file", archive, *excluded)
+    assert done.code == 0, done.err
+    with zipfile.ZipFile(archive) as packed:
+        assert set(re.findall(r"/tables/(\w+)", " ".join(packed.namelist()))) == {"wards"}
+    done = call("reproduce", archive, str(tmp_path / "again"), "--yes")
+    assert done.code == 0, done.out + done.err

@@ -1,0 +1,68 @@
+"""Choose the tables of runs that an archive may have. Their hashes forbid cleaning them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import Path, PurePath
+
+import pyarrow as pa
+import pyarrow.parquet as pq
+
+from quorumlab.flows.archive.names import Names
+from quorumlab.flows.archive.outputs import COPIED, RunFile
+from quorumlab.flows.archive.privacy import is_secret
+from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
+from quorumlab.sim_core.records.stored import FINAL_AGENTS, descriptions, table_file
+from quorumlab.sim_core.runs.run_row import RunRow
+
+PRIVATE_PATH = "it has a path of this machine, or names a file that is left out"
+
+
+def withheld_tables(
+    rows: Sequence[RunRow], every: Sequence[RunFile], project: ProjectFiles, names: Names
+) -> set[str]:
+    """Return the files of the tables that stay out for all runs, and note why."""
+    outputs = {file.name for file in every} & project.left_out.keys()
+    sources: dict[str, set[str]] = {}
+    for row in rows:
+        for name in (own := descriptions(row.details)):
+            sources.setdefault(table_file(name, own), set()).update(_other_forms(name, row))
+    for name, path in every:
+        if name not in sources or name in project.left_out:
+            continue
+        if project.choices.includes(project.source / name):
+            continue
+        text = _texts_in(path)
+        if any(PurePath(output).match(form) for output in outputs for form in sources[name]):
+            project.left_out[name] = COPIED
+        elif is_secret("", text.encode()):
+            project.left_out[name] = CONFIDENTIAL
+        elif project.paths.are_in(text.encode()) or names.removed(text, is_data=True) != text:
+            project.left_out[name] = PRIVATE_PATH
+    return sources.keys() & project.left_out.keys()
+
+
+def _other_forms(table: str, row: RunRow) -> list[str]:
+    """Return patterns for the other files of a run that may have the rows of a table."""
+    patterns = [f"*table.{table.rpartition('.')[2]}.csv"]
+    if table.endswith("agents"):
+        patterns.append("*agents.csv")
+    if table.endswith(FINAL_AGENTS):
+        patterns.append("*agents.parquet")
+    if result_file := row.config.get("collect", {}).get("file"):
+        patterns.append(re.sub(r"\{.*?\}", "*", PurePath(result_file).name))
+    return patterns
+
+
+def _texts_in(file: Path) -> str:
+    """Return each different text of a table in a line, as if it were assigned to its column."""
+    with pq.ParquetFile(file) as opened:
+        table = opened.read(
+            [each.name for each in opened.schema_arrow if "string" in str(each.type)]
+        )
+    return "\n".join(
+        f"{name} = {value!r}"
+        for name, column in zip(table.column_names, table.columns, strict=True)
+        for value in (column if pa.types.is_nested(column.type) else column.unique()).to_pylist()
+    )
