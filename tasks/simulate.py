@@ -77,7 +77,9 @@ def simulate(
             session.telemetry.planned(current.n_in_all or len(current.runs))
             may_resume = getattr(session.config, "checkpoints", None) is not False
             useful = [row for row in rows if may_resume or row.has_result]
-            session.listener.planned(current, kept_steps(session.ledger, useful))
+            session.listener.planned(
+                current, kept_steps(session.ledger, useful, session.checkpoints)
+            )
             if missing := missing_runs(current, rows):
                 if dispatcher is None:
                     missing[0] = with_profiler(missing[0], session.config.profiling.kind)

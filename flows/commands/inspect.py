@@ -38,6 +38,7 @@ from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import ABSENT
 from quorumlab.sim_core.records.checks import damaged_tables
 from quorumlab.sim_core.records.stored import descriptions
+from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec
@@ -70,7 +71,7 @@ def show_experiments(folder: Path, console: Console) -> None:
         for experiment in ledger.experiments():
             rows = ledger.runs_of(experiment.name)
             source = source_of(experiment, workspace.folder)
-            done = sum(kept_steps(ledger, rows, reads_files=False).values())
+            done = sum(kept_steps(ledger, rows).values())
             cells = (
                 experiment.name,
                 state_of(ledger, experiment),
@@ -119,7 +120,9 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         state = state_of(ledger, experiment)
         advice = "" if state == State.RUNNING else way_back(ledger, experiment)
         resumes = kept_steps(
-            ledger, [row for row in rows if not row.has_result and state != State.FINISHED]
+            ledger,
+            [row for row in rows if not row.has_result and state != State.FINISHED],
+            CheckpointFolder(Workspace(ledger.workspace).checkpoints),
         )
     console.print(for_terminal(f"{name}: {state}", "bold"))
     for line in _summary(experiment, rows, workspace):

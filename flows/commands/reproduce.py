@@ -124,8 +124,9 @@ def _faults(ledger: Ledger, experiment: Experiment) -> Iterator[str]:
     file = Workspace(ledger.workspace).experiment(name) / "runs.parquet"
     if not file.exists():
         return
-    # Before 0.4.0, this count included the steps that a longer experiment had added.
-    table = pd.read_parquet(file).drop(columns="ledger_rows", errors="ignore")
+    # Before 0.4.0, this count included the steps that a longer experiment had added,
+    # and a run that had stored no seed showed its replicate instead.
+    table = pd.read_parquet(file).drop(columns=["ledger_rows", "model_seed"], errors="ignore")
     if table.get("run_id", pd.Series()).tolist() != runs["run_id"].tolist():
         yield f"{name}: runs.parquet has other runs than the ledger"
         return

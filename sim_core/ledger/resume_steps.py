@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.errors import CheckpointMismatch
-from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
@@ -14,13 +13,12 @@ from quorumlab.sim_core.runs.signatures import verified
 
 
 def kept_steps(
-    ledger: Ledger, rows: Sequence[RunRow], *, reads_files: bool = True
+    ledger: Ledger, rows: Sequence[RunRow], folder: CheckpointFolder | None = None
 ) -> dict[str, int]:
     """Return by run key all steps of a result, or else those up to the newest checkpoint.
 
-    With `reads_files`, a checkpoint counts only if it is whole and has the user's signature.
+    With their `folder`, a checkpoint counts only if it is whole and has the user's signature.
     """
-    folder = CheckpointFolder(Workspace(ledger.workspace).checkpoints)
     steps = {row.run_key: row.steps_done for row in rows if row.has_result}
     unfinished = [row for row in rows if not row.has_result]
     checkpoints = ledger.checkpoints_of([row.id for row in unfinished]) if unfinished else {}
@@ -28,7 +26,7 @@ def kept_steps(
         usable = (
             step
             for step, place in checkpoints[row.id]
-            if step <= row.horizon and (not reads_files or _is_accepted(folder, place, row))
+            if step <= row.horizon and (folder is None or _is_accepted(folder, place, row))
         )
         steps[row.run_key] = next(usable, 0)
     return steps

@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.models.external.request import seed_of
 from tests.integration.sim_core.compat.releases.reading import Reading, read
 from tests.integration.sim_core.compat.releases.used_project import (
     ARCHIVED,
@@ -48,6 +49,10 @@ def differences(found: Reading, *allowed: Reading) -> dict[str, tuple]:
     """Return the columns that are as in none of the release's readings. New columns are welcome."""
 
     def is_equal(part: str, key: str, reading: Reading) -> bool:
+        if (part, key) == ("runs", "model_seed"):  # the release gave a failed run's replicate
+            runs = zip(*(reading[part][k] for k in (key, "replicate", "state")), strict=True)
+            seeds = [seed_of(1, n) if state == "failed" else seed for seed, n, state in runs]
+            return found[part][key] == seeds
         return found[part].get(key) == within_rounding(reading[part].get(key))
 
     return {
