@@ -250,7 +250,7 @@ def _upload(target: Target, run_id: str, texts: Mapping[str, str], folder: Path 
         add_texts(target.client, texts, run_id)
         if folder is not None:
             for part in _uploaded(folder):
-                if part.is_dir():
+                if part == folder or part.is_dir():
                     target.client.log_artifacts(
                         run_id, str(part), part.name if part != folder else None
                     )
