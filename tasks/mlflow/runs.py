@@ -250,10 +250,10 @@ def _upload(target: Target, run_id: str, texts: Mapping[str, str], folder: Path 
         add_texts(target.client, texts, run_id)
         if folder is not None:
             for part in _uploaded(folder):
-                if part == folder or part.is_dir():
-                    target.client.log_artifacts(
-                        run_id, str(part), part.name if part != folder else None
-                    )
+                if part == folder:
+                    target.client.log_artifacts(run_id, str(folder))
+                elif part.is_dir():
+                    target.client.log_artifacts(run_id, str(part), part.name)
                 else:
                     target.client.log_artifact(run_id, str(part))
         return True
