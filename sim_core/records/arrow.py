@@ -19,7 +19,6 @@ TYPES = {
     "int": pa.int64(),
     "float": pa.float64(),
     "bool": pa.uint8(),
-    "text": pa.int32(),
     "time": pa.timestamp("us"),
     "date": pa.timestamp("us"),
     "duration": pa.duration("us"),
@@ -49,10 +48,20 @@ def _offsets(lengths: Any) -> pa.Buffer:
     return pa.py_buffer(np.concatenate([[0], np.cumsum(lengths)]).astype(np.int32))
 
 
+def _places(parts: list[list[int]]) -> pa.Array:
+    """Return the place of each row among the items, given each part's length and how often it comes."""
+    lengths, times = np.array(parts, np.int64).reshape(-1, 2).T
+    lengths, firsts = lengths.repeat(times), (lengths.cumsum() - lengths).repeat(times)
+    shifts = (firsts - (lengths.cumsum() - lengths)).repeat(lengths)
+    return _from_bytes(np.arange(len(shifts)) + shifts, pa.int64())
+
+
 def _array(column: Mapping[str, Any]) -> pa.Array:
     kind = column["type"]
     if kind == "null":
         return pa.nulls(column["n"])
+    if kind == "repeated":
+        return _array(column["items"]).take(_places(column["parts"]))
     if kind == "list":
         lengths, items = (
             np.frombuffer(base64.b64decode(column["lengths"]), np.int64),
@@ -64,6 +73,9 @@ def _array(column: Mapping[str, Any]) -> pa.Array:
     elif kind == "record":
         fields = column["fields"]
         found = pa.StructArray.from_arrays(list(map(_array, fields.values())), list(fields))
+    elif "sent_as" in column:
+        narrow = np.frombuffer(base64.b64decode(column["values"]), column["sent_as"])
+        found = _from_bytes(narrow.astype(np.int64), pa.int64())
     else:
         found = _from_bytes(base64.b64decode(column["values"]), TYPES[kind])
     if kind == "text":

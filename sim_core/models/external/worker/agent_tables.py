@@ -9,6 +9,7 @@ from itertools import chain
 from typing import Any, NamedTuple
 
 from .collections_log import notes_of, types_of
+from .columns import Repeated
 from .kept_tables import Table
 from .protocol import Values, doubt
 from .report import Report
@@ -160,7 +161,9 @@ def _collected(model: Any, collector: Any, every: int) -> Blocks:
             known, types = noted.get((step, kind.__name__), (None, None))
             if known is None:
                 types = types_of(list(ids), model, kind)
-            elif known != list(ids):  # the model has filtered its records
+            elif known == list(ids):
+                ids = known  # one list for all steps with these agents
+            else:  # the model has filtered its records
                 types = list(map(dict(zip(known, types)).get, ids))
             blocks.setdefault(step, []).append(Block(ids, types, dict(zip(names[kind], values))))
     return blocks
@@ -178,13 +181,14 @@ def _column_names(kind: type, reporters: dict[type, Values]) -> list[str]:
 def _agent_table(steps: Blocks) -> Table:
     order = sorted(steps)
     names = dict.fromkeys(name for step in order for block in steps[step] for name in block.columns)
-    columns: dict[str, list[Any]] = {key: [] for key in KEYS}
+    columns: Values = {key: Repeated() for key in KEYS}
     values: dict[str, list[Any]] = {name: [] for name in names}
     for step in order:
         block = steps[step][0] if len(steps[step]) == 1 else _joined(steps[step])
         n = len(block.ids)
-        for key, part in zip(KEYS, ([_whole(step)] * n, block.ids, block.types)):
-            columns[key] += part
+        columns["step"].add([_whole(step)], n)
+        columns["agent"].add(block.ids)
+        columns["agent_type"].add(block.types)
         for name, column in values.items():
             column += block.columns.get(name) or [None] * n
     columns.update({_own_name(name, KEYS): column for name, column in values.items()})

@@ -56,10 +56,11 @@ def newest(collector: Any) -> Values:
     """Return what was last collected, with agent reporters as mean, minimum and maximum."""
     values = {name: series[-1] for name, series in collector.model_vars.items() if series}
     for prefix, names, rows in _agent_tables(collector):
-        for column, name in enumerate(names, start=-len(names)):
+        for column, name in enumerate(names, start=len(rows[0]) - len(names) if rows else 0):
             label = f"{prefix}{name}"
             label = f"agents.{label}" if label in values else label
-            values[label] = summarise([row[column] for row in rows])
+            is_text = bool(rows) and type(rows[0][column]) is str
+            values[label] = summarise([row[column] for row in (rows[:1] if is_text else rows)])
     return values
 
 

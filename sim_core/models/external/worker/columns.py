@@ -9,10 +9,12 @@ from __future__ import annotations
 import binascii
 import dataclasses
 import re
+import struct
 import sys
 from array import array
 from collections import deque
 from collections.abc import Mapping, MappingView, Sequence
+from contextlib import suppress
 from datetime import date, datetime, timedelta, timezone
 from enum import Enum
 from itertools import chain
@@ -43,6 +45,25 @@ MICROSECOND = timedelta(microseconds=1)
 ADDRESS = re.compile(r" at 0x[0-9a-fA-F]+")
 
 
+class Repeated:
+    """A column of parts that each come several times in a row, such as the agents of each step."""
+
+    def __init__(self) -> None:
+        self.parts: list[Sequence[Any]] = []
+        self.times: list[int] = []
+
+    def add(self, part: Sequence[Any], times: int = 1) -> None:
+        """Append values. A part is kept once if it is the very object that came last."""
+        if self.parts and part is self.parts[-1]:
+            self.times[-1] += times
+        elif times:
+            self.parts.append(part)
+            self.times.append(times)
+
+    def __len__(self) -> int:
+        return sum(len(part) * times for part, times in zip(self.parts, self.times))
+
+
 class Encoder:
     """Encodes one column, and notes its size and whether values became text."""
 
@@ -55,6 +76,8 @@ class Encoder:
         >>> Encoder().encode([True, None])
         {'type': 'bool', 'values': 'AQ==', 'n': 2, 'present': 'AQA='}
         """
+        if isinstance(values, Repeated):
+            return self._of_repeated(values)
         if type(values).__name__ == "ndarray":
             if values.dtype.kind in "bif" or (values.dtype.kind == "u" and values.itemsize < 8):
                 return self._of_array(values)
@@ -76,6 +99,12 @@ class Encoder:
         column = self._of_kinds(kept, set(map(_kind_of, set(map(type, kept)))), depth)
         return {**column, "n": len(values), "present": self._packed(bytes(present))}
 
+    def _of_repeated(self, values: Repeated) -> Values:
+        items = self.encode(list(chain.from_iterable(values.parts)))
+        self.n_bytes = self.n_bytes * len(values) // max(1, items["n"])  # as if they were all sent
+        parts = [[len(part), times] for part, times in zip(values.parts, values.times)]
+        return {"type": "repeated", "n": len(values), "items": items, "parts": parts}
+
     def _of_kinds(self, values: Sequence[Any], kinds: set[str], depth: int) -> Values:
         if not kinds:
             return {"type": "null"}
@@ -92,6 +121,8 @@ class Encoder:
 
     def _of_numbers(self, values: Sequence[Any], kind: str) -> Values:
         code, convert = NUMBERS[kind]
+        if kind == "int" and (narrow := self._narrow(values, 8)):
+            return {"type": kind, **narrow}
         try:
             try:
                 numbers = array(code, values)
@@ -100,6 +131,15 @@ class Encoder:
         except OverflowError:
             return self._of_texts(values, is_made=True)
         return {"type": kind, "values": self._packed(numbers)}
+
+    def _narrow(self, values: Sequence[Any], whole_bytes: int) -> Values:
+        """Return integers in one, two or four bytes each, if they fit. They count with their whole size."""
+        for code in "Bhi":
+            with suppress(struct.error, TypeError, OverflowError):
+                content = struct.Struct(f"{len(values)}{code}").pack(*values)
+                self.n_bytes += (whole_bytes * len(values) - len(content)) * 4 // 3
+                return {"sent_as": code, "values": self._packed(content)}
+        return {}
 
     def _of_array(self, values: Any) -> Values:
         n = len(values)
@@ -145,8 +185,8 @@ class Encoder:
         codes = {value: code for code, value in enumerate(dict.fromkeys(values))}
         texts = list(map(as_text, codes))
         self.n_bytes += sum(map(len, texts))
-        numbers = array("i", list(map(codes.__getitem__, values)))
-        return {"type": "text", "texts": texts, "values": self._packed(numbers)}
+        numbers = list(map(codes.__getitem__, values))
+        return {"type": "text", "texts": texts, **self._narrow(numbers, 4)}
 
     def _packed(self, content: Any) -> str:
         text = binascii.b2a_base64(content, newline=False).decode("ascii")

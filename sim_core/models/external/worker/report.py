@@ -252,8 +252,14 @@ def _columns(records: list[Any]) -> list[tuple[Any, Any]] | None:
 
 def summarise(values: Sequence[Any]) -> Values | str:
     """Return mean, minimum and maximum of the agents that have a value, or text if it is no number."""
-    if values and set(map(type, values)) <= {int, float, bool}:  # the usual case
-        plain = list(map(float, values))
+    types = set(map(type, values))
+    if values and types <= {int, bool}:
+        distinct = set(values)
+        low, high = min(distinct), max(distinct)
+        if max(-low, high) * len(values) < 2**53:  # a sum of floats would be as exact
+            return {"mean": sum(values) / len(values), "min": float(low), "max": float(high)}
+    if values and types <= {int, float, bool}:
+        plain = values if types == {float} else list(map(float, values))
         if not math.isnan(total := sum(plain)):
             return {"mean": total / len(plain), "min": min(plain), "max": max(plain)}
     numbers = []
