@@ -159,6 +159,8 @@ def _why_unfinished(outcome: Outcome) -> str:
     parts = [f"{counts[s]} {s}" for s in (State.FAILED, State.QUARANTINED) if counts[s]]
     is_damaged = any(is_damage(r.state, r.error) for r in records)
     advice = f"To {'restore a quarantined' if is_damaged else 'repeat a failed'} run: quorumlab replay RUN"
+    if counts[State.FAILED]:
+        advice = f"For the output and files of a run: quorumlab logs RUN. {advice}"
     if counts[State.QUARANTINED] and not (counts[State.FAILED] or is_damaged):
         advice = "validation.html in the experiment's folder lists all failures"
     if n_left := sum(record.state not in ENDED for record in records):

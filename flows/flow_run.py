@@ -30,6 +30,7 @@ from quorumlab.sim_core.errors import (
     ServiceUnavailable,
 )
 from quorumlab.sim_core.folders.workspace import open_workspace
+from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.tasks.execution.batches import Batch
@@ -71,6 +72,11 @@ class PrefectOrchestrator(Orchestrator):
         if self._progress is None:
             self._progress = ProgressArtifact(total_steps, self.log)
         self._progress.show(done_steps, total_steps)
+
+    def show_activity(self, activity: Activity, n_failed: int) -> None:
+        """Describe the progress bar."""
+        if self._progress is not None:
+            self._progress.describe(activity, n_failed)
 
     def show_results(self, outcome: Outcome) -> None:
         """Show tables on the page of the flow run, if the server answers."""

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
-from warnings import warn
 
 from quorumlab.flows.commands.compare import expect_sample
+from quorumlab.flows.run_data import RunData
 from quorumlab.sim_core.analysis.bands import LEVELS
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
-from quorumlab.sim_core.analysis.records import RunRecord, metric_names
+from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.analysis.series import expect_named, stored_series, with_expressions
 from quorumlab.sim_core.config import ExperimentConfig
@@ -24,9 +24,6 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.metrics.meanings import directed
-from quorumlab.sim_core.models.network.sources import Source, top_sources
-from quorumlab.sim_core.runs.run_files import RunFiles
-from quorumlab.sim_core.runs.run_row import WITH_RESULT
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.messages import expect_known, shown
 from quorumlab.tasks.report.notebook import notebook_view
@@ -37,7 +34,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Results:
+class Results(RunData):
     """The answer and the tables of an experiment. A notebook shows the answer with its picture."""
 
     name: str
@@ -319,98 +316,3 @@ class Results:
                 columns |= {"difference": band.mean, "low": band.low, "high": band.high}
             parts.append(pd.DataFrame({"label": label, "step": found.steps.astype(int), **columns}))
         return pd.concat(parts, ignore_index=True)
-
-    def table(
-        self,
-        name: str,
-        *,
-        columns: Sequence[str] | None = None,
-        points: Sequence[str] | None = None,
-        steps: Iterable[float] | float | None = None,
-    ) -> pd.DataFrame:
-        """Return a table of all finished runs, with `label`, the swept parameters and `replicate`.
-
-        Args:
-            name: `"agents"`, `"model"`, or the name of a table that the model fills or returns.
-            columns: Those to read; by default all.
-            points: Labels of the points to read; by default all.
-            steps: Those to read, as the model numbers them. -1 is the last one of each run.
-
-        Raises:
-            UserError: there is no such table, column or point.
-
-        Examples:
-            >>> hours = load("tills").table("hours", points=["tills-2"])
-            >>> hours.groupby("hour")["arrivals"].count().to_dict()
-            {'first': 10, 'second': 10}
-        """
-        from quorumlab.sim_core.analysis.run_tables import RunTables
-
-        columns, points = ([each] if isinstance(each, str) else each for each in (columns, points))
-        expect_known("point", points or (), self._results.labels)
-        tables = RunTables(self.folder.parents[1], self._results.records, name)
-        if n := sum(points is None or run.label in points for run in tables.lacking):
-            warn(
-                f"{n:,} finished runs have no table {name}. If they are from before quorumlab 0.4.0, "
-                "run them again with fresh=true",
-                stacklevel=2,
-            )
-        chosen = None if steps is None else list(steps if isinstance(steps, Iterable) else [steps])
-        return tables.frame(columns, points, chosen)
-
-    @property
-    def agents(self) -> pd.DataFrame:
-        """A row per run, step and agent: short for `table("agents")`. Each access reads it anew."""
-        return self.table("agents")
-
-    def files(self, run_id: str) -> dict[str, Path]:
-        """Return what a run of your own model printed and wrote, and its tables, by name.
-
-        Args:
-            run_id: The run, as in column `run_id` of `runs`.
-
-        Raises:
-            UserError: there is no such run.
-
-        Examples:
-            >>> done = load("tills")
-            >>> done.files(done.runs["run_id"][0])["printed.txt"].read_text().strip()
-            'closing time'
-        """
-        run = self._run(run_id)
-        if run.state not in WITH_RESULT:  # another experiment may have finished it
-            return {}
-        return RunFiles(self.folder.parents[1]).paths(run_id, run.horizon, run.attempt)
-
-    def _run(self, run_id: str) -> RunRecord:
-        runs = {record.run_id: record for record in self._results.records}
-        expect_known("run", [run_id], list(runs))
-        return runs[run_id]
-
-    def top_sources(
-        self, run_id: str, *, first_step: int = 0, last_step: int | None = None
-    ) -> pd.DataFrame:
-        """Return up to 100 source addresses with at least 10 alerts, most alerts first.
-
-        Args:
-            run_id: The run, as in column `run_id` of `runs`.
-            first_step: First step to include.
-            last_step: Last step to include; by default the last step of the run.
-
-        Raises:
-            UserError: there is no such run, or it keeps no alerts. `ledger.detail=alerts` keeps them.
-
-        Examples:
-            >>> from quorumlab import run
-            >>> small = "simulation.nodes=10", "simulation.steps=60", "experiment.replicates=1"
-            >>> done = run(*small, "ledger.detail=alerts", quiet=True)
-            >>> print(done.top_sources(done.runs["run_id"][0])["alerts"].min() >= 10)
-            True
-        """
-        import pandas as pd
-
-        run = self._run(run_id)
-        last = run.steps - 1 if last_step is None else min(last_step, run.steps - 1)
-        with opened(self.folder.parents[1]) as (_, ledger):
-            found = top_sources(ledger, run_id, run.attempt, first_step=first_step, last_step=last)
-        return pd.DataFrame(found, columns=Source._fields)

@@ -6,6 +6,7 @@ import contextlib
 import queue
 import time
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
@@ -31,6 +32,7 @@ from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.simulate_batch import BatchContext
+from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.outcome import SimulationEffort
@@ -141,6 +143,7 @@ class _Dispatcher:
         self._executions: dict[str, Execution] = {}
         self._adjustments: list[dict[str, Any]] = []
         self._queue = QueueCounts()
+        self._shown_at, self._has_later_rounds = time.monotonic(), False
         self._has_unseen_metrics = any(
             named_metrics(session.config.model_dump(mode="json")).values()
         )
@@ -156,12 +159,15 @@ class _Dispatcher:
         """Execute the runs of one round. `steps_outside` are those of earlier and of later rounds."""
         session, executor = self._session, self._executor
         waiting = Schedule(specs, _n_workers(executor.max_in_flight), checks_seed=checks_seed)
+        self._has_later_rounds = steps_outside[1] > 0
         segments = session.config.ledger.segments_at_once
         with (
             LedgerWriter(session.ledger, segments=segments, flush_seconds=FLUSH_SECONDS) as writer,
             session.telemetry.watching(executor.figures, lambda: writer.counts),
         ):
-            context = BatchContext(session, writer, executor, self._occupancy, waiting.pace)
+            context = BatchContext(
+                session, writer, executor, self._occupancy, waiting.pace, Workload(specs)
+            )
             total = sum(spec.steps for spec in specs) + sum(steps_outside)
             self._dispatch(waiting, (steps_outside[0], total), context, early_failure)
         self._queue = writer.counts
@@ -181,8 +187,10 @@ class _Dispatcher:
             in_flight=executor.max_in_flight,
             batch_runs=waiting.most_runs,
         )
+        context.unfinished.show(context.workload.activity())
         try:
-            while waiting or running or context.shared:
+            while waiting or running or context.shared or context.returned:
+                waiting.add([context.returned.popleft() for _ in range(len(context.returned))])
                 if context.shared and not waiting:
                     waiting.add(context.shared.look())
                 if early_failure is not None and context.shared.finished:
@@ -209,14 +217,23 @@ class _Dispatcher:
                     self._delivery.deliver(run, is_last=False)
                 n_steps = context.steps + sum(spec.steps for spec in context.shared.finished)
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
+                self._show_activity(context)
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)
         finally:
             self._adjustments += adaptation.report
             context.stopping.set()
+            context.unfinished.show(None)
             if running:
                 executor.close()
                 _await_stopped(running)
+
+    def _show_activity(self, context: BatchContext) -> None:
+        if time.monotonic() - self._shown_at >= POLL_SECONDS:
+            self._shown_at = time.monotonic()
+            activity = replace(context.workload.activity(), has_later_rounds=self._has_later_rounds)
+            context.unfinished.show(activity)
+            self._orchestrator.show_activity(activity, len(context.errors))
 
     def effort(self) -> SimulationEffort:
         """Return what was done in all rounds."""

@@ -251,3 +251,14 @@ def status(
         show_experiments(workspace, Console(highlight=False))
     else:
         show_runs(workspace, experiment, Console(highlight=False))
+
+
+@app.command(rich_help_panel=PANEL)
+def logs(
+    run: Annotated[str, Argument(help="Run ID, as shown by quorumlab status.")],
+    workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+) -> None:
+    """Show what one run printed, and where it failed or stands."""
+    from quorumlab.flows.commands.logs import show_logs
+
+    show_logs(workspace, run, Console(highlight=False))

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import time
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 from rich.box import SIMPLE_HEAD
@@ -38,10 +40,12 @@ from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.model_registry import ABSENT
 from quorumlab.sim_core.records.checks import damaged_tables
 from quorumlab.sim_core.records.stored import descriptions
+from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import once_in_full
 from quorumlab.tasks.report.origin import date_of, model_in_words, source_of
@@ -58,6 +62,9 @@ HEADINGS = (
     "commit",
 )
 WIDE, MAX_LISTED, MAX_STATEMENTS = 120, 20, 5
+STALE_SECONDS = 30.0
+FIRST_STATES = (State.FAILED, State.QUARANTINED, State.RUNNING, State.PLANNED)
+"""The order in which runs are listed, if not all are."""
 
 
 def show_experiments(folder: Path, console: Console) -> None:
@@ -108,6 +115,28 @@ def _summary(experiment: Experiment, rows: Sequence[RunRow], workspace: Workspac
             yield from (f"warning: {text}" for text in summary.get("warnings", ()))
 
 
+def _as_executed(rows: Sequence[RunRow], activity: Activity) -> list[RunRow]:
+    """Return the runs with only those as running that a worker executes. The ledger marks whole batches."""
+    executing = {key for each in activity.executing for key in each.run_keys}
+    return [
+        replace(row, state=State.PLANNED)
+        if row.state == State.RUNNING and row.run_key not in executing
+        else row
+        for row in rows
+    ]
+
+
+def _executing(experiment: Experiment, rows: Sequence[RunRow], activity: Activity) -> Iterator[str]:
+    """Yield what waits, the time left, and a line for each busy worker."""
+    age = time.time() - activity.time
+    yield from ("", f"{in_units(age)} ago: " * (age > STALE_SECONDS) + str(activity))
+    by_key = {row.run_key: row for row in rows}
+    for each in activity.executing:
+        if (row := by_key.get(each.run_keys[0])) is not None:
+            others = f" and {len(each.run_keys) - 1} more" * (len(each.run_keys) > 1)
+            yield f"{row.run_key[:12]}{others} ({label_of(experiment, row)}) {each}"
+
+
 def show_runs(folder: Path, name: str, console: Console) -> None:
     """Print a summary of an experiment, and its runs.
 
@@ -124,11 +153,18 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             [row for row in rows if not row.has_result and state != State.FINISHED],
             CheckpointFolder(Workspace(ledger.workspace).checkpoints),
         )
+    activity = ActivityFiles(workspace.folder).read(name) if state == State.RUNNING else None
+    rows = rows if activity is None else _as_executed(rows, activity)
     console.print(for_terminal(f"{name}: {state}", "bold"))
     for line in _summary(experiment, rows, workspace):
         console.print(for_terminal(line))
     is_cut = console.is_terminal and len(rows) > MAX_LISTED
-    listed = sorted(rows, key=lambda row: row.is_finished)[:MAX_LISTED] if is_cut else rows
+    executing = [] if activity is None else list(_executing(experiment, rows, activity))
+    for line in executing[:MAX_LISTED] if is_cut else executing:
+        console.print(for_terminal(line), soft_wrap=True)
+    listed = rows
+    if is_cut:
+        listed = sorted(rows, key=lambda row: [row.state != s for s in FIRST_STATES])[:MAX_LISTED]
     table = Table(box=SIMPLE_HEAD, padding=(0, 1, 0, 0))
     for heading in ("run", "point", "rep.", "state", "steps", "ledger head"):
         table.add_column(heading, no_wrap=heading != "point", overflow="fold")
@@ -156,6 +192,8 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             console.print(f"{row.run_key[:12]} {row.state}: {reason}")
     states = Counter(row.state for row in rows)
     console.print(", ".join(f"{n} {state}" for state, n in sorted(states.items())))
+    if states[State.FAILED] or states[State.RUNNING]:
+        console.print("for the output and the stack of a run: quorumlab logs RUN")
     if states[State.FAILED]:
         console.print("to repeat a failed run: quorumlab replay RUN")
     if any(is_damage(row.state, row.error) for row in rows):

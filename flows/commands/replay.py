@@ -52,7 +52,7 @@ def replay_run(folder: Path, start: str, console: Console) -> bool:
         UserError: no run, or several, begin with `start`.
     """
     with opened(folder) as (_, ledger):
-        every, attempts = _uses_of(ledger, start), dict[int, list[Use]]()
+        every, attempts = uses_of(ledger, start), dict[int, list[Use]]()
         for use in every:
             attempts.setdefault(use[1].id, []).append(use)
         damaged = [uses for uses in attempts.values() if _is_damaged(ledger, [r for _, r in uses])]
@@ -181,10 +181,10 @@ def find_run(ledger: Ledger, start: str) -> Use:
     Raises:
         UserError: no run, or several, begin with `start`.
     """
-    return _uses_of(ledger, start)[-1]
+    return uses_of(ledger, start)[-1]
 
 
-def _uses_of(ledger: Ledger, start: str) -> list[Use]:
+def uses_of(ledger: Ledger, start: str) -> list[Use]:
     """Return a run in each of its experiments, that of `find_run` last."""
     every = ((each, row) for each in ledger.experiments() for row in ledger.runs_of(each.name))
     uses = [use for use in every if use[1].run_key.startswith(start)]

@@ -11,7 +11,7 @@ import time
 import traceback
 from collections import deque
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
 from typing import Any
@@ -19,6 +19,7 @@ from typing import Any
 from quorumlab.sim_core.errors import Interrupted, QuorumlabError
 from quorumlab.sim_core.machine.operating_system import peak_rss_mb
 from quorumlab.sim_core.model_interface.capabilities import Branching, LookAhead, OwnEntries, Sizing
+from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import RemoteObject, Replicate
 from quorumlab.sim_core.runs.checkpoints import next_step, rebind_to_run
@@ -32,6 +33,7 @@ from quorumlab.sim_core.runs.simulate import (
     Segment,
     simulate_replicates,
 )
+from quorumlab.sim_core.runs.watch import Heartbeat, Watch, WatchedRuns
 from quorumlab.sim_core.schema import ModelSettings
 
 
@@ -42,6 +44,16 @@ class RunError:
     run_key: str
     message: str
     traceback: str
+    evidence: Evidence = field(default_factory=Evidence)
+    seconds: float = 0.0
+
+
+def run_error(run_key: str, error: Exception, evidence: Evidence, seconds: float) -> RunError:
+    """Return the failure of a run. Its message says where the model stood, if it was stopped."""
+    name = "" if isinstance(error, QuorumlabError) else f"{type(error).__name__}: "
+    first, *rest = f"{name}{error}".split("\n", 1)
+    message = "\n".join([first, *filter(None, [evidence.stack]), *rest])
+    return RunError(run_key, message, "".join(traceback.format_exception(error)), evidence, seconds)
 
 
 @dataclass(frozen=True)
@@ -53,7 +65,7 @@ class Attachment:
     content: bytes
 
 
-Item = Segment | RunError | Attachment | FilePart
+Item = Segment | RunError | Attachment | FilePart | Heartbeat
 """One output of a job."""
 Job = tuple[RunSpec, bytes | None]
 """A run and the checkpoint to resume from."""
@@ -63,17 +75,24 @@ def simulate_jobs(
     jobs: Sequence[Job],
     open_remote: Callable[..., RemoteObject] | None = None,
     clock: Callable[[], float] = time.monotonic,
+    watch: Watch | None = None,
 ) -> Iterator[Segment | RunError | FilePart]:
     """Yield the segments of several runs. A failed run does not stop the others.
 
     `open_remote` creates an object in another process, for partitioned simulations. `clock` is
     called at the start, after each step and at the end of each segment. It may raise `Interrupted`.
+    Runs that `watch` has left to other workers are skipped.
     """
+    watch = watch or Watch()
     jobs = [(spec.resolved(), checkpoint) for spec, checkpoint in jobs]
     shared = SharedSteps([spec for spec, checkpoint in jobs if checkpoint is None])
-    advance = partial(_advance, shared=shared, open_remote=open_remote, clock=clock)
+    advance = partial(_advance, shared=shared, watch=watch, open_remote=open_remote, clock=clock)
     batches = deque(_batches(jobs))
     while batches:
+        batches[0] = [job for job in batches[0] if watch.take(job[0].run_key)]
+        if not batches[0]:
+            batches.popleft()
+            continue
         LookAhead.of(batches[0][0][0].model).look_ahead(_upcoming(batches), clock)
         batch = batches.popleft()
         remaining: list[Job] = []
@@ -97,14 +116,17 @@ def _upcoming(batches: Iterable[Sequence[Job]]) -> Iterator[tuple[ModelSettings,
 
 
 def _advance(
-    batch: Sequence[Job], shared: SharedSteps, **options: Any
+    batch: Sequence[Job], shared: SharedSteps, watch: Watch, **options: Any
 ) -> Iterator[Segment | RunError | FilePart]:
     """Yield the segments of a batch. If the batch fails, retry its runs one by one."""
     newest = {spec.run_key: checkpoint for spec, checkpoint in batch}
+    specs, checkpoints = zip(*batch, strict=True)
+    watch.current = runs = WatchedRuns(specs)
     try:
-        specs, checkpoints = zip(*batch, strict=True)
         cuts = frozenset().union(*map(shared.cuts, specs))
-        for segment in simulate_replicates(specs, checkpoints, cuts=cuts, **options):
+        for segment in simulate_replicates(
+            specs, checkpoints, cuts=cuts, start=runs.start, **options
+        ):
             shared.keep(segment)
             if len(batch) > 1:
                 newest[segment.run_key] = segment.checkpoint
@@ -117,12 +139,14 @@ def _advance(
         raise
     except Exception as error:  # noqa: BLE001 - reported as a RunError
         if len(batch) == 1:
-            name = "" if isinstance(error, QuorumlabError) else f"{type(error).__name__}: "
-            yield RunError(specs[0].run_key, f"{name}{error}", traceback.format_exc())
+            seconds = time.monotonic() - runs.began
+            yield run_error(specs[0].run_key, error, runs.evidence(), seconds)
             return
         for spec in specs:  # to find the one that fails
             if spec.run_key in newest:
-                yield from _advance([(spec, newest[spec.run_key])], shared, **options)
+                yield from _advance([(spec, newest[spec.run_key])], shared, watch, **options)
+    finally:
+        watch.current = None
 
 
 def _batches(jobs: Sequence[Job]) -> list[list[Job]]:

@@ -6,7 +6,7 @@ import hashlib
 import os
 import re
 import shutil
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import count
 from pathlib import Path
@@ -14,9 +14,15 @@ from pathlib import Path
 from quorumlab.sim_core.errors import FileWriteError
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.hashing import content_hash, sha256_of_file
+from quorumlab.sim_core.runs.activity import ActivityFiles
+from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
 from quorumlab.sim_core.runs.simulate import Segment
 
 PRINTED = "printed.txt"
+FAILURE = "failure.txt"
+"""Says in its first line where and when a run has failed, and then why."""
+FAILED = ".failed"
+"""End of the name of a folder with the files of a failed run."""
 KEY_DIGITS = 24
 PART_BYTES = 4 * 2**20
 """Several parts must fit into the smallest object store of Ray."""
@@ -58,6 +64,10 @@ class RunFiles:
         """Return the folder of a result."""
         return self.folder / f"{attempt_name(run_key, attempt)}-{horizon}"
 
+    def of_failure(self, run_key: str, horizon: int, attempt: int = 1) -> Path:
+        """Return the folder of a run's last failure."""
+        return self.folder / f"{self.of(run_key, horizon, attempt).name}{FAILED}"
+
     def receive(self, part: FilePart, sender: Sender) -> None:
         """Store a part of a large file until `keep` is called for the same sender.
 
@@ -84,9 +94,7 @@ class RunFiles:
         """
         folder = self.of(segment.run_key, segment.next_step, attempt)
         arriving = self._arriving(segment.run_key, *sender)
-        for name in (*segment.files, *segment.large_files):
-            if Path(name).is_absolute() or ".." in Path(name).parts:
-                raise FileWriteError(place=name, reason="it is outside the run's folder")
+        _expect_inside([*segment.files, *segment.large_files])
         try:
             hashes = {
                 name: hashlib.sha256(each).hexdigest() for name, each in segment.files.items()
@@ -107,11 +115,37 @@ class RunFiles:
             shutil.rmtree(self._arriving(segment.run_key, sender[0], earlier), ignore_errors=True)
         return folder
 
+    def keep_failure(
+        self, run_key: str, horizon: int, attempt: int, files: Mapping[str, bytes]
+    ) -> None:
+        """Store the files of a failed run, in place of those of its last failure.
+
+        Raises:
+            FileWriteError: a file cannot be written, or its name leads out of the folder.
+        """
+        folder = self.of_failure(run_key, horizon, attempt)
+        _expect_inside(files)
+        try:
+            _make_room(folder, {n: hashlib.sha256(each).hexdigest() for n, each in files.items()})
+        except OSError as error:
+            raise FileWriteError(place=folder, reason=error.strerror) from error
+        for name, content in files.items():
+            write_whole(folder / name, content)
+            if name not in (PRINTED, FAILURE):
+                (folder / name).chmod(0o600)  # the model may have made it private
+
     def paths(self, run_key: str, horizon: int, attempt: int = 1) -> dict[str, Path]:
         """Return a run's files by name."""
-        folder = self.of(run_key, horizon, attempt)
-        record, files = _record_of(folder), _files_in(folder)
-        return {n: path for n, path in files.items() if record is None or content_hash(n) in record}
+        return _recorded_files(self.of(run_key, horizon, attempt))
+
+    def in_state(self, state: str, run_key: str, horizon: int, attempt: int) -> dict[str, Path]:
+        """Return the files of a run's result or of its failure, or its output so far."""
+        if state in WITH_RESULT:
+            return self.paths(run_key, horizon, attempt)
+        if state == State.FAILED:
+            return _recorded_files(self.of_failure(run_key, horizon, attempt))
+        output = ActivityFiles(self.folder.parent).output_file(run_key)
+        return {PRINTED: output} if output.exists() else {}
 
     def unfinished(self) -> list[Path]:
         """Return the folders with parts of files. Unless a command is running, a kill has left them."""
@@ -121,13 +155,25 @@ class RunFiles:
         """Return the folders of attempts, given by run key and number, at all horizons."""
         names = {attempt_name(*each) for each in attempts}
         found = (
-            re.fullmatch(r"(.*)-(0|[1-9][0-9]*)", each.name) for each in self.folder.glob("*-*")
+            re.fullmatch(rf"(.*)-(0|[1-9][0-9]*)(\{FAILED})?", each.name)
+            for each in self.folder.glob("*-*")
         )
         folders = (self.folder / match[0] for match in found if match and match[1] in names)
         return [each for each in folders if each.is_dir() and not each.is_symlink()]
 
     def _arriving(self, run_key: str, attempt: int, epoch: int) -> Path:
         return self.folder / f"{attempt_name(run_key, attempt)}-{epoch}{ARRIVING}"
+
+
+def _expect_inside(names: Iterable[str]) -> None:
+    for name in names:
+        if Path(name).is_absolute() or ".." in Path(name).parts:
+            raise FileWriteError(place=name, reason="it is outside the run's folder")
+
+
+def _recorded_files(folder: Path) -> dict[str, Path]:
+    record, files = _record_of(folder), _files_in(folder)
+    return {n: path for n, path in files.items() if record is None or content_hash(n) in record}
 
 
 def stored_files(folder: Path) -> list[Path]:

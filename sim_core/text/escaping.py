@@ -45,6 +45,16 @@ def for_terminal(text: str, style: str = "") -> Text:
     return Text(printable(text), style)
 
 
+def plain_output(text: str) -> str:
+    r"""Return what a program has printed without its colours, and with the last state of progress bars.
+
+    >>> plain_output("\x1b[31mred\x1b[0m\r\n 10 %\r 20 %\r")
+    'red\n 20 %'
+    """
+    lines = re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", text).split("\n")
+    return "\n".join(line.rstrip("\r").rpartition("\r")[2].expandtabs() for line in lines)
+
+
 def for_markdown(text: str) -> str:
     r"""Return Markdown that shows a text as it is.
 

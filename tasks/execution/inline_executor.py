@@ -7,13 +7,14 @@ from collections.abc import Callable, Iterator, Sequence
 
 from quorumlab.sim_core.errors import Interrupted
 from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.runs.watch import Watch
 from quorumlab.tasks.execution.executor import CLOSED, Executor
-from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
+from quorumlab.tasks.execution.heartbeats import simulate_with_heartbeats
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 
 class InlineExecutor(Executor):
-    """Executes each batch in the calling thread."""
+    """Executes each batch in this process."""
 
     dies_with_driver = True
     _is_closed = False
@@ -26,7 +27,7 @@ class InlineExecutor(Executor):
     ) -> Iterator[Item]:
         """Yield the segments of the jobs as they are simulated."""
         placed(here())
-        return simulate_with_profilers(jobs, clock=self._clock)
+        return simulate_with_heartbeats(jobs, Watch(), clock=self._clock)
 
     def close(self) -> None:
         """Interrupt the running job after its current step."""

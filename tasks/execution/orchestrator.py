@@ -6,6 +6,7 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, ParamSpec, TypeVar
 
+from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.simulate_batch import BatchContext, simulate_batch
 from quorumlab.tasks.monitoring.logs import Log
@@ -40,6 +41,9 @@ class Orchestrator:
 
     def show_progress(self, done_steps: int, total_steps: int) -> None:
         """Show how many steps are committed, besides what the terminal shows."""
+
+    def show_activity(self, activity: Activity, n_failed: int) -> None:
+        """Show what is executing and what waits, as `status` does."""
 
     def show_results(self, outcome: Outcome) -> None:
         """Show the results, besides what the terminal shows."""

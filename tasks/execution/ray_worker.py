@@ -9,6 +9,7 @@ import sys
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import partial
 from importlib.metadata import version
 from importlib.util import find_spec
 from pathlib import Path
@@ -17,16 +18,18 @@ from typing import Any, NamedTuple
 from quorumlab.sim_core.errors import ModelFailed, RayNodeDiffers, UserError
 from quorumlab.sim_core.model_interface.capabilities import Placement
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.runs.batch import Item, Job, RunError
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.run_files import PART_BYTES, FilePart
 from quorumlab.sim_core.runs.simulate import Segment
+from quorumlab.sim_core.runs.watch import Heartbeat
 from quorumlab.sim_core.schema import ModelSettings
+from quorumlab.tasks.execution.heartbeats import simulate_with_heartbeats, watch_of
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
-from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 GATHERING_SECONDS = 0.5
+STACK_SECONDS = 25.0
 PACKED = "quorumlab_model_files"
 """Name of the folder that travels with `Needs.pack`, among the modules of the runtime environment."""
 
@@ -85,7 +88,34 @@ def simulate_on_node(
             return
     yield me
     with open_log(log, is_worker=True):
-        yield from gathered(simulate_with_profilers(jobs, RayObject), GATHERING_SECONDS)
+        items = simulate_with_heartbeats(jobs, watch_of(jobs), RayObject)
+        yield from gathered(map(_from_afar, items) if planned_by else items, GATHERING_SECONDS)
+
+
+def _from_afar(item: Item) -> Item:
+    """Let a driver on another machine ask for the stack that a heartbeat offers."""
+    if not isinstance(item, Heartbeat):
+        return item
+    import ray
+
+    stack = partial(_stack_on, ray.get_runtime_context().get_node_id(), item.look.stack)
+    return replace(item, look=item.look._replace(stack=stack))
+
+
+def _stack_on(node: str, stack: Callable[[], str]) -> str:
+    import ray
+    from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+    there: Any = NodeAffinitySchedulingStrategy(node, soft=False)
+    task: Any = ray.remote(num_cpus=0, max_retries=0, scheduling_strategy=there)(_call)
+    try:
+        return str(ray.get(task.remote(stack), timeout=STACK_SECONDS))
+    except ray.exceptions.RayError as error:
+        return f"(its node does not answer: {type(error).__name__})"
+
+
+def _call(stack: Callable[[], str]) -> str:
+    return stack()
 
 
 def _for_this_node(jobs: Sequence[Job], *, is_installed: bool) -> list[Job]:
@@ -138,7 +168,9 @@ def gathered(items: Iterable[Item], seconds: float) -> Iterator[list[Item]]:
             n_bytes += len(item.content)
         elif isinstance(item, Segment):
             n_bytes += sum(map(len, item.files.values()))
-        if n_bytes >= PART_BYTES or time.monotonic() >= until:
+        elif isinstance(item, RunError):
+            n_bytes += sum(map(len, item.evidence.files.values()))
+        if n_bytes >= PART_BYTES or isinstance(item, Heartbeat) or time.monotonic() >= until:
             yield some
             some, until, n_bytes = [], time.monotonic() + seconds, 0
     if some:

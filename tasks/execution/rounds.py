@@ -16,6 +16,7 @@ from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import similar_names
 from quorumlab.tasks.register import write_plan
 from quorumlab.tasks.session import Session
@@ -94,5 +95,4 @@ def _expect_named_metrics(session: Session, so_far: History) -> None:
 
 
 def _time_left(seconds: float) -> str:
-    left = f"{seconds:.0f} s" if seconds < 90 else f"{seconds / 60:.0f} min"
-    return f"; about {left} left" if seconds else ""
+    return f"; about {in_units(max(1, seconds))} left" if seconds else ""

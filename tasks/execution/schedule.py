@@ -16,6 +16,7 @@ from dataclasses import dataclass, field, replace
 from quorumlab.sim_core.model_interface.capabilities import Sizing
 from quorumlab.sim_core.runs.batch import prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.runs.watch import SLOW_SECONDS
 from quorumlab.tasks.execution.batches import Batch
 
 MIN_SECONDS, MAX_SECONDS = 0.25, 60.0
@@ -140,7 +141,10 @@ class Schedule:
                 share += 1 / max(1, point.n_taken - n_workers)
             if specs and (share > 1 + 1e-9 or len(specs) + n_runs > max_runs):
                 break
+            is_slow = n_runs * point.run_seconds >= SLOW_SECONDS
             specs += self._pop(label, max_runs)
+            if is_slow:  # its worker would return the runs behind it
+                break
         if self._unchecked is not None and not self._n_runs:
             specs[-1], self._unchecked = replace(specs[-1], is_checked=True), None
         self._n_batches += 1

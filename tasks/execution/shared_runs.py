@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 
 from quorumlab.sim_core.ledger.claims import Standing
 from quorumlab.sim_core.ledger.experiments import KEYS_AT_ONCE
@@ -14,8 +15,8 @@ from quorumlab.tasks.session import Session
 class SharedRuns:
     """The runs that this command has left to others. Batches may add to them from their threads."""
 
-    def __init__(self, session: Session) -> None:
-        self._session = session
+    def __init__(self, session: Session, ended: Callable[[RunSpec], None] = lambda _: None) -> None:
+        self._session, self._ended = session, ended
         self._awaited: deque[RunSpec] = deque()
         self._announced: set[str] = set()
         self.finished: list[RunSpec] = []
@@ -29,6 +30,7 @@ class SharedRuns:
         self._awaited.extend(spec for spec, _ in standing.awaited)
         self.finished += standing.finished
         for spec in standing.finished:
+            self._ended(spec)
             self._session.listener.reused(spec.run_key)
 
     def look(self) -> list[RunSpec]:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from concurrent.futures import Future
 from contextlib import closing, suppress
 from dataclasses import replace
+from functools import partial
 
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.errors import (
@@ -18,25 +19,30 @@ from quorumlab.sim_core.errors import (
     Interrupted,
     OwnershipLost,
     QuorumlabError,
+    RunTimeout,
     ServiceUnavailable,
     WorkerDied,
 )
 from quorumlab.sim_core.folders.workspace import write_whole
 from quorumlab.sim_core.ledger.store import Claim
 from quorumlab.sim_core.ledger.writer import LedgerWriter
+from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
-from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError
+from quorumlab.sim_core.runs.batch import Attachment, Job, RunError, run_error
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed, verified
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.watch import SLOW_SECONDS, Heartbeat
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.deliver_outputs import keep_files
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.schedule import Pace
 from quorumlab.tasks.execution.shared_runs import SharedRuns
+from quorumlab.tasks.execution.unfinished_runs import UnfinishedRuns
+from quorumlab.tasks.execution.workload import Workload
 from quorumlab.tasks.monitoring.logs import Log, about_run
-from quorumlab.tasks.monitoring.utilisation import Occupancy
+from quorumlab.tasks.monitoring.utilisation import Occupancy, WorkerId
 from quorumlab.tasks.session import Session
 
 LOG = logging.getLogger("quorumlab.runs")
@@ -53,6 +59,7 @@ class BatchContext:
         executor: Executor,
         occupancy: Occupancy,
         pace: Pace | None = None,
+        workload: Workload | None = None,
     ) -> None:
         self.session = session
         self.writer = writer
@@ -65,7 +72,10 @@ class BatchContext:
         """Why runs have failed, by run key."""
         self.deliverable: deque[tuple[str, int, int]] = deque()
         """Key, horizon and attempt of the runs whose result is in the ledger, and that have outputs."""
-        self.shared = SharedRuns(session)
+        self.workload, self.unfinished = workload or Workload(), UnfinishedRuns(session)
+        self.returned: deque[RunSpec] = deque()
+        """Runs that were behind a slow one, and need another batch."""
+        self.shared = SharedRuns(session, self.workload.end)
         self.stopping = threading.Event()
         """Set when the experiment ends early: batches release the runs that are not over."""
 
@@ -79,7 +89,7 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
     has finished or is simulating go to `context.shared` instead.
     """
     log.info("batch %d begins: %d runs", batch.index, len(batch.specs))
-    work = _Work(batch.index, context, log)
+    work = _Work(batch, context, log)
     n_deaths = 0
     waiting = deque(batch.specs)
     while waiting:
@@ -101,51 +111,58 @@ def simulate_batch(batch: Batch, context: BatchContext, log: Log) -> dict[str, E
 class _Work:
     """The runs of a batch: their claims, and segments on their way into the ledger."""
 
-    def __init__(self, index: int, context: BatchContext, log: Log) -> None:
+    def __init__(self, batch: Batch, context: BatchContext, log: Log) -> None:
         self.done: dict[str, Execution] = {}
         self.one_by_one = False
         """Whether each run is executed alone, to find the one that kills its process."""
         self._death: str | None = None
         """Why the last worker died."""
-        self._index, self._context, self._log = index, context, log
+        self._index, self._context, self._log = batch.index, context, log
+        self._specs = {spec.run_key: spec for spec in batch.specs}
+        self._place = ""
+        self._heartbeat: Heartbeat | None = None
         self._session, self._ledger = context.session, context.session.ledger
-        self._specs: dict[str, RunSpec] = {}
         self._claims: dict[str, Claim] = {}
         self._senders: dict[str, Sender] = {}
         self._left: set[str] = set()
-        """The runs that other commands have taken care of."""
+        """The runs that other commands or batches take care of."""
         self._ends: dict[str, tuple[int, bytes]] = {}
         """Step and hash of the last segment of each run. One that has only resumed has no hash."""
         self._pending: deque[tuple[Future[None], Segment]] = deque()
 
     def is_over(self, run_key: str) -> bool:
-        """Return whether a run has its result, has failed, or is left to another command."""
+        """Return whether a run has its result, has failed, or is left to others."""
         return run_key in self._left or (run_key in self.done and self.done[run_key].is_over)
 
     def attempt(self, specs: Sequence[RunSpec]) -> None:
         """Execute runs until they are over, their worker dies, or they must run one by one."""
         specs = [spec for spec in specs if not self.is_over(spec.run_key)]
-        self._specs = {spec.run_key: spec for spec in specs}
         standing = self._ledger.claim(self._session.name, specs)
-        self._claims, self._ends = {claim.run_key: claim for claim in standing.claims}, {}
-        self._left |= self._specs.keys() - self._claims.keys()
+        claims, self._ends = {claim.run_key: claim for claim in standing.claims}, {}
+        self._claims |= claims
+        self._left |= {spec.run_key for spec in specs} - claims.keys()
         self._context.shared.add(standing)
         specs = standing.free
-        if len(specs) > 1 and any(claim.was_abandoned for claim in self._claims.values()):
+        if len(specs) > 1 and any(claim.was_abandoned for claim in claims.values()):
             self.one_by_one = True
             return
         if not specs or (len(specs) == 1 and self._has_killed(specs[0])):
             return
         jobs = [self._job(spec) for spec in specs]
-        self._senders = {key: (c.attempt, c.epoch) for key, c in self._claims.items()}
+        self._senders = {
+            key: (self._claims[key].attempt, self._claims[key].epoch) for key in claims
+        }
         with (
             self._session.telemetry.batch(self._index, len(specs)) as trace,
             self._context.occupancy.batch(self._index, len(specs)) as placed,
-            closing(self._context.executor.execute(jobs, placed)) as items,  # type: ignore[type-var]
+            closing(self._context.executor.execute(jobs, partial(self._placed, placed))) as items,  # type: ignore[type-var]
         ):
             try:
                 for item in items:
-                    self._take(item, trace)
+                    if not isinstance(item, Heartbeat):
+                        self._take(item, trace)
+                    elif not self._hear(item):
+                        break  # which ends the worker
                     if self._context.stopping.is_set():
                         raise Interrupted("the experiment was stopped")
                 self._await_written()
@@ -158,16 +175,49 @@ class _Work:
                 if self._context.stopping.is_set() or isinstance(error, ServiceUnavailable):
                     self._release()
                 raise
+            finally:
+                self._context.workload.leave(self._index)
 
-    def _take(self, item: Item, trace: object) -> None:
+    def _placed(self, placed: Callable[[WorkerId], None], worker: WorkerId) -> None:
+        placed(worker)
+        self._place = f"{worker.node} (worker {worker.pid})"
+        runs = [(self._specs[key], self.done[key].resumed_from_step) for key in self._senders]
+        self._context.workload.place(self._index, self._place, runs)
+
+    def _hear(self, heartbeat: Heartbeat) -> bool:
+        """Take a worker's report, and return whether the worker may go on."""
+        context, key, self._heartbeat = self._context, heartbeat.run_key, heartbeat
+        context.workload.hear(self._index, heartbeat)
+        self._count_written()
+        if heartbeat.seconds >= SLOW_SECONDS and not context.executor.dies_with_driver:
+            self._return([*heartbeat.returned, *(k for k in self._specs if k not in self._senders)])
+        if self.is_over(key):
+            return True
+        context.unfinished.hear(heartbeat)
+        if not heartbeat.is_overdue or context.executor.dies_with_driver:
+            return True
+        spec, step = self._specs[key], heartbeat.look.step
+        error = RunTimeout(run=key[:12], limit=f"{spec.max_seconds:g}", step=step, steps=spec.steps)
+        self._fail(run_error(key, error, Evidence(step, heartbeat.look.stack()), heartbeat.seconds))
+        self._return(list(self._specs))
+        return False
+
+    def _return(self, run_keys: Sequence[str]) -> None:
+        """Leave runs that have not begun to other batches."""
+        returned = [key for key in run_keys if not self.is_over(key)]
+        for key in returned:
+            self._ledger.release_claim(self._claims[key])
+            self.done.pop(key, None)
+            self._left.add(key)
+        self._context.returned.extend([self._specs[key] for key in returned])
+
+    def _take(self, item: Segment | RunError | Attachment | FilePart, trace: object) -> None:
         if isinstance(item, Attachment):
             self._keep(item)
         elif isinstance(item, FilePart):
             RunFiles(self._session.workspace.folder).receive(item, self._senders[item.run_key])
         elif isinstance(item, RunError):
-            self._await_written()
-            with about_run(self._specs[item.run_key]):
-                self._fail(self._claims[item.run_key], item.message)
+            self._fail(item)
         else:
             self._follow(item)
             if item.has_files:  # first, so that no result lacks them
@@ -178,11 +228,16 @@ class _Work:
             self._session.telemetry.segment(trace, item, spec)
             if not item.shared and (n_steps := item.next_step - item.first_step):
                 self._context.pace.add(spec.point, used.wall_seconds - used.start_seconds, n_steps)
+            if item.is_last:
+                self._context.workload.end(spec, self._index, is_finished=True)
             item = signed(item, spec.model)
             written = self._context.writer.submit(self._claims[item.run_key], item)
             self._pending.append((written, item))
-            while self._pending and self._pending[0][0].done():
-                self._count(*self._pending.popleft())
+            self._count_written()
+
+    def _count_written(self) -> None:
+        while self._pending and self._pending[0][0].done():
+            self._count(*self._pending.popleft())
 
     def _follow(self, segment: Segment) -> None:
         """Give a run a new attempt if its worker has started it over."""
@@ -204,8 +259,11 @@ class _Work:
         if claim.tries <= (attempts if was_seen else 2 * attempts):
             return False
         why = self._death or "the process that executed it died"
-        with about_run(spec, claim.steps):
-            self._fail(claim, f"{why} ({claim.tries - 1} times at step {claim.steps})")
+        why += f" ({claim.tries - 1} times at step {claim.steps})"
+        last, step, seconds = self._heartbeat, claim.steps, 0.0
+        if last is not None and last.run_key == spec.run_key:
+            step, seconds = last.look.step, last.seconds
+        self._fail(RunError(spec.run_key, why, "", Evidence(step), seconds))
         return True
 
     def _job(self, spec: RunSpec) -> Job:
@@ -244,6 +302,7 @@ class _Work:
             LOG.debug("committed steps %d to %d", segment.first_step, segment.next_step)
             if is_over:
                 LOG.info("run finished")
+                self._context.unfinished.forget(key)
                 if segment.outputs is not None:
                     self._context.deliverable.append(
                         (key, segment.next_step, self._claims[key].attempt)
@@ -261,8 +320,17 @@ class _Work:
             LOG.warning("%s", error)
             self._session.listener.warn(str(error))
 
-    def _fail(self, claim: Claim, message: str) -> None:
-        LOG.error("run failed: %s", message)
+    def _fail(self, error: RunError) -> None:
+        self._await_written()
+        claim, spec, message = (
+            self._claims[error.run_key],
+            self._specs[error.run_key],
+            error.message,
+        )
+        with about_run(spec):
+            LOG.error("run failed: %s", message)
+        self._context.unfinished.keep_failure(claim, error, self._place)
+        self._context.workload.end(spec, self._index)
         self._ledger.fail(claim, message)
         self._context.errors[claim.run_key] = message
         execution = self.done.get(claim.run_key, Execution())

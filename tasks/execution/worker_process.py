@@ -20,6 +20,7 @@ from multiprocessing.connection import Connection
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import Placement
+from quorumlab.tasks.execution.heartbeats import sending_heartbeats, watch_of
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
@@ -36,12 +37,20 @@ def _serve(driver: Connection) -> None:
     gc.freeze()  # the imported modules stay
     jobs = queue.SimpleQueue[list[Any]]()
     threading.Thread(target=_listen, args=(driver, jobs), daemon=True).start()
+    sending = threading.Lock()
+
+    def send(item: object) -> None:
+        with sending:
+            driver.send(item)
+
     while True:
         batch = jobs.get()
         Placement.of(batch[0][0].model).load_in_worker()
-        for result in simulate_with_profilers(batch):
-            driver.send(result)
-            del result  # it may be large
+        watch = watch_of(batch)
+        with sending_heartbeats(watch, send):
+            for result in simulate_with_profilers(batch, watch=watch):
+                send(result)
+                del result  # it may be large
         driver.send(None)
         del batch  # its checkpoints may be large
 

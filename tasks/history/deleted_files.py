@@ -7,6 +7,7 @@ from collections.abc import Callable, Collection
 from pathlib import Path
 
 from quorumlab.sim_core.ledger.deletion import Unused
+from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.run_files import RunFiles, attempt_name, remove_stored
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.pending import DeliveryRecord
@@ -24,7 +25,9 @@ def remove_files(
     for run in record.pending_runs():
         if run.partition("-")[0] in names:
             record.finish(run)
-    files = RunFiles(workspace)
+    files, live = RunFiles(workspace), ActivityFiles(workspace)
+    for run_key in live.runs_with_output() & {each.run_key for each in unused}:
+        live.output_file(run_key).unlink(missing_ok=True)
     for folder in files.unfinished():
         if folder.name.rpartition("-")[0] in names:
             shutil.rmtree(folder)

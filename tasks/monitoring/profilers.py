@@ -13,7 +13,7 @@ import sys
 import time
 import tracemalloc
 from collections import Counter
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from dataclasses import replace
 from importlib.util import find_spec
 from itertools import groupby
@@ -25,6 +25,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.simulation import RemoteObject
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, simulate_jobs
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.watch import Watch
 from quorumlab.tasks.monitoring.logs import logged
 
 LIBRARIES: dict[ProfileKind, str] = {"time": "pyinstrument", "memory": "memray"}
@@ -59,11 +60,12 @@ def simulate_with_profilers(
     jobs: Sequence[Job],
     open_remote: Callable[..., RemoteObject] | None = None,
     clock: Callable[[], float] = time.monotonic,
-) -> Iterator[Item]:
+    watch: Watch | None = None,
+) -> Generator[Item]:
     """Yield the segments of jobs, and the reports of those that ask for a profiler."""
     for kind, group in groupby(jobs, key=lambda job: job[0].profile):
         part = list(group)
-        items = logged(part, simulate_jobs(part, open_remote, clock))
+        items = logged(part, simulate_jobs(part, open_remote, clock, watch))
         yield from items if kind == "off" else PROFILERS[kind](part[0][0], items)
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextvars
 import logging
 import threading
+import time
 from collections.abc import Sequence
 from typing import Any
 
@@ -22,6 +23,7 @@ from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.errors import PrefectUnseen
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable
+from quorumlab.sim_core.runs.activity import Activity
 from quorumlab.sim_core.text.escaping import for_markdown
 from quorumlab.tasks.monitoring.logs import Log
 from quorumlab.tasks.outcome import Outcome
@@ -33,6 +35,9 @@ MAX_VERDICTS = 500
 MAX_SENTENCES = 20
 MAX_COLUMNS = 4
 """Points with a column each in the table of results; more points have a row each."""
+FIRST_LINE_SECONDS, MAX_LINE_SECONDS = 30.0, 600.0
+"""The first and the longest time between two lines about the progress in the log."""
+MAX_EXECUTING = 20
 
 
 class ProgressArtifact:
@@ -40,7 +45,8 @@ class ProgressArtifact:
 
     def __init__(self, total_steps: int, log: Log = LOG) -> None:
         self._total, self._log = max(total_steps, 1), log
-        self._percent = 0.0
+        self._percent, self._description = 0.0, ""
+        self._began, self._next_line = time.monotonic(), FIRST_LINE_SECONDS
         self._closed = threading.Event()
         run = contextvars.copy_context().run
         self._thread = threading.Thread(target=run, args=(self._send,), daemon=True)
@@ -51,27 +57,39 @@ class ProgressArtifact:
         self._total = total_steps or self._total
         self._percent = float(100 * min(done_steps, self._total) // self._total)
 
+    def describe(self, activity: Activity, n_failed: int) -> None:
+        """Say what is executing: beside the bar, and now and then in the log, which the page opens with."""
+        summary = f"{n_failed:,} failed, " * bool(n_failed) + str(activity)
+        runs = (
+            f"run {each.run_keys[0][:12]} {each}" for each in activity.executing[:MAX_EXECUTING]
+        )
+        self._description = "\n".join([summary, "", *(f"- {for_markdown(run)}" for run in runs)])
+        if (seconds := time.monotonic() - self._began) >= self._next_line:
+            self._next_line = seconds + min(seconds, MAX_LINE_SECONDS)
+            self._log.info("%.0f %% of the steps are done; %s", self._percent, summary)
+
     def close(self) -> None:
         """Send the final value, unless the server takes too long."""
+        self._description = self._description and "No run is executing any more."
         self._closed.set()
         self._thread.join(CLOSE_SECONDS)
 
     def _send(self) -> None:
         artifact: Any = None
-        shown, is_last = -1.0, False
+        shown, is_last = (-1.0, ""), False
         while not is_last:
-            is_last, percent = self._closed.is_set(), self._percent
+            is_last, percent, text = self._closed.is_set(), self._percent, self._description
             try:
                 if artifact is None:
                     artifact = create_progress_artifact(percent, key="progress")
-                elif percent != shown:
-                    update_progress_artifact(artifact, percent)
+                elif (percent, text) != shown:
+                    update_progress_artifact(artifact, percent, text or None)
             except httpx.HTTPError as error:
                 self._log.warning("%s", PrefectUnseen(what="progress", reason=repr(error)))
             except RuntimeError:  # the server took too long: the flow's client has been closed
                 if not self._closed.is_set():
                     raise
-            shown = percent
+            shown = percent, text
             self._closed.wait(UPDATE_SECONDS)
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
 from quorumlab.sim_core.model_interface.outputs import MAX_SMALL_BYTES, FilePlace, Output, Outputs
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.resuming import Saved
@@ -26,7 +27,9 @@ from quorumlab.sim_core.versions.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.mentions import absolute
 from quorumlab.sim_core.versions.use import Record, Use
 
-MAX_PRINTED_BYTES = 2**18
+MAX_ENDS = 16
+"""Files of a failed run of which only the end is kept."""
+NOT_KEPT = "not_kept.txt"
 NOTHING = Use()
 
 
@@ -142,6 +145,24 @@ class RunFolder:
             collected.outputs = Outputs(checkout.version.id, name_of(self._host.program), (*found,))
             self._take_contents(found, collected)
         return collected
+
+    def after_failure(self) -> dict[str, bytes]:
+        """Return the files that a failed run has written, smallest first, and the ends of further ones."""
+        written = collect_outputs(self._checkout, self._checkout.changes(), Opened(), {})
+        files, too_large, room = dict[str, bytes](), dict[str, Path](), MAX_SMALL_BYTES
+        for output, path in sorted(written, key=lambda each: each[0].size):
+            if (room := room - output.size) < 0:
+                too_large[output.stored_name] = path
+            elif output.has_content:
+                files[output.stored_name] = path.read_bytes()
+        for name, path in list(too_large.items())[-MAX_ENDS:]:
+            with path.open("rb") as file:
+                file.seek(max(0, path.stat().st_size - MAX_PRINTED_BYTES))
+                files[f"ends/{name.partition('/')[2]}"] = file.read(MAX_PRINTED_BYTES)
+        if too_large:
+            reason = f"A failed run keeps {MAX_SMALL_BYTES >> 20} MiB. These files did not fit:"
+            files[NOT_KEPT] = "\n".join([reason, *too_large, ""]).encode(errors="replace")
+        return files
 
     def appended_in_place(self, opened: Opened) -> list[str]:
         """Return the files outside the private copy that the run has appended to."""

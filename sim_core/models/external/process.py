@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import fcntl
 import json
 import os
 import selectors
@@ -16,14 +15,24 @@ import time
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 from typing import Any
 
 import psutil
 
-from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.errors import ModelFailed, RunFailed
+from quorumlab.sim_core.model_interface.evidence import Look
+from quorumlab.sim_core.models.external.printed import PrintedOutput
+from quorumlab.sim_core.models.external.stacks import stack_below
 from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.position import (
+    POSITION,
+    STACK,
+    STEP,
+    STEP_BYTES,
+    step_counter,
+)
 from quorumlab.sim_core.models.external.worker.protocol import MAX_LINE_BYTES
 from quorumlab.sim_core.models.external.worker.text import MAX_BYTES
 from quorumlab.sim_core.text.messages import shortened
@@ -61,9 +70,14 @@ class ModelProcess:
             ModelFailed: the interpreter cannot be started.
         """
         self._first_mb = self._growth_mb = 0.0
-        self._is_answering = False
-        self._output = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with the process
-        fcntl.fcntl(self._output, fcntl.F_SETFL, os.O_APPEND)  # tempfile ignores the "a"
+        self._is_answering = self._is_closed = False
+        self._output = PrintedOutput()
+        self.last_stack = ""
+        """Where the model stood when a limit stopped it."""
+        position = self._new_folder(own_folder)
+        (position / STEP).write_bytes(bytes(STEP_BYTES))
+        (position / STACK).touch()
+        self._step = step_counter(position)
         environment = DEFAULTS | os.environ | THREADS | {"PYTHONHASHSEED": "0"} | (variables or {})
         if python is not None and parts_of(program) is None:
             environment["PATH"] = self._path_with(python, own_folder)
@@ -72,22 +86,27 @@ class ModelProcess:
                 [python or sys.executable, "-u", str(WORKER), program],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
-                stderr=self._output,
-                env=environment,
+                stderr=self._output.descriptor,
+                env=environment | {POSITION: str(position)},
                 cwd=cwd,
                 start_new_session=True,  # so that close() can kill the whole process group
             )
         except OSError as error:
             raise ModelFailed(f"python={python} failed to start: {error.strerror}") from error
         assert self._process.stdout is not None
+        copy = str(own_folder.parent) if own_folder else ""
+        self._stack = partial(stack_below, self._process.pid, position / STACK, copy)
         self._answers = selectors.PollSelector()
         self._answers.register(self._process.stdout, selectors.EVENT_READ)
 
+    def _new_folder(self, parent: Path | None) -> Path:
+        folder = Path(tempfile.mkdtemp(dir=parent))
+        weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
+        return folder
+
     def _path_with(self, python: str, parent: Path | None) -> str:
         """Return a search path on which `python` and `python3` are this interpreter."""
-        folder = Path(tempfile.mkdtemp(dir=parent))
-        found = Path(shutil.which(python) or python).absolute()
-        weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
+        folder, found = self._new_folder(parent), Path(shutil.which(python) or python).absolute()
         for name in ("python", "python3"):  # a link would lose the virtual environment
             (folder / name).write_text(f'#!/bin/sh\nexec {shlex.quote(str(found))} "$@"\n')
             (folder / name).chmod(0o700)
@@ -125,7 +144,8 @@ class ModelProcess:
         Raises:
             ModelFailed: the model raised an exception, or its process exited or exceeded `max_mb`.
         """
-        self._output.truncate(0)
+        self._output.replace()
+        self._step[0] = (request.get("resume") or {}).get("step", 0)
         assert self._process.stdin is not None
         finished, self._is_answering = False, True
         try:
@@ -146,7 +166,13 @@ class ModelProcess:
                     return
             code = self._process.wait()
             cause = f"exit code {code}" if code >= 0 else signal.Signals(-code).name
+            if code == -signal.SIGKILL:
+                cause += " (sent by a user, or because memory ran out)"
             raise ModelFailed(self._with_output(f"the model's process ended: {cause}"))
+        except RunFailed:
+            if not finished and self._process.poll() is None:
+                self.last_stack = self._stack()
+            raise
         finally:
             if not finished:
                 self.close()
@@ -160,7 +186,7 @@ class ModelProcess:
             poll()
             if time.monotonic() > last_check + POLL_SECONDS:
                 last_check = time.monotonic()
-                if os.fstat(self._output.fileno()).st_size > MAX_OUTPUT_BYTES:
+                if self._output.size() > MAX_OUTPUT_BYTES:
                     self._drop_old_output()
                 if max_mb is not None and (rss := self._memory_mb()) > max_mb:
                     raise ModelFailed(
@@ -209,18 +235,22 @@ class ModelProcess:
 
     def printed(self, most: int) -> bytes:
         """Return the last bytes that the model has printed during this run."""
-        size = os.fstat(self._output.fileno()).st_size
-        return (
-            os.pread(self._output.fileno(), min(size, most), max(0, size - most)) if size else b""
-        )
+        return self._output.last(most)
+
+    @property
+    def step(self) -> int:
+        """The steps that the current run has completed. Its responses may be behind."""
+        return self._step[0]
+
+    def look(self) -> Look:
+        """Say where the current run stands. Any thread may ask."""
+        return Look(self.step, self._stack, self._output.news())
 
     def _drop_old_output(self) -> None:
         """Cut the output short, while the model is paused so that none of the newest is lost."""
         os.killpg(self._process.pid, signal.SIGSTOP)
         try:
-            newest = self.printed(MAX_BYTES + 1)
-            self._output.truncate(0)
-            os.write(self._output.fileno(), newest)
+            self._output.replace(self.printed(MAX_BYTES + 1))
         finally:
             os.killpg(self._process.pid, signal.SIGCONT)
 
@@ -231,14 +261,15 @@ class ModelProcess:
 
     def close(self) -> None:
         """Kill the process and its descendants."""
-        if self._output.closed:  # the PID may have been reused
+        if self._is_closed:  # the PID may have been reused
             return
+        self._is_closed = True
         for process in self._descendants():  # they may have left the process group
             with suppress(psutil.NoSuchProcess, psutil.AccessDenied):
                 process.kill()
         with suppress(ProcessLookupError, PermissionError):  # macOS: only zombies are left
             os.killpg(self._process.pid, signal.SIGKILL)
         self._process.wait()
-        for pipe in (self._process.stdin, self._process.stdout, self._output):
+        for pipe in (self._process.stdin, self._process.stdout):
             with suppress(BrokenPipeError):  # a request that was not read
                 pipe.close()  # type: ignore[union-attr]

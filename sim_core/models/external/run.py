@@ -12,11 +12,17 @@ import numpy as np
 
 from quorumlab.sim_core.errors import ModelFailed
 from quorumlab.sim_core.metrics.names import stored_name
+from quorumlab.sim_core.model_interface.evidence import (
+    MAX_PRINTED_BYTES,
+    Evidence,
+    Look,
+    SeparateProcess,
+)
 from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Progress, Replicate
 from quorumlab.sim_core.models.external.ahead import note_time, take_answer
 from quorumlab.sim_core.models.external.check import Check
 from quorumlab.sim_core.models.external.detection.detect import with_binding
-from quorumlab.sim_core.models.external.outputs import MAX_PRINTED_BYTES, Collected, RunFolder
+from quorumlab.sim_core.models.external.outputs import NOT_KEPT, Collected, RunFolder
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.models.external.resuming import Saved, has_same_inputs, prove
@@ -57,7 +63,7 @@ APPENDED_TWICE = Doubt(
 )
 
 
-class ExternalRun:
+class ExternalRun(SeparateProcess):
     """One run of a user's model. It starts with the first call of `advance`."""
 
     def __init__(
@@ -96,7 +102,7 @@ class ExternalRun:
         is_checked = earlier or (options.is_checked and not self._saved.step)
         is_checked = is_checked and settings.check_seed
         self._check = Check(settings, replicate, self._host, earlier) if is_checked else None
-        self._began = time.monotonic()
+        self._began, self._has_asked = time.monotonic(), False
         self._answer = take_answer(self._host, settings, replicate)
         self._responses = self._run() if self._answer is None else iter([self._answer])
 
@@ -159,6 +165,22 @@ class ExternalRun:
                 has_started_over=self._first < self._reported,
             )
         ]
+
+    def look(self) -> Look:
+        """Say where the run stands. Until its request, the process has the output of another."""
+        return self._process.look() if self._has_asked else Look(self._step, str)
+
+    def evidence(self) -> Evidence:
+        """Return what the run has printed and written before it failed."""
+        if not self._has_asked:
+            return Evidence(self._step)
+        process, printed = self._process, self._process.printed(MAX_PRINTED_BYTES)
+        try:
+            files = self._folder.after_failure()
+        except OSError as error:
+            files = {NOT_KEPT: f"Its files cannot be read: {error}\n".encode(errors="replace")}
+        files |= {PRINTED: printed} if printed else {}
+        return Evidence(process.step, process.last_stack, files)
 
     def _can_save(self) -> bool:
         """Return whether the run takes checkpoints. Warn if the user's interval has no effect."""
@@ -276,10 +298,13 @@ class ExternalRun:
     def _ask(self, request: Values) -> Generator[Values]:
         """Send a request and yield the model's responses."""
         self._process = self._host.process()
+
+        def poll() -> None:
+            self._has_asked = True
+            self._after_step(self._process.step)
+
         try:
-            yield from self._host.ask(
-                request, lambda: self._after_step(self._step), self._options.memory_mb
-            )
+            yield from self._host.ask(request, poll, self._options.memory_mb)
         except ModelFailed as error:
             shown = self._settings.parameters
             shown = shown if len(shown) <= MAX_SHOWN_PARAMETERS else self._call.parameters

@@ -30,7 +30,7 @@ def project(tmp_path, monkeypatch):
 
 def test_every_public_function_has_an_example_that_works(project):
     public = {name: getattr(quorumlab, name) for name in ["run", *quorumlab.__all__]}
-    members = {k: v for k, v in vars(quorumlab.Results).items() if not k.startswith("_")}
+    members = {k: v for c in quorumlab.Results.__mro__ for k, v in vars(c).items() if k[0] != "_"}
     runner, report = doctest.DocTestRunner(optionflags=doctest.ELLIPSIS), []
     for name, each in (public | members).items():
         if inspect.isfunction(each) or isinstance(each, property):

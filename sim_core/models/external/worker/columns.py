@@ -13,7 +13,7 @@ import struct
 import sys
 from array import array
 from collections import deque
-from collections.abc import Mapping, MappingView, Sequence
+from collections.abc import Iterator, Mapping, MappingView, Sequence
 from contextlib import suppress
 from datetime import date, datetime, timedelta, timezone
 from enum import Enum
@@ -59,6 +59,10 @@ class Repeated:
         elif times:
             self.parts.append(part)
             self.times.append(times)
+
+    def __iter__(self) -> Iterator[Any]:
+        for part, times in zip(self.parts, self.times):
+            yield from list(part) * times
 
     def __len__(self) -> int:
         return sum(len(part) * times for part, times in zip(self.parts, self.times))

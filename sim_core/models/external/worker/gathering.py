@@ -7,6 +7,7 @@ import time
 from array import array
 from collections.abc import Iterable, Iterator
 
+from .position import note_step
 from .protocol import Values
 
 GATHERING_SECONDS = 0.1
@@ -26,6 +27,8 @@ def gathered(responses: Iterable[Values]) -> Iterator[Values]:
     held: Values = {}
     earlier, due = array("d"), 0.0
     for response in responses:
+        if "step" in response:
+            note_step(response["step"])
         is_step = response.keys() == STEP and bool(response["metrics"])
         if held and is_step and _follows(response, held):
             earlier.fromlist(list(held["metrics"].values()))

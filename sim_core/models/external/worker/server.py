@@ -29,14 +29,15 @@ from .ending import (
 )
 from .libraries import copy, import_from_copy
 from .loading import ImportedTwice
+from .position import share_position
 from .protocol import PRINTED, WORKER, Values, format_error
 from .target import Target
 from .watcher import exit_like, start_watcher
 
 ANSWERED, ALMOST_ANSWERED = 117, 118
 """Exit codes of a run's process, see `answer_and_exit`. A model may itself exit with 0."""
-OWN_FILES = 2
-"""Standard output and error, which go to a file."""
+OWN_FILES = 4
+"""Standard output and error, which go to a file, and the two of `position`."""
 ONCE, UNLOADED = "--once", "--unloaded"
 """Modes of a worker that has replaced another: it answers one request, or never imports the model."""
 SEVERAL_SECONDS = 0.25
@@ -50,6 +51,7 @@ def main(target: str, mode: str = "") -> None:
     responses, requests = os.fdopen(os.dup(1), "wb"), os.fdopen(os.dup(0), "rb")
     os.dup2(2, 1)
     os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
+    share_position()
     import_from_copy()
     opened.install()
     model = Target(target)

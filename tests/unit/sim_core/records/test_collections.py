@@ -25,7 +25,7 @@ def test_filtered_records_keep_the_types_of_dead_agents():
     collect(collector, model)
     del collector._agent_records[0][0]
     wolf.remove()
-    assert columns(collector, model, "agents")["agent_type"] == ["Wolf"]
+    assert list(columns(collector, model, "agents")["agent_type"]) == ["Wolf"]
 
 
 def test_collections_are_counted_if_the_clock_stands_still():

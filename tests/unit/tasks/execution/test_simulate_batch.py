@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -15,8 +16,10 @@ from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.errors import Interrupted, WorkerDied
 from quorumlab.sim_core.ledger.writer import LedgerWriter
+from quorumlab.sim_core.runs import watch
 from quorumlab.sim_core.runs.batch import Attachment, Item, Job, RunError, simulate_jobs
 from quorumlab.sim_core.runs.plan import Plan, plan_runs
+from quorumlab.tasks.execution import heartbeats
 from quorumlab.tasks.execution import simulate_batch as simulate
 from quorumlab.tasks.execution.batches import Batch
 from quorumlab.tasks.execution.executor import Executor
@@ -24,7 +27,7 @@ from quorumlab.tasks.monitoring.profilers import with_profiler
 from quorumlab.tasks.monitoring.utilisation import Occupancy
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import ProgressListener, Session, open_session
-from tests.support.own_models.batched_walk import MODEL
+from tests.support.own_models.batched_walk import MODEL, Walks
 
 ATTEMPTS = 3
 
@@ -206,3 +209,23 @@ def test_attachment_that_cannot_be_written_is_only_a_warning(driver: Driver) -> 
     assert (driver.run.folder / "profiles" / driver.keys[0][:12] / "file").read_text() == "profile"
     driver.listener.warn.assert_called_once()
     assert driver.finished == driver.keys
+
+
+def test_a_plug_in_that_hangs_in_a_step_fails_and_returns_the_runs_behind_it(driver, monkeypatch):
+    def never_ending(*_):
+        while not driver.context.errors:
+            time.sleep(0.01)
+
+    monkeypatch.setattr(Walks, "advance", never_ending)
+    monkeypatch.setattr(watch, "SLOW_SECONDS", 0.1)
+    monkeypatch.setattr(heartbeats, "HEARTBEAT_SECONDS", 0.05)
+    driver.specs[0] = replace(driver.specs[0], max_seconds=0.2)
+    driver.worker = lambda jobs: heartbeats.simulate_with_heartbeats(
+        jobs, heartbeats.watch_of(jobs)
+    )
+    driver.simulate()
+    (state, error), behind = driver.rows("state", "error")
+    assert (state, behind) == ("failed", ("planned", None))
+    assert "limits.max_seconds=0.2" in error
+    assert "in never_ending" in error
+    assert list(driver.context.returned) == driver.specs[1:]

@@ -5,9 +5,20 @@
 import os
 import sys
 
+
+def _show_position(stack):  # type: ignore[no-untyped-def]
+    """Answer requests for the stack, and print each line at once, so that a run that hangs has both."""
+    if os.access(stack, os.W_OK):
+        descriptor = os.open(stack, os.O_WRONLY | os.O_APPEND)
+        __import__("faulthandler").register(__import__("_signal").SIGURG, descriptor)
+    if sys.stdout is not None and not sys.stdout.seekable():
+        sys.stdout.reconfigure(line_buffering=True)  # type: ignore[union-attr]
+
+
 if __name__ == "sitecustomize":
     folder = os.path.dirname(__file__)
     if hasattr(sys, "addaudithook") and not sys.argv[0].startswith(os.path.dirname(folder)):
+        _show_position(os.environ.get("QUORUMLAB_POSITION", "") + "/stack")  # type: ignore[no-untyped-call]
         watch, use = __import__("_quorumlab_files").Watch(), __import__("_quorumlab_use")
         watch.install()
         use.Use(watch.note, watch.may_be_of_project).install()

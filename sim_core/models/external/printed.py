@@ -1,0 +1,47 @@
+"""What a model's process has printed during its current run."""
+
+from __future__ import annotations
+
+import fcntl
+import os
+import tempfile
+import threading
+import weakref
+
+from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES, NewOutput
+
+
+class PrintedOutput:
+    """A file that takes standard output and error, and outlasts the process. Thread-safe."""
+
+    def __init__(self) -> None:
+        file = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with this object
+        weakref.finalize(self, file.close)
+        self.descriptor = file.fileno()
+        fcntl.fcntl(self.descriptor, fcntl.F_SETFL, os.O_APPEND)  # tempfile ignores the "a"
+        self._n_seen, self._lock = 0, threading.Lock()
+
+    def size(self) -> int:
+        """Return the number of bytes."""
+        return os.fstat(self.descriptor).st_size
+
+    def last(self, most: int) -> bytes:
+        """Return the last bytes."""
+        size = self.size()
+        return os.pread(self.descriptor, min(size, most), max(0, size - most)) if size else b""
+
+    def replace(self, content: bytes = b"") -> None:
+        """Begin anew. The process must not be printing."""
+        with self._lock:
+            os.ftruncate(self.descriptor, 0)
+            if content:
+                os.write(self.descriptor, content)
+            self._n_seen = 0
+
+    def news(self) -> NewOutput:
+        """Return what has come since the last call, as far as a run keeps it."""
+        with self._lock:
+            seen, self._n_seen = self._n_seen, self.size()
+            begin = min(self._n_seen, max(seen, self._n_seen - MAX_PRINTED_BYTES))
+            content = os.pread(self.descriptor, self._n_seen - begin, begin)
+        return NewOutput(content, is_first=not seen or begin != seen)

@@ -1,0 +1,40 @@
+"""Let the engine see where a run stands, even if it hangs in compiled code.
+
+Its step is in shared memory, and a signal makes Python write its stack to a file.
+"""
+
+from __future__ import annotations
+
+import faulthandler
+import mmap
+import os
+import signal
+from pathlib import Path
+
+POSITION = "QUORUMLAB_POSITION"
+"""The variable with the folder of both files. `startup/sitecustomize.py` reads it too."""
+STEP, STACK = "step", "stack"
+STEP_BYTES = 8
+STACK_SIGNAL = signal.SIGURG
+"""A process without a handler ignores it."""
+
+_counters: list[memoryview] = []
+
+
+def step_counter(folder: Path) -> memoryview:
+    """Return the one integer that engine and model share."""
+    with (folder / STEP).open("r+b") as file:
+        return memoryview(mmap.mmap(file.fileno(), STEP_BYTES)).cast("q")
+
+
+def share_position() -> None:
+    """Open the files, for this process and its forks."""
+    if folder := os.environ.get(POSITION):
+        _counters.append(step_counter(Path(folder)))
+        faulthandler.register(STACK_SIGNAL, os.open(Path(folder, STACK), os.O_WRONLY | os.O_APPEND))
+
+
+def note_step(step: int) -> None:
+    """Say how many steps the run has completed."""
+    for counter in _counters:
+        counter[0] = step

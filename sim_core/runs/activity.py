@@ -1,0 +1,157 @@
+"""What a running experiment shows to other commands, through files in the workspace."""
+
+from __future__ import annotations
+
+import os
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from pathlib import Path
+
+import msgspec
+
+from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES, NewOutput
+from quorumlab.sim_core.text.durations import in_units
+
+STACK_SECONDS = 30.0
+"""How long to wait for a stack. A cluster starts a process for it."""
+LATE_FACTOR, LATE_SECONDS = 5, 10.0
+
+
+@dataclass(frozen=True)
+class Executing:
+    """What one worker is busy with."""
+
+    run_keys: tuple[str, ...]
+    place: str
+    seconds: float
+    step: int
+    steps: int
+    usual_seconds: float | None
+    """How long the finished runs of the point have taken."""
+
+    @property
+    def is_late(self) -> bool:
+        """Whether it takes so much longer than the others that its end cannot be told."""
+        usual = self.usual_seconds
+        return usual is not None and self.seconds > max(LATE_SECONDS, LATE_FACTOR * usual)
+
+    def __str__(self) -> str:
+        """Return where it is executed, for how long, and at which step."""
+        step = f", at step {self.step:,} of {self.steps:,}" if self.steps > 1 else ""
+        usual = f"; others took {in_units(self.usual_seconds or 0)}" if self.is_late else ""
+        return f"on {self.place} for {in_units(self.seconds)}{step}{usual}"
+
+
+@dataclass(frozen=True)
+class Activity:
+    """The runs that a command has still to finish in its current round."""
+
+    time: float
+    executing: tuple[Executing, ...]
+    """The longest first."""
+    n_waiting: int
+    seconds_left: float | None
+    """Without the runs that are late. None if nothing tells yet."""
+    has_later_rounds: bool = False
+
+    def __str__(self) -> str:
+        """Return the numbers of runs, and the time left."""
+        n_runs = sum(len(each.run_keys) for each in self.executing)
+        text = f"{n_runs:,} executing, {self.n_waiting:,} waiting"
+        if self.n_waiting and not n_runs:
+            return f"{text} for a worker"
+        if self.seconds_left is None:
+            return f"{text}; the time left is not known"
+        text += f"; about {in_units(max(1, self.seconds_left))} left"
+        text += " in this round" * self.has_later_rounds
+        if n_late := sum(len(each.run_keys) for each in self.executing if each.is_late):
+            text += f", without {n_late:,} that take{'s' * (n_late == 1)} much longer than usual"
+        return text
+
+
+class ActivityFiles:
+    """The activity of each running experiment, and the output and stack of its runs."""
+
+    def __init__(self, workspace: Path) -> None:
+        self.folder = workspace / "logs" / "running"
+
+    def write(self, experiment: str, activity: Activity | None) -> None:
+        """Replace or remove an experiment's activity.
+
+        Raises:
+            FileWriteError: the workspace cannot be written.
+        """
+        if activity is None:
+            (self.folder / f"{experiment}.json").unlink(missing_ok=True)
+        else:
+            write_whole(self.folder / f"{experiment}.json", msgspec.json.encode(activity))
+
+    def read(self, experiment: str) -> Activity | None:
+        """Return the activity that an experiment's command has last written."""
+        with suppress(FileNotFoundError, msgspec.DecodeError):  # or that of another version
+            content = (self.folder / f"{experiment}.json").read_bytes()
+            return msgspec.json.decode(content, type=Activity)
+        return None
+
+    def output_file(self, run_key: str) -> Path:
+        """Return the file with a run's output so far. It stays if the command is killed."""
+        return self.folder / f"{run_key}.txt"
+
+    def runs_with_output(self) -> set[str]:
+        """Return the keys of the runs that have such a file."""
+        return {path.stem for path in self.folder.glob("*.txt")}
+
+    def output(self, run_key: str) -> bytes:
+        """Return the end of a run's output so far."""
+        with suppress(FileNotFoundError):
+            return self.output_file(run_key).read_bytes()[-MAX_PRINTED_BYTES:]
+        return b""
+
+    def add_output(self, run_key: str, printed: NewOutput) -> None:
+        """Keep what a run has printed, in a file of at most twice the limit.
+
+        Raises:
+            FileWriteError: the workspace cannot be written.
+        """
+        path = self.output_file(run_key)
+        try:
+            self.folder.mkdir(parents=True, exist_ok=True)
+            with path.open("wb" if printed.is_first else "ab") as file:
+                file.write(printed.content)
+                size = file.tell()
+        except OSError as error:
+            raise FileWriteError(place=path, reason=error.strerror) from error
+        if size > 2 * MAX_PRINTED_BYTES:
+            write_whole(path, self.output(run_key))
+
+    def ask_for_stack(self, run_key: str, is_executing: Callable[[], bool]) -> str | None:
+        """Return a run's present stack, or None if its command does not answer.
+
+        Raises:
+            FileWriteError: the workspace cannot be written.
+        """
+        question = self.folder / "stacks" / f"{run_key}.{os.getpid()}.question"
+        answer, end = question.with_suffix(".answer"), time.monotonic() + STACK_SECONDS
+        write_whole(question, "")
+        try:
+            while not answer.exists() and is_executing() and time.monotonic() < end:
+                time.sleep(0.1)
+            return answer.read_text("utf-8") if answer.exists() else None
+        finally:
+            question.unlink(missing_ok=True)
+            answer.unlink(missing_ok=True)
+
+    def answer(self, run_keys: tuple[str, ...], stack: Callable[[], str]) -> None:
+        """Give the stack of these runs to each command that has asked for it.
+
+        Raises:
+            FileWriteError: the workspace cannot be written.
+        """
+        for question in self.folder.glob("stacks/*.question"):
+            if question.name.startswith(run_keys):
+                question.unlink(missing_ok=True)
+                write_whole(question.with_suffix(".answer"), stack().encode(errors="replace"))

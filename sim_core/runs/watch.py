@@ -1,0 +1,128 @@
+"""Follow a worker's batch from another thread, which goes on when a run hangs."""
+
+from __future__ import annotations
+
+import sys
+import threading
+import time
+import traceback
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from itertools import takewhile
+from typing import Any
+
+from quorumlab.sim_core.model_interface.evidence import Evidence, Look, SeparateProcess
+from quorumlab.sim_core.model_interface.simulation import Progress, Simulation
+from quorumlab.sim_core.runs.simulate import RunSpec
+
+SLOW_SECONDS = 5.0
+"""No run waits for longer behind another one."""
+MAX_FRAMES = 20
+
+
+@dataclass(frozen=True)
+class Heartbeat:
+    """What a worker is busy with."""
+
+    run_keys: tuple[str, ...]
+    """Several if they advance together."""
+    seconds: float
+    look: Look
+    returned: tuple[str, ...] = ()
+    """Runs of the batch that the worker leaves to others."""
+    is_overdue: bool = False
+    """Whether one step has outlasted the time limit, so that only the worker's end can stop it."""
+
+    @property
+    def run_key(self) -> str:
+        """The first of the runs."""
+        return self.run_keys[0]
+
+
+class WatchedRuns:
+    """A simulation of runs that advance together, which notes how far they are."""
+
+    def __init__(self, specs: Sequence[RunSpec]) -> None:
+        self.specs, self.began = specs, time.monotonic()
+        self._thread = threading.get_ident()
+        self._simulation: Simulation | None = None
+        self._step = 0
+        self._step_began: float | None = self.began
+        """None while the worker sends a segment."""
+
+    def start(self, *arguments: Any) -> Simulation:
+        """Do as `Model.start`."""
+        self._simulation = self.specs[0].model.start(*arguments)
+        return self
+
+    def advance(self, to_step: int, after_step: Callable[[int], None]) -> Sequence[Progress]:
+        """Do as `Simulation.advance`."""
+
+        def note(step: int) -> None:
+            self._step, self._step_began = step, time.monotonic()
+            after_step(step)
+
+        assert self._simulation is not None
+        self._step_began = time.monotonic()
+        try:
+            return self._simulation.advance(to_step, note)
+        finally:
+            self._step_began = None
+
+    def is_overdue(self) -> bool:
+        """Return whether a run is stuck in a step. Its time limit is checked only between two."""
+        began, limit = self._step_began, self.specs[0].max_seconds + SLOW_SECONDS
+        is_possible = len(self.specs) == 1 and not isinstance(self._simulation, SeparateProcess)
+        return is_possible and began is not None and time.monotonic() - began > limit
+
+    def look(self) -> Look:
+        """Say where the runs stand."""
+        if isinstance(self._simulation, SeparateProcess):
+            return self._simulation.look()
+        return Look(self._step, partial(str, _stack_of(self._thread)))
+
+    def evidence(self) -> Evidence:
+        """Return what a run has left after its error."""
+        if isinstance(self._simulation, SeparateProcess):
+            return self._simulation.evidence()
+        return Evidence(self._step)
+
+
+class Watch:
+    """Which runs of a batch are being executed, and which have not begun. Thread-safe."""
+
+    def __init__(self, movable: Iterable[str] = ()) -> None:
+        """`movable` has the keys of the runs that may be left to other workers."""
+        self._movable, self._returned = dict.fromkeys(movable), set[str]()
+        self._lock = threading.Lock()
+        self.current: WatchedRuns | None = None
+
+    def take(self, run_key: str) -> bool:
+        """Reserve a run for this worker. Return False if it was left to others."""
+        with self._lock:
+            self._movable.pop(run_key, None)
+            return run_key not in self._returned
+
+    def heartbeat(self) -> Heartbeat | None:
+        """Say what is being executed, if anything. If that is slow, give up the runs behind it."""
+        if (current := self.current) is None:
+            return None
+        seconds, look = time.monotonic() - current.began, current.look()
+        with self._lock:
+            if current is not self.current:  # the look may have been of the next run
+                return None
+            returned = tuple(self._movable) if seconds >= SLOW_SECONDS else ()
+            if returned:
+                self._returned, self._movable = set(returned), {}
+        keys = tuple(spec.run_key for spec in current.specs)
+        return Heartbeat(keys, seconds, look, returned, current.is_overdue())
+
+
+def _stack_of(thread: int) -> str:
+    """Return the calls that a thread has made from this module on, the innermost last."""
+    if (frame := sys._current_frames().get(thread)) is None:  # noqa: SLF001 - documented
+        return ""
+    calls = reversed(traceback.extract_stack(frame, MAX_FRAMES))
+    own = list(takewhile(lambda call: call.filename != __file__, calls))
+    return "\n".join("  {}:{} in {}: {}".format(*call) for call in reversed(own))

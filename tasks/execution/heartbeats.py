@@ -1,0 +1,77 @@
+"""Simulate a batch, and say each second what is being executed."""
+
+from __future__ import annotations
+
+import contextvars
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from concurrent.futures import ThreadPoolExecutor, wait
+from contextlib import contextmanager
+
+from quorumlab.sim_core.errors import Interrupted
+from quorumlab.sim_core.model_interface.simulation import RemoteObject
+from quorumlab.sim_core.runs.batch import Item, Job, prefix_batches
+from quorumlab.sim_core.runs.watch import Heartbeat, Watch
+from quorumlab.tasks.execution.executor import CLOSED
+from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
+
+HEARTBEAT_SECONDS = 1.0
+
+
+def watch_of(jobs: Sequence[Job]) -> Watch:
+    """Return the watch of a batch. Runs with common steps or a profiler stay in it."""
+    groups = prefix_batches([spec for spec, _ in jobs if spec.profile == "off"])
+    return Watch(group[0].run_key for group in groups if len(group) == 1)
+
+
+@contextmanager
+def sending_heartbeats(watch: Watch, send: Callable[[Heartbeat], None]) -> Iterator[None]:
+    """Send heartbeats from another thread while the block simulates."""
+    ended = threading.Event()
+
+    def beat() -> None:
+        while not ended.wait(HEARTBEAT_SECONDS):
+            if (heartbeat := watch.heartbeat()) is not None:
+                send(heartbeat)
+
+    thread = threading.Thread(target=beat, name="heartbeats", daemon=True)
+    thread.start()
+    try:
+        yield
+    finally:
+        ended.set()
+        thread.join()
+
+
+def simulate_with_heartbeats(
+    jobs: Sequence[Job],
+    watch: Watch,
+    open_remote: Callable[..., RemoteObject] | None = None,
+    clock: Callable[[], float] = time.monotonic,
+) -> Iterator[Item]:
+    """Yield heartbeats among the items of a batch. Another thread makes each item when it is asked for."""
+    is_closed = False
+
+    def stopping_clock() -> float:
+        if is_closed:
+            raise Interrupted(CLOSED)
+        return clock()
+
+    items = simulate_with_profilers(jobs, open_remote, stopping_clock, watch)
+    context, due = contextvars.copy_context(), time.monotonic() + HEARTBEAT_SECONDS
+    with ThreadPoolExecutor(1, thread_name_prefix="simulation") as thread:
+        try:
+            while True:
+                coming = thread.submit(context.run, lambda: next(items, None))
+                while not wait([coming], max(0.0, due - time.monotonic())).done:
+                    due = time.monotonic() + HEARTBEAT_SECONDS
+                    if (heartbeat := watch.heartbeat()) is not None:
+                        yield heartbeat
+                if (item := coming.result()) is None:
+                    return
+                yield item
+                del item, coming  # it may be large
+        finally:
+            is_closed = True
+            thread.submit(context.run, items.close).result()

@@ -1,0 +1,67 @@
+"""Keep what runs without a result have printed and written. If that fails, the runs go on."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.ledger.store import Claim
+from quorumlab.sim_core.runs.activity import Activity, ActivityFiles
+from quorumlab.sim_core.runs.batch import RunError
+from quorumlab.sim_core.runs.run_files import FAILURE, PRINTED, RunFiles
+from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.text.durations import in_units
+from quorumlab.tasks.session import Session
+
+
+class UnfinishedRuns:
+    """Writes what `status` and `logs` read. Batches use it from their threads."""
+
+    def __init__(self, session: Session) -> None:
+        self._session, self._files = session, ActivityFiles(session.workspace.folder)
+        self._with_output = self._files.runs_with_output()
+        self._has_warned = False
+
+    def show(self, activity: Activity | None) -> None:
+        """Replace the experiment's activity, or remove it."""
+        with self._writing():
+            self._files.write(self._session.name, activity)
+
+    def hear(self, heartbeat: Heartbeat) -> None:
+        """Keep a run's new output, and pass on its stack if `logs` asks for it."""
+        printed, key = heartbeat.look.printed, heartbeat.run_key
+        with self._writing():
+            if printed.content:
+                self._with_output.add(key)
+                self._files.add_output(key, printed)
+            self._files.answer(heartbeat.run_keys, heartbeat.look.stack)
+
+    def keep_failure(self, claim: Claim, error: RunError, place: str) -> None:
+        """Store a failed run's files. If its worker has died, the output so far is all that is left."""
+        files = dict(error.evidence.files)
+        if PRINTED not in files and (printed := self._files.output(claim.run_key)):
+            files[PRINTED] = printed
+        where = "failed" + f" on {place}" * bool(place)
+        where += f" after {in_units(error.seconds)}" * bool(error.seconds)
+        where += f", at step {error.evidence.step:,} of {claim.horizon:,}" * (claim.horizon > 1)
+        files[FAILURE] = f"{where}\n{error.message}\n".encode(errors="replace")
+        with self._writing():
+            stored = RunFiles(self._session.workspace.folder)
+            stored.keep_failure(claim.run_key, claim.horizon, claim.attempt, files)
+            self.forget(claim.run_key)
+
+    def forget(self, run_key: str) -> None:
+        """Remove the output so far of a run that has its own files now."""
+        if run_key in self._with_output:
+            self._with_output.discard(run_key)
+            self._files.output_file(run_key).unlink(missing_ok=True)
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        try:
+            yield
+        except (FileWriteError, OSError) as error:
+            if not self._has_warned:
+                self._has_warned = True
+                self._session.warn(f"quorumlab status and logs may be incomplete: {error}")
