@@ -97,7 +97,14 @@ def as_parquet(table: pa.Table) -> bytes:
     """Return the content of a table's file."""
     sink = pa.BufferOutputStream()
     repetitive = [field.name for field in table.schema if not pa.types.is_floating(field.type)]
-    pq.write_table(table, sink, ROWS_IN_GROUP, compression="zstd", use_dictionary=repetitive)
+    pq.write_table(
+        table,
+        sink,
+        ROWS_IN_GROUP,
+        compression="zstd",
+        use_dictionary=repetitive,
+        write_statistics=["replicate", "step"],
+    )
     return bytes(sink.getvalue())
 
 

@@ -19,7 +19,11 @@ from tests.support.services.ports import free_port
 TOKEN = "0123456789abcdef" * 4
 PATIENCE_SECONDS = 120.0
 ANY_PORTS = ("--min-worker-port=0", "--max-worker-port=0", "--dashboard-agent-listen-port=0")
-PATIENT = {"RAY_agent_register_timeout_ms": "180000", "RAY_worker_register_timeout_seconds": "180"}
+PATIENT = {
+    "RAY_raylet_start_wait_time_s": "180",
+    "RAY_agent_register_timeout_ms": "180000",
+    "RAY_worker_register_timeout_seconds": "180",
+}
 """Ray's default registration timeout of 30 seconds is too short on a busy machine."""
 PRIVATE_MOUNTS = ("unshare", "--map-root-user", "--mount")
 SMALL = ("--object-store-memory=80000000", "--block")
