@@ -62,17 +62,20 @@ def run_records(
     *,
     with_series: bool = True,
     replicates: range | None = None,
+    rows: Sequence[RunRow] | None = None,
 ) -> list[RunRecord]:
     """Return the runs of an experiment in order of point and replicate.
 
     They have the expressions that its settings name, those among `metrics`, and `length` if a
     run stopped early. Their metrics are in one unit each; `units` are those of `shared_units`.
-    Without `with_series`, they have no `courses`, which only verdicts need.
+    Without `with_series`, they have no `courses`, which only verdicts need. With `rows`, only
+    these runs are returned.
     """
     # Imported here, because it needs `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import with_courses, with_expressions
 
-    experiment, rows = ledger.experiment(name), ledger.runs_of(name, replicates=replicates)
+    experiment = ledger.experiment(name)
+    rows = ledger.runs_of(name, replicates=replicates) if rows is None else rows
     if experiment is None or not rows:
         return []
     comparison = validated(ComparisonConfig, experiment.config.get("comparison", {}))

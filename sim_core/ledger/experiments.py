@@ -151,12 +151,17 @@ class ExperimentTables(Database):
         self.execute(statement.values(updated_at=time.time(), **values))
 
     def runs_of(
-        self, name: str, *, begun_only: bool = False, replicates: range | None = None
+        self,
+        name: str,
+        *,
+        begun_only: bool = False,
+        replicates: range | None = None,
+        keys: Sequence[str] | None = None,
     ) -> list[RunRow]:
         """Return the runs of an experiment with their summaries, by point and replicate.
 
         `begun_only` leaves out those that are planned and have no step, and `replicates` all other
-        replicates.
+        replicates. With `keys`, which are at most `KEYS_AT_ONCE`, only these runs are read.
 
         Raises:
             LedgerFailed: a row is damaged.
@@ -190,6 +195,11 @@ class ExperimentTables(Database):
         if replicates is not None:
             is_among = EXPERIMENT_RUNS.c.replicate.between(replicates.start, replicates.stop - 1)
             statement = statement.where(is_among)
+        if keys is not None:
+            attempts = RUNS.alias().c
+            statement = statement.where(
+                LINKS.run.in_(select(attempts.id).where(attempts.run_key.in_(keys)))
+            )
         with self.reading() as connection:
             found = connection.execute(statement)
             names, rows = list(found.keys()), found.all()
