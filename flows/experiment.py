@@ -22,6 +22,8 @@ from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.history.earlier_results import compare_with_old
 from quorumlab.tasks.history.generated_names import with_name
 from quorumlab.tasks.history.start_over import rename_if_outdated
+from quorumlab.tasks.mlflow.live.updates import LiveUpdates
+from quorumlab.tasks.mlflow.messenger import ending_left_runs
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.publish import publish
@@ -56,16 +58,21 @@ def run_experiment(
     config, points = renewed(config, points)  # Prefect may have stored them with an older release
     plan = stages.run(plan_experiment, config, points)
     kept = rename_if_outdated(config, plan)
-    with open_session(plan.name, config, log=stages.log) as session:
+    with (
+        open_session(plan.name, config, log=stages.log) as session,
+        ending_left_runs(session.workspace.folder, session.note),
+    ):
         if kept is not None:
             session.warn(str(kept))
         plan = stages.run(register, session, plan)
-        with _running(session, plan):
-            with session.telemetry.sampling():
-                effort = stages.run(simulate, session, plan, stages)
+        with LiveUpdates(session) as live, _running(session, plan):
+            with session.telemetry.sampling(), live.sending() as watched:
+                effort = stages.run(simulate, watched, plan, stages)
             if has_lost_results(session.ledger, plan.name):
                 _give_up_extension(session, stages, effort)
-            outcome = _report(session, stages, effort)
+            outcome = _report(session, stages, effort, has_live_runs=live.has_runs)
+            if outcome.publication is not None:
+                live.forget_runs()
         if kept is not None and config.experiment.keep_old:
             compare_with_old(session, outcome, kept.name)
         if outcome.state != State.FINISHED:
@@ -85,7 +92,11 @@ def _give_up_extension(
 
 
 def _report(
-    session: Session, stages: Orchestrator, effort: SimulationEffort | None = None
+    session: Session,
+    stages: Orchestrator,
+    effort: SimulationEffort | None = None,
+    *,
+    has_live_runs: bool = False,
 ) -> Outcome:
     validation = stages.run(validate, session, effort)
     results = stages.run(read_results, session, validation, effort)
@@ -93,7 +104,7 @@ def _report(
     session.listener.compared(compared)
     files = stages.run(write_results, session, compared, validation)
     stages.show_results(compared)
-    outcome = stages.run(publish, session, compared, files, again=effort is None)
+    outcome = stages.run(publish, session, compared, files, again=effort is None or has_live_runs)
     _announce(session, outcome)
     return outcome
 
@@ -112,7 +123,10 @@ def report_experiment(
         OwnershipLost: there is no such experiment any more.
     """
     stages = orchestrator or Orchestrator()
-    with open_session(name, config, listener=listener, log=stages.log) as session:
+    with (
+        open_session(name, config, listener=listener, log=stages.log) as session,
+        ending_left_runs(session.workspace.folder, session.note),
+    ):
         return _report(session, stages)
 
 

@@ -342,6 +342,13 @@ class MlflowAway(ServiceUnavailable):
     )
 
 
+class MlflowUnwatched(ServiceUnavailable):
+    """MLflow fails during a live update. The experiment goes on, and the next update tries again."""
+
+    handling = Handling.DEGRADED
+    message = "cannot write to MLflow at {place}: {reason}"
+
+
 class MlflowUnread(ServiceUnavailable):
     """MLflow fails during `quorumlab compare mlflow:NAME`."""
 

@@ -138,11 +138,14 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
     import pandas as pd
 
     from quorumlab.sim_core.analysis.tables.cells import cells_of_frame
+    from quorumlab.tasks.mlflow.additions import lasting_metrics
+    from quorumlab.tasks.mlflow.completion import is_live
 
     runs = [
         run
         for run in _mlflow_runs(name, workspace)
         if run.data.tags.get("quorumlab.kind") not in ("experiment", "superseded")
+        and not is_live(run)
     ]
     rows = [
         {
@@ -151,7 +154,7 @@ def _read_mlflow(name: str, workspace: Path) -> Cells:
             "Start Time": run.info.start_time,
             "Parent Run ID": run.data.tags.get("mlflow.parentRunId"),
             **run.data.params,
-            **run.data.metrics,
+            **lasting_metrics(run),
         }
         for run in runs
     ]

@@ -31,6 +31,7 @@ from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.history.deleted_files import remove_files
+from quorumlab.tasks.mlflow.messenger import end_left_runs
 
 
 def delete_named(
@@ -75,6 +76,7 @@ def delete_named(
         console.print(f"[green]deleted[/] {name}")
         if kept:
             console.print(for_terminal(f"kept {kept}"), soft_wrap=True)
+        end_left_runs(workspace.folder, partial(print_note, console))
 
 
 def _what_stays(place: Path) -> str | None:

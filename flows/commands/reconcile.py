@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -18,6 +18,7 @@ from rich.console import Console
 from rich.markup import escape
 from rich.table import Table
 
+from quorumlab.flows.commands.clean import print_note
 from quorumlab.flows.commands.run import (
     launch_experiment,
     resume_experiment,
@@ -46,6 +47,7 @@ from quorumlab.sim_core.model_registry import experiment_config
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.tasks.mlflow.client import tracking_address
+from quorumlab.tasks.mlflow.messenger import end_left_runs
 
 if TYPE_CHECKING:  # importing Prefect takes seconds
     from quorumlab.tasks.prefect.flow_run_states import Record
@@ -180,6 +182,8 @@ def reconcile_workspace(
         ServiceUnavailable: Prefect's server does not answer.
     """
     place = existing_workspace(folder).folder
+    if not dry_run:
+        end_left_runs(place, partial(print_note, console))
     records = _prefect_records(place)
 
     @cache

@@ -21,7 +21,9 @@ if TYPE_CHECKING:
 NOTE, NAME, PARENT = "mlflow.note.content", "mlflow.runName", "mlflow.parentRunId"
 WRITTEN = "mlflow.quorumlab.written."
 """Prefix of the tags with the hashes. MLflow's pages hide tags that begin with `mlflow.`."""
-NEVER_COPIED = ("quorumlab.", WRITTEN, NOTE, PARENT)
+SHOWN_BY, LIVE = "mlflow.quorumlab.shown_by", "live/"
+"""A run with this tag has shown the progress of a command, in the metrics with this prefix."""
+NEVER_COPIED = ("quorumlab.", WRITTEN, SHOWN_BY, NOTE, PARENT)
 MAX_TAG = 5_000
 """Characters that every MLflow server accepts."""
 EARLIER = "*From the description of earlier results:*"
@@ -83,12 +85,39 @@ def additions_to(
         tags={key: value for key, value in tags.items() if is_added("tag", key, value)},
         note="\n".join(line for line in lines if line != EARLIER).strip(),
         params={key: value for key, value in data.params.items() if is_added("param", key)},
-        metrics=[key for key in data.metrics if is_added("metric", key)],
+        metrics=[key for key in lasting_metrics(run) if is_added("metric", key)],
         files={path: size for path, size in files.items() if is_added("file", path, size)},
         children=search_runs(client, run.info.experiment_id, PARENT, run_id),
         datasets=run.inputs.dataset_inputs if run.inputs else [],
         has_models=bool(run.outputs and run.outputs.model_outputs),
     )
+
+
+def lasting_metrics(run: Run) -> dict[str, float]:
+    """Return the metrics of a run without those that have shown its progress."""
+    was_live = SHOWN_BY in run.data.tags
+    return {k: v for k, v in run.data.metrics.items() if not (was_live and k.startswith(LIVE))}
+
+
+def has_room_for(run: Run, params: Mapping[str, str]) -> bool:
+    """Return whether each parameter of a run is among these, or is a user's with another key."""
+    written = _written(run.data.tags)
+    return all(
+        params[key] == value if key in params else _hash("param", key) not in written
+        for key, value in run.data.params.items()
+    )
+
+
+def tags_to_update(run: Run, wanted: Mapping[str, str]) -> dict[str, str]:
+    """Return the tags to set so that a run has the wanted ones, with a user's name and description."""
+    present, written, tags = run.data.tags, _written(run.data.tags), dict(wanted)
+    if _hash("tag", NAME, present.get(NAME)) not in written:
+        del tags[NAME]
+    lines = (x for x in present.get(NOTE, "").splitlines() if _hash("line", x) not in written)
+    if note := "\n".join(lines).strip():
+        joined = f"{tags[NOTE]}\n\n{note}".strip()
+        tags[NOTE] = joined if len(joined) <= MAX_TAG else note
+    return {key: value for key, value in tags.items() if present.get(key) != value}
 
 
 def _written(tags: Mapping[str, str]) -> set[str]:

@@ -27,6 +27,7 @@ if TYPE_CHECKING:  # importing mlflow takes seconds
     from mlflow.entities import Run
 
 RETRIES, PATIENT_RETRIES = "MLFLOW_HTTP_REQUEST_MAX_RETRIES", "7"
+TIMEOUT = "MLFLOW_HTTP_REQUEST_TIMEOUT"
 RATE_LIMIT = "the server limits our requests (status 429). Publish again later"
 CAUSES = {
     r"too many 429|error code 429|REQUEST_LIMIT_EXCEEDED": RATE_LIMIT,
@@ -42,7 +43,7 @@ Result = TypeVar("Result")
 SETTINGS = {
     "MLFLOW_DISABLE_TELEMETRY": "true",
     RETRIES: "3",  # the next command publishes anyway
-    "MLFLOW_HTTP_REQUEST_TIMEOUT": "30",
+    TIMEOUT: "30",
     "MLFLOW_SQLALCHEMYSTORE_POOLCLASS": "NullPool",  # else it keeps writing to a deleted file
 }
 

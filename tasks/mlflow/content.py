@@ -137,7 +137,7 @@ def contents_of(
         accepts_failures=not found.is_sample,
     )
     if not found.is_sample:  # its points have no means
-        fitted = dict.fromkeys(_drawn(results.records[0]), "fitted")
+        fitted = _fitted(results.records[0])
         return [whole(params=params[0] | fitted, tags=_origin(experiment, source_of({})))]
     keys, tables = metric_keys(results), _Tables(results)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
@@ -162,6 +162,26 @@ def contents_of(
     nested = [_replicate(*run, keys, partial(of_runs.values, n)) for n, run in enumerate(runs)]
     tags = _common(point.tags for point in points)
     return [*points, *nested, whole(params=_common(params.values()), tags=tags)]
+
+
+def outline_of_point(first: RunRecord) -> Content:
+    """Return what is known of a point before it has results, given its first run."""
+    params = _params({0: first})[0]
+    return Content(
+        first.label, "point", [first], params, {}, {}, list, note=_own_parameters(params)
+    )
+
+
+def outline_of_whole(name: str, firsts: Sequence[RunRecord], *, is_sample: bool) -> Content:
+    """Return what is known of an experiment before it has results, given each point's first run."""
+    params = _common(_params(dict(enumerate(firsts))).values())
+    params |= {} if is_sample else _fitted(firsts[0])
+    note = "This experiment has no result yet. Values under `live/` are not validated."
+    return Content(name, "experiment", firsts, params, {}, {}, list, note=note)
+
+
+def _fitted(record: RunRecord) -> dict[str, str]:
+    return dict.fromkeys(_drawn(record), "fitted")
 
 
 def _round_curves(outcome: Outcome) -> list[Value]:

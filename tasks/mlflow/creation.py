@@ -22,6 +22,7 @@ from quorumlab.tasks.mlflow.connections import register_plugin
 
 if TYPE_CHECKING:  # importing it takes seconds
     from mlflow import MlflowClient
+    from mlflow.entities import Run
 
 LACKS_FILES = "quorumlab.lacks_files"
 
@@ -39,14 +40,19 @@ class NewRun(NamedTuple):
     start_ms: int
     end_ms: int
     is_finished: bool
+    existing: str | None = None
+    """The id of a live run to write it to."""
 
 
 def create_run(client: MlflowClient, new: NewRun, upload: Callable[[str], bool]) -> str:
     """Create a run and return its id. `upload` adds the files to that id, and says whether it could."""
-    from mlflow.entities import Metric, Param
+    from mlflow.entities import Metric, Param, RunTag
 
-    created = client.create_run(new.group, new.start_ms, tags=new.tags, run_name=new.name)
-    run = str(created.info.run_id)
+    if (run := new.existing) is None:
+        created = client.create_run(new.group, new.start_ms, tags=new.tags, run_name=new.name)
+        run = str(created.info.run_id)
+    else:  # first, so that a run with a part of its results is never taken for a live one
+        client.log_batch(run, tags=[RunTag(*tag) for tag in new.tags.items()])
     fault_point("publish.created")
     has_files = upload(run)  # now, because MLflow reads all values of a run to find its folder
     metrics = [Metric(*value) for value in new.metrics]
@@ -56,6 +62,12 @@ def create_run(client: MlflowClient, new: NewRun, upload: Callable[[str], bool])
         client.set_tag(run, LACKS_FILES, "true")
     client.set_terminated(run, "FINISHED" if new.is_finished else "FAILED", new.end_ms)
     return run
+
+
+def end_run(client: MlflowClient, run: Run) -> None:
+    """End a run that nothing writes to any more, if it is still RUNNING."""
+    if run.info.status == "RUNNING":
+        client.set_terminated(run.info.run_id, "KILLED", None)
 
 
 def add_texts(client: MlflowClient, texts: Mapping[str, str], run: str) -> bool:

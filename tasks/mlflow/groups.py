@@ -17,6 +17,7 @@ from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.tasks.mlflow.additions import NAME, NOTE
 from quorumlab.tasks.mlflow.client import search_runs
+from quorumlab.tasks.mlflow.completion import KINDS
 from quorumlab.tasks.mlflow.content import Content
 from quorumlab.tasks.mlflow.owner import BEGAN, EXPERIMENT, KIND, Owner
 
@@ -77,7 +78,8 @@ def follow_renames(
             keeper.claim(client, runs)
             for run in runs:
                 if run.data.tags.get(BEGAN, began) == began:  # runs of 0.1 belong to the oldest
-                    if run.info.run_name == former and run.data.tags.get(KIND) == "experiment":
+                    is_whole = run.data.tags.get(KIND) in ("experiment", KINDS["experiment"])
+                    if run.info.run_name == former and is_whole:
                         client.set_tag(run.info.run_id, NAME, kept.name)
                     client.set_tag(run.info.run_id, EXPERIMENT, kept.name)
 

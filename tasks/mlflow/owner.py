@@ -26,6 +26,7 @@ if TYPE_CHECKING:  # importing them takes seconds
     from mlflow.entities import Run
 
 EXPERIMENT, KIND = "quorumlab.experiment", "quorumlab.kind"
+CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
 BEGAN = "mlflow.quorumlab.began"
 """Tells apart the experiments that have had one name."""
 FIRST_RELEASE = "quorumlab.state"
@@ -46,6 +47,12 @@ class Owner:
     def mark(self) -> str:
         """The value of the tag `MARK` in its runs."""
         return self._identity.id
+
+    @property
+    def tags(self) -> dict[str, str]:
+        """The tags that say whose a run is."""
+        began = repr(self.experiment.created_at)
+        return {EXPERIMENT: self.experiment.name, MARK: self.mark, BEGAN: began}
 
     def runs(self, client: MlflowClient, group: str) -> list[Run]:
         """Return its runs in an MLflow experiment."""

@@ -1,9 +1,9 @@
 """Publication of an experiment to MLflow: a run per point, and one for the experiment as a whole.
 
 MLflow shows what the ledger says, but it cannot change a parameter or a curve. So a run is tagged with
-the hash of its content. One that is complete and has the same hash stays. All others are created anew,
-get what users added to the runs they replace, and those are deleted last. Publishing again therefore
-completes whatever a kill has interrupted.
+the hash of its content. One that is complete and has the same hash stays. All others are written to
+their live run or created anew. They get what users added to the runs they replace, and those are deleted
+last. Publishing again therefore completes whatever a kill has interrupted.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from __future__ import annotations
 import shutil
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import chain
 from pathlib import Path
@@ -21,7 +21,6 @@ from urllib.parse import unquote, urlsplit
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
 from quorumlab.sim_core.folders.result_folder import DATA_DOCS
-from quorumlab.sim_core.folders.workspace_identity import MARK
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -37,12 +36,14 @@ from quorumlab.tasks.mlflow.additions import (
 )
 from quorumlab.tasks.mlflow.client import find_experiment as find_group
 from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
+from quorumlab.tasks.mlflow.completion import LiveRuns
 from quorumlab.tasks.mlflow.content import MAX_POINTS, Content, contents_of, metric_keys
 from quorumlab.tasks.mlflow.creation import (
     LACKS_FILES,
     NewRun,
     add_texts,
     create_run,
+    end_run,
     in_second_process,
 )
 from quorumlab.tasks.mlflow.database import DATABASE, FILES
@@ -53,7 +54,17 @@ from quorumlab.tasks.mlflow.groups import (
     group_of,
     save_view,
 )
-from quorumlab.tasks.mlflow.owner import BEGAN, EXPERIMENT, FIRST_RELEASE, KIND, Owner, owner_of
+from quorumlab.tasks.mlflow.messenger import ending_if_stopped
+from quorumlab.tasks.mlflow.owner import (
+    CONTENT,
+    EXPERIMENT,
+    FIRST_RELEASE,
+    KIND,
+    SUBJECT,
+    Owner,
+    owner_of,
+)
+from quorumlab.tasks.mlflow.reminders import Reminder
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
 from quorumlab.tasks.write_results import steps_source
@@ -62,8 +73,8 @@ if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient
     from mlflow.entities import Run
 
-CONTENT, SUBJECT = "quorumlab.content", "quorumlab.subject"
 REPLACED_BY = "quorumlab.replaced_by"
+COMPLETE = ("FINISHED", "FAILED")
 PROGRESS_EVERY = 100
 HEAD_START = 60
 """Runs that the driver creates while a second process loads MLflow. The others are shared evenly."""
@@ -81,6 +92,7 @@ class Target:
     workspace: Path
     optional_files: Callable[[str], AbstractContextManager[None]]
     owner: Owner
+    live: LiveRuns = field(default_factory=LiveRuns)
 
 
 def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> dict[str, str]:
@@ -112,10 +124,11 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
             "All are in summary.json"
         )
     problems: list[str] = []
-    with mlflow_client(tracking, workspace) as client:
+    with mlflow_client(tracking, workspace) as client, ExitStack() as stack:
         owner = owner_of(session.ledger, experiment, tracking, workspace)
         follow_renames(client, session.ledger, experiment.name, owner)
         group = find_group(client, group_of(client, experiment, owner), workspace)
+        stack.enter_context(ending_if_stopped(Reminder.of(tracking, owner, group), workspace))
         ours = owner.runs(client, group)
         owner.claim(client, ours)
         keys = metric_keys(results)
@@ -123,9 +136,9 @@ def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> di
         if points:
             save_view(client, group, experiment.name, points, shown, owner)
         optional = partial(optional_files, client, tracking, problems=problems)
-        target = Target(client, group, experiment, workspace, optional, owner)
+        target = Target(client, group, experiment, workspace, optional, owner, LiveRuns(ours))
         found = _replaceable(ours)
-        complete = {r.data.tags[CONTENT]: r for r in found if r.info.status != "RUNNING"}
+        complete = {r.data.tags[CONTENT]: r for r in found if r.info.status in COMPLETE}
         is_local = tracking.kind == "mlflow_local"
         has_second_core = session.config.executor.kind != "inline" and usable_processors() > 1
         new = [point for point in points if point.digest not in complete]
@@ -212,9 +225,7 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
     tags = {
         **content.tags,
         **({PARENT: parent} if parent else {}),
-        EXPERIMENT: target.experiment.name,
-        MARK: target.owner.mark,
-        BEGAN: repr(target.experiment.created_at),
+        **target.owner.tags,
         CONTENT: content.digest,
         SUBJECT: content.subject,
         KIND: content.kind,
@@ -222,7 +233,7 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
         NOTE: content.note,
     }
     tags |= record_of(tags, content.params, {m[0] for m in metrics}, _sizes(texts, content.folder))
-    return NewRun(
+    new = NewRun(
         group=target.group,
         name=content.name,
         tags=tags,
@@ -233,6 +244,7 @@ def _new_run(target: Target, content: Content, parent: str | None) -> NewRun:
         end_ms=content.end_ms,
         is_finished=content.is_finished,
     )
+    return target.live.completed_by(content, new)
 
 
 def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
@@ -289,6 +301,7 @@ def _successors(
 def _retire(target: Target, old: Run, successor: str | None, settings: Collection[str]) -> None:
     """Delete a run once its successor has all that users added. Otherwise mark it as superseded."""
     client, run = target.client, old.info.run_id
+    end_run(client, old)
     is_redundant = has_files = False
     with target.optional_files(run):
         added = additions_to(client, run, successor, settings)
@@ -325,6 +338,8 @@ def delete_published(
             named = search_runs(client, group, EXPERIMENT, experiment.name)
             ours = owner.select(named)
             owner.claim(client, ours)
+            for run in ours:
+                end_run(client, run)
             _delete(client, ours, workspace)
             delete_view(client, group, experiment.name, owner)
             return len(named) - len(ours)

@@ -68,6 +68,7 @@ ELSEWHERE = {
     "Interrupted": "test_stopped_experiment_goes_on",
     "MlflowUndeleted": "test_experiment_whose_mlflow_is_away_is_deleted_and_says_so",
     "MlflowUnread": "test_mlflow_that_cannot_be_read_says_so",
+    "MlflowUnwatched": "test_updates_go_on_after_a_failure_and_a_deleted_run",
     "PrefectLost": "test_server_may_stay_away",
     "ValidationFailed": "test_query_that_cannot_be_asked_is_an_error",
 }

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
@@ -21,4 +22,6 @@ def folder(tmp_path: Path, database: Path, monkeypatch: pytest.MonkeyPatch) -> P
     """Return a workspace with an empty database of MLflow."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr("quorumlab.tasks.mlflow.database.TEMPLATE", database)
+    # After each kill, a process would take seconds to end the runs that are then replaced anyway.
+    monkeypatch.setattr("quorumlab.flows.experiment.ending_left_runs", lambda *_: nullcontext())
     return tmp_path

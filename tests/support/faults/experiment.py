@@ -117,7 +117,9 @@ def published(database: Path) -> dict[str, Any]:
                 "SELECT key, step, timestamp, value, is_nan FROM metrics WHERE run_uuid = ?",
                 (uuid,),
             )
-            rows = [row for row in metrics if not row[0].startswith(CLOCK_AND_RESOURCES)]
+            rows = [
+                row for row in metrics if not row[0].startswith((*CLOCK_AND_RESOURCES, "live/"))
+            ]
             start = min((row[2] for row in rows), default=0)
             history = sorted((key, step, at - start, *rest) for key, step, at, *rest in rows)
             found[name] = (status, sorted(params), history)

@@ -164,7 +164,8 @@ def test_server_with_a_login_names_the_variables_that_work(
         server.shutdown()
 
 
-def test_wrong_address_is_not_remembered(folder: Path) -> None:
+def test_wrong_address_is_not_remembered(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
     run(folder)
     before = content(folder)
     with pytest.raises(ServiceUnavailable):

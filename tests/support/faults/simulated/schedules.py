@@ -39,6 +39,7 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks import publish, register, session, simulate
 from quorumlab.tasks.execution import simulate_batch
 from quorumlab.tasks.mlflow import runs as mlflow_runs
+from quorumlab.tasks.mlflow.live.updates import LiveUpdates
 from tests.support.faults.simulated.machine import (
     Clock,
     Disk,
@@ -133,7 +134,9 @@ class Simulator:
             mlflow_runs: {
                 "mlflow_client": lambda *_: self.mlflow.client(),
                 "additions_to": lambda *_: None,
+                "ending_if_stopped": lambda *_: nullcontext(),  # it leads to a real process
             },
+            LiveUpdates: {"_send": lambda *_: None},  # so does this
             Ledger: {"row_counts": lambda _, runs: dict.fromkeys(runs, 0)},  # slow, and only shown
             publish: {"add_mlflow_runs": lambda *_: None},
             reconcile: {

@@ -1,0 +1,204 @@
+"""Write the live runs of an experiment to MLflow, and end those that no publication has completed."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Iterable, Mapping
+from itertools import islice
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.errors import MlflowUnwatched, ServiceUnavailable
+from quorumlab.sim_core.folders.workspace_identity import MARK
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.runs.run_row import ENDED
+from quorumlab.tasks.mlflow.additions import NAME, NOTE, SHOWN_BY, additions_to, record_of
+from quorumlab.tasks.mlflow.client import find_experiment as find_group
+from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
+from quorumlab.tasks.mlflow.completion import KINDS, MEAN, PLANNED, LiveRuns, counts, is_live
+from quorumlab.tasks.mlflow.content import MAX_POINTS, Content, outline_of_point, outline_of_whole
+from quorumlab.tasks.mlflow.creation import end_run
+from quorumlab.tasks.mlflow.groups import follow_renames, group_of, save_view
+from quorumlab.tasks.mlflow.live.tally import Tally
+from quorumlab.tasks.mlflow.owner import BEGAN, CONTENT, KIND, SUBJECT, Owner, owner_of
+from quorumlab.tasks.mlflow.reminders import Reminder
+
+if TYPE_CHECKING:
+    from mlflow import MlflowClient
+    from mlflow.entities import RunInfo
+
+POINTS_AT_FIRST, POINTS_AT_ONCE = 50, 10
+"""Points in the first update and in each later one. MLflow needs a request for each."""
+WHOLE = -1
+"""Stands for the experiment's own run among the indexes of points."""
+
+
+class _Place(NamedTuple):
+    """Where the runs are in MLflow, and what was there."""
+
+    group: str
+    owner: Owner
+    earlier: LiveRuns
+    has_results: bool
+
+
+class Display:
+    """The live runs of an experiment. What an update cannot send is sent by the next."""
+
+    def __init__(self, tally: Tally, tracking: TrackingConfig, reminder: Path) -> None:
+        """Begin with nothing sent."""
+        self._tally, self._tracking, self._reminder = tally, tracking, reminder
+        self._workspace = tally.ledger.workspace
+        self._place: _Place | None = None
+        self._runs: dict[int, RunInfo] = {}
+        self._sent: dict[int, Mapping[str, float]] = {}
+        self._waiting: dict[int, None] = {}
+        """The points in which runs have ended since they were sent, in that order."""
+        self._columns: list[str] = []
+
+    def update(self, changed: Iterable[str], n_planned: int) -> None:
+        """Read the runs with these keys, and send the experiment's counts and some of its points.
+
+        Raises:
+            QuorumlabError: MLflow or the ledger does not answer.
+        """
+        tally = self._tally
+        self._waiting |= dict.fromkeys(tally.read(changed))
+        if all(point.is_published for point in tally.points.values()):
+            return
+        keys = tally.main_keys()
+        due = {index: self._values(index, keys) for index in self._next_points()}
+        if (whole := counts(tally.states) | {PLANNED: n_planned}) != self._sent.get(WHOLE):
+            due = {WHOLE: whole} | due
+        if not due:
+            return
+        try:
+            with mlflow_client(self._tracking, self._workspace, MlflowUnwatched) as client:
+                place = self._place = self._place or self._look(client)
+                self._save_view(client, place, [*whole, *(MEAN + key for key in keys.values())])
+                for index, values in due.items():
+                    self._send(client, place, index, values)
+        except ServiceUnavailable:
+            self._place = None  # an answer may be lost, or a user has deleted a run
+            raise
+
+    def _values(self, index: int, keys: Mapping[str, str]) -> dict[str, float]:
+        """Return the metrics of a point, or none before a run has ended.
+
+        MLflow's comparison page always opens with the metric that was logged first, so that is a mean.
+        """
+        point = self._tally.points[index]
+        means = {MEAN + key: point.means.get(name, math.nan) for name, key in keys.items()}
+        return means | counts(point.states) if any(point.states[each] for each in ENDED) else {}
+
+    def _next_points(self) -> list[int]:
+        """Return the points with new results first, and then those that MLflow lacks."""
+        points = self._tally.points
+        shown = {
+            index: point
+            for index, point in islice(points.items(), MAX_POINTS if self._tally.has_means else 0)
+            if not point.is_published
+        }
+        self._waiting = {index: None for index in self._waiting if index in shown}
+        due = list(self._waiting | {index: None for index in shown if index not in self._sent})
+        return sorted(due[: POINTS_AT_ONCE if self._sent else POINTS_AT_FIRST])
+
+    def _look(self, client: MlflowClient) -> _Place:
+        ledger, workspace = self._tally.ledger, self._workspace
+        experiment = find_experiment(ledger, self._tally.name)
+        owner = owner_of(ledger, experiment, self._tracking, workspace)
+        follow_renames(client, ledger, experiment.name, owner)
+        group = find_group(client, group_of(client, experiment, owner), workspace)
+        Reminder.of(self._tracking, owner, group).write(self._reminder)
+        runs = owner.runs(client, group)
+        live = {run.info.run_id for run in runs if is_live(run)}
+        self._runs = {index: run for index, run in self._runs.items() if run.run_id in live}
+        self._sent = {index: values for index, values in self._sent.items() if index in self._runs}
+        return _Place(group, owner, LiveRuns(runs), has_results=len(live) < len(runs))
+
+    def _save_view(self, client: MlflowClient, place: _Place, columns: list[str]) -> None:
+        """Save a view with the live metrics, unless it would replace that of earlier results."""
+        if self._tally.has_means and not place.has_results and columns != self._columns:
+            points = list(map(self._outline, islice(self._tally.points, MAX_POINTS)))
+            save_view(client, place.group, self._tally.name, points, columns, place.owner)
+            self._columns = columns
+
+    def _outline(self, index: int) -> Content:
+        tally = self._tally
+        if index != WHOLE:
+            return outline_of_point(tally.points[index].first)
+        firsts = [point.first for point in tally.points.values()]
+        return outline_of_whole(tally.name, firsts, is_sample=tally.has_means)
+
+    def _send(
+        self, client: MlflowClient, place: _Place, index: int, values: Mapping[str, float]
+    ) -> None:
+        from mlflow.entities import Metric, Param
+
+        params = []
+        if (run := self._runs.get(index)) is None:
+            content = self._outline(index)
+            run = self._open(client, place, content)
+            params = [Param(*param) for param in content.params.items()]
+        now = round(1e3 * time.time())
+        step = max(0, (now - run.start_time) // 1_000)
+        client.log_batch(
+            run.run_id, [Metric(*value, now, step) for value in values.items()], params
+        )
+        self._runs[index], self._sent[index] = run, values
+        self._waiting.pop(index, None)
+
+    def _open(self, client: MlflowClient, place: _Place, content: Content) -> RunInfo:
+        """Continue the live run that an earlier command has left, or create one."""
+        if (run := place.earlier.find(content)) is not None:
+            client.set_tag(run.info.run_id, SHOWN_BY, self._reminder.name)
+            client.update_run(run.info.run_id, "RUNNING")
+            return run.info
+        tags = {
+            **place.owner.tags,
+            SHOWN_BY: self._reminder.name,
+            CONTENT: "live",
+            SUBJECT: content.subject,
+            KIND: KINDS[content.kind],
+            NAME: content.name,
+            NOTE: content.note,
+        }
+        tags |= record_of(tags, content.params, (), {})
+        return client.create_run(place.group, tags=tags, run_name=content.name).info
+
+
+def end_runs(ledger: Ledger, file: Path) -> None:
+    """End the runs that a reminder stands for, and remove it.
+
+    Those that no publication will ever complete are deleted, unless a user has added to them.
+
+    Raises:
+        QuorumlabError: MLflow cannot be reached from here, or the file is damaged.
+    """
+    reminder, workspace = Reminder.read(file), ledger.workspace
+    if reminder is not None and reminder.belongs_to(workspace):
+        tracking = reminder.same_tracking(workspace)
+        with mlflow_client(tracking, workspace, MlflowUnwatched) as client:
+            are_needed = _awaits_publication(ledger, reminder.tags[BEGAN])
+            for run in search_runs(client, reminder.group, BEGAN, reminder.tags[BEGAN]):
+                # No publication is going on while we have the client, but a live run may be resumed.
+                is_resumed = is_live(run) and run.data.tags.get(SHOWN_BY) != file.name
+                if is_resumed or run.data.tags.get(MARK) != reminder.tags[MARK]:
+                    continue
+                end_run(client, run)
+                if is_live(run) and not are_needed:
+                    with optional_files(client, tracking, run.info.run_id, []):  # in doubt it stays
+                        if not additions_to(client, run.info.run_id, None, ()):
+                            client.delete_run(run.info.run_id)
+    file.unlink(missing_ok=True)
+
+
+def _awaits_publication(ledger: Ledger, began: str) -> bool:
+    return any(
+        each.state not in ENDED or not all(row.published for row in ledger.runs_of(each.name))
+        for each in ledger.experiments()
+        if repr(each.created_at) == began
+    )

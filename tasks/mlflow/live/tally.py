@@ -1,0 +1,113 @@
+"""Counts and means of an experiment so far. A finished run is read from the ledger only once."""
+
+from __future__ import annotations
+
+import math
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field, replace
+
+from quorumlab.sim_core.analysis.records import RunRecord
+from quorumlab.sim_core.analysis.stored_runs import run_records
+from quorumlab.sim_core.analysis.units import UNITS, common_units
+from quorumlab.sim_core.ledger.access import find_experiment
+from quorumlab.sim_core.ledger.experiments import in_parts
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.metrics.expressions import LENGTH
+from quorumlab.sim_core.metrics.meanings import Meanings, from_json
+from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
+from quorumlab.sim_core.text.escaping import mlflow_keys
+from quorumlab.tasks.mlflow.content import MAX_POINTS, RANGES
+from quorumlab.tasks.mlflow.curves import BOUNDS
+
+
+@dataclass
+class PointTally:
+    """The runs of a point so far."""
+
+    first: RunRecord
+    states: Counter[str] = field(default_factory=Counter)
+    means: defaultdict[str, float] = field(default_factory=lambda: defaultdict(float))
+    n_values: Counter[str] = field(default_factory=Counter)
+    is_published: bool = True
+    """Whether MLflow has its final result already."""
+
+    def add(self, record: RunRecord) -> None:
+        """Add a finished run to the means."""
+        for name, value in record.metrics.items():
+            if value is not None and math.isfinite(value):
+                self.n_values[name] += 1
+                self.means[name] += (value - self.means[name]) / self.n_values[name]
+
+
+class Tally:
+    """The runs of an experiment so far."""
+
+    def __init__(self, ledger: Ledger, name: str, *, has_means: bool) -> None:
+        """Begin with nothing read."""
+        self.ledger, self.name, self.has_means = ledger, name, has_means
+        self.points: dict[int, PointTally] = {}
+        self.states = Counter[str]()
+        self._state_of: dict[str, str] = {}
+        self._unread: set[str] = set()
+        self._metrics: dict[str, None] = {}
+        self._meanings = Meanings()
+        self._with_units: dict[str, RunRow] = {}
+        """The first run with each set of units. They keep the unit of a mean the same."""
+
+    def read(self, changed: Iterable[str]) -> list[int]:
+        """Read the runs with these keys, or all at first. Return the points in which runs have ended."""
+        self._unread.update(key for key in changed if self._state_of.get(key) != State.FINISHED)
+        parts = in_parts(list(self._unread)) if self._state_of else [None]
+        rows = [row for keys in parts for row in self.ledger.runs_of(self.name, keys=keys)]
+        rows.sort(key=lambda row: (row.point, row.replicate))
+        firsts = {row.point: row for row in reversed(rows) if row.point not in self.points}
+        needed = [row for row in rows if self._is_in_mean(row) or firsts.get(row.point) is row]
+        for row, record in zip(needed, self._records(needed), strict=True):
+            if row.point not in self.points:
+                self.points[row.point] = PointTally(record)
+            if self._is_in_mean(row):
+                self.points[row.point].add(record)
+                self._metrics |= dict.fromkeys(record.metrics)
+                self._meanings = record.meanings
+        for row in rows:
+            self._count(row)
+        self._unread.clear()
+        return list(dict.fromkeys(row.point for row in rows if row.state in ENDED))
+
+    def main_keys(self) -> dict[str, str]:
+        """Return MLflow's key of each main metric."""
+        keys = mlflow_keys(self._metrics, [*BOUNDS, *RANGES])
+        # Runs have a length only if they are read together with one that stopped early.
+        named = tuple(name for name in self._meanings.named if name != LENGTH)
+        return {name: keys[name] for name in replace(self._meanings, named=named).main(keys)}
+
+    def _is_in_mean(self, row: RunRow) -> bool:
+        return self.has_means and row.point < MAX_POINTS and row.state == State.FINISHED
+
+    def _count(self, row: RunRow) -> None:
+        point, before = self.points[row.point], self._state_of.get(row.run_key)
+        for states in (self.states, point.states):
+            states[row.state] += 1
+            if before is not None:
+                states[before] -= 1
+        point.is_published &= row.published and row.has_result
+        self._state_of[row.run_key] = row.state
+
+    def _records(self, rows: Sequence[RunRow]) -> list[RunRecord]:
+        if not rows:
+            return []
+        experiment = find_experiment(self.ledger, self.name)
+        for row in rows:
+            if row.has_result:
+                self._with_units.setdefault(repr(row.details.get(UNITS)), row)
+        declared = from_json(experiment.metrics or {})
+        return run_records(
+            self.ledger,
+            self.name,
+            [point["label"] for point in experiment.points],
+            [point["values"] for point in experiment.points],
+            units=common_units([*self._with_units.values(), *rows], declared),
+            with_series=False,
+            rows=rows,
+        )

@@ -1,0 +1,148 @@
+"""The driver's part of live updates: it notes which runs change, and a thread passes that on."""
+
+from __future__ import annotations
+
+import threading
+from collections import deque
+from collections.abc import Iterator
+from contextlib import contextmanager
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, BinaryIO, cast
+
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.runs.plan import Plan
+from quorumlab.tasks.mlflow.messenger import END_SECONDS, Messenger, Update
+from quorumlab.tasks.mlflow.reminders import is_written, new_reminder
+from quorumlab.tasks.session import LOG, ProgressListener, Session
+
+EVERY_SECONDS = 10.0
+"""Time before the first update, and between two updates."""
+INTERRUPTED_SECONDS = 1.0
+"""Replaces `END_SECONDS` after Ctrl-C."""
+
+
+class _Changes:
+    """Stands in for a listener, and keeps the keys of the runs that are planned or have ended."""
+
+    def __init__(self, listener: ProgressListener) -> None:
+        self._listener, self._keys = listener, deque[str]()
+        self._planned: set[str] = set()
+        self.n_planned = 0
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._listener, name)
+
+    def planned(self, plan: Plan, committed: dict[str, int]) -> None:
+        new = {run.spec.run_key for run in plan.runs} - self._planned
+        self._planned |= new
+        self._keys.extend(new)
+        self.n_planned = plan.n_in_all or len(plan.runs)
+        self._listener.planned(plan, committed)
+
+    def ended(self, run_key: str, error: str | None) -> None:
+        self._keys.append(run_key)
+        self._listener.ended(run_key, error)
+
+    def reused(self, run_key: str) -> None:
+        self._keys.append(run_key)
+        self._listener.reused(run_key)
+
+    def take(self) -> list[str]:
+        return [self._keys.popleft() for _ in range(len(self._keys))]
+
+
+class LiveUpdates:
+    """Shows an experiment in MLflow. At the end of its block, runs that were not published are ended."""
+
+    def __init__(self, session: Session) -> None:
+        """Start nothing yet."""
+        self._session = session
+        self._stopped, self._starting = threading.Event(), threading.Lock()
+        self._reminder: BinaryIO | None = None
+        self._messenger: Messenger | None = None
+
+    def __enter__(self) -> LiveUpdates:
+        return self
+
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        if self._reminder is None:
+            return
+        with self._reminder:
+            if not self.has_runs:
+                self._kill()
+            if self.has_runs:  # also if the process has just begun with them
+                is_interrupted = error is not None and not isinstance(error, Exception)
+                self._end_runs(
+                    self._reminder, INTERRUPTED_SECONDS if is_interrupted else END_SECONDS
+                )
+            else:
+                self.forget_runs()
+
+    @property
+    def has_runs(self) -> bool:
+        """Whether MLflow may have live runs of this command."""
+        return self._reminder is not None and is_written(Path(self._reminder.name))
+
+    def forget_runs(self) -> None:
+        """Record that no run needs to be ended, as after a publication."""
+        if self._reminder is not None:
+            Path(self._reminder.name).unlink(missing_ok=True)
+
+    @contextmanager
+    def sending(self) -> Iterator[Session]:
+        """Send updates during the block. Yield the session to simulate with."""
+        session = self._session
+        if session.config.tracking.kind == "off":
+            yield session
+            return
+        changes = _Changes(session.listener)
+        try:
+            threading.Thread(target=self._send, args=[changes], name="mlflow", daemon=True).start()
+            yield replace(session, listener=cast("ProgressListener", changes))
+        finally:
+            with self._starting:
+                self._stopped.set()
+        self._kill()  # the publication takes over
+
+    def _send(self, changes: _Changes) -> None:
+        session, has_failed = self._session, False
+        try:
+            while not self._stopped.wait(EVERY_SECONDS) and (messenger := self._start()):
+                update = Update(
+                    name=session.name,
+                    tracking=session.config.tracking,
+                    has_means=method_of(session.config).is_sample,
+                    n_planned=changes.n_planned,
+                    changed=changes.take(),
+                )
+                if (problem := messenger.send(update)) and not has_failed:
+                    has_failed = True
+                    self._note(f"no live updates for now: {problem}. The experiment goes on")
+        except OSError as error:
+            self._note(f"live updates in MLflow have stopped: {error}. The experiment goes on")
+
+    def _note(self, text: str) -> None:
+        """Say it without a warning. The publication gives that, if MLflow is still away then."""
+        if not self._stopped.is_set():
+            self._session.note(text)
+
+    def _start(self) -> Messenger | None:
+        with self._starting:
+            if self._reminder is None and not self._stopped.is_set():
+                self._reminder = new_reminder(self._session.workspace.folder)
+                self._messenger = Messenger(self._reminder)
+            return self._messenger
+
+    def _kill(self) -> None:
+        if self._messenger is not None:
+            self._messenger.kill()
+
+    def _end_runs(self, reminder: BinaryIO, seconds: float) -> None:
+        messenger = self._messenger
+        if messenger is None or messenger.wait(0):
+            self._kill()
+            messenger = Messenger(reminder)
+        messenger.hang_up()
+        if messenger.wait(seconds) and messenger.failure:
+            LOG.info("the next command ends the live runs in MLflow: %s", messenger.failure)

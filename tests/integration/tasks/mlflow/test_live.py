@@ -1,0 +1,166 @@
+"""MLflow shows an experiment while it runs, and the same runs get its results."""
+
+import shutil
+import time
+from contextlib import suppress
+from pathlib import Path
+from statistics import mean
+from unittest.mock import MagicMock
+
+import pytest
+from mlflow import MlflowClient
+
+from quorumlab.flows.config.compose import compose_experiment
+from quorumlab.flows.experiment import run_experiment
+from quorumlab.sim_core.config import TrackingConfig
+from quorumlab.sim_core.errors import MlflowUnwatched, RunFailed
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.tasks.mlflow.live import display, tally, updates
+from quorumlab.tasks.mlflow.reminders import left_reminders
+from quorumlab.tasks.session import ProgressListener
+from tests.integration.tasks.mlflow.test_additions import annotate, expect_annotations
+from tests.integration.tasks.mlflow.test_tracking import KilledError, client_of
+from tests.support.commands.inline import listening
+
+MODEL = """
+def run(size=1, seed=0):
+    assert (size, seed) != (2, 13)
+    return {"y": size * seed}
+"""
+SETTINGS = (
+    *(
+        "profile=edge",
+        "executor.nice=0",
+        "adaptation.enabled=false",
+        "tracking=mlflow_local",
+        "check_seed=false",
+    ),
+    *("model=external", "program=model.py:run", "experiment.name=mine", "experiment.title=live"),
+)
+SWEEP = ("parameters.size=1,2", "experiment.seeds=[10,20]")
+
+
+class Watcher(ProgressListener):
+    """Makes an update whenever a run has ended, in this process."""
+
+    def __init__(self, folder, ledger, then=lambda _: None, *, has_means=True):
+        self.folder, self.then, self.seen, self.keys = folder, then, [], []
+        self.reminder = folder / f"mlflow.running-{id(self)}"
+        self.reminder.touch()
+        counted = tally.Tally(ledger, "mine", has_means=has_means)
+        self.display = display.Display(counted, TrackingConfig(), self.reminder)
+
+    def planned(self, plan, _):
+        self.keys = [each.spec.run_key for each in plan.runs]
+
+    def ended(self, *_):
+        self.display.update(self.keys, len(self.keys))
+        self.seen.append(by_name(self.folder, "RUNNING"))
+        self.then(self)
+
+
+@pytest.fixture
+def watch(folder, ledger):
+    """Return a function that runs an experiment with a `Watcher`, and returns that."""
+    Path("model.py").write_text(MODEL)
+    return lambda *keys, **options: run(folder, Watcher(folder, ledger, **options), *keys)
+
+
+def run(folder, listener, *overrides):
+    settings = [*SETTINGS, *overrides, f"workspace={folder}"]
+    with listening(listener), suppress(RunFailed, KilledError):
+        run_experiment(*compose_experiment(settings, multirun=SWEEP[0] in overrides))
+    return listener
+
+
+def by_name(folder, status=None):
+    client = client_of(folder)
+    group = client.get_experiment_by_name("live")
+    runs = client.search_runs([group.experiment_id]) if group else []
+    runs = [each for each in runs if status in (None, each.info.status)]
+    found = {each.info.run_name: each for each in runs}
+    assert len(found) == len(runs), "a run exists twice"
+    return found
+
+
+def ids(runs):
+    return {each.info.run_id for each in runs.values()}
+
+
+def end_left_runs(folder):
+    with opened(folder) as (_, ledger):
+        for file in left_reminders(folder):
+            display.end_runs(ledger, Path(file.name))
+
+
+def kill(_):
+    raise KilledError
+
+
+def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
+    def add(watcher):
+        if len(watcher.seen) == 1:
+            annotate(client_of(folder), watcher.seen[0]["mine"].info.run_id)
+
+    seen = watch(SWEEP[0], "experiment.seeds=[10,13,40]", then=add).seen
+    assert seen[0]["size-2"].data.params["parameters.size"] == "2"
+    assert {name: each.data.metrics for name, each in seen[-1].items()} == {
+        "size-1": {"live/finished": 3, "live/failed": 0, "live/planned": 3, "live/mean/y": 21},
+        "size-2": {"live/finished": 2, "live/failed": 1, "live/planned": 3, "live/mean/y": 50},
+        "mine": {"live/finished": 5, "live/failed": 1, "live/planned": 6, "grade": 2},
+    }
+    client, final = client_of(folder), by_name(folder)
+    assert ids(final) == ids(seen[0])
+    assert next(iter(final["size-1"].data.metrics)) == "live/mean/y"
+    assert by_name(folder, "FAILED").keys() == {"size-2", "mine"}
+    assert [y.value for y in client.get_metric_history(final["size-1"].info.run_id, "y")] == [21]
+    run(folder, ProgressListener(), SWEEP[0], "experiment.seeds=[10,13,40,1]")
+    whole = by_name(folder)["mine"]
+    expect_annotations(client, whole)
+    assert "live" not in str([whole.data.metrics, whole.data.tags["mlflow.note.content"]])
+
+
+def test_killed_extension_leaves_the_result_and_is_continued(folder, watch):
+    def results():
+        return {name: each.to_dictionary() for name, each in by_name(folder, "FINISHED").items()}
+
+    run(folder, ProgressListener(), *SWEEP)
+    assert not list(folder.glob("mlflow.running*"))
+    before, more = results(), (SWEEP[0], "experiment.seeds=[10,20,30,40]")
+    live = ids(watch(*more, then=kill).seen[0])
+    end_left_runs(folder)
+    assert (results(), ids(by_name(folder, "KILLED"))) == (before, live)
+    assert ids(watch(*more).seen[0]) == ids(by_name(folder)) == live
+    assert by_name(folder, "FINISHED")["size-2"].data.metrics["y"] == mean([20, 40, 60, 80])
+
+
+def test_updates_go_on_after_a_failure_and_a_deleted_run(folder, watch, monkeypatch):
+    monkeypatch.setattr(display, "POINTS_AT_FIRST", 1)
+    watcher = watch(*SWEEP, then=kill)
+    assert len(watcher.seen[0]) == 2
+    with monkeypatch.context() as patch:
+        patch.setattr(MlflowClient, "log_batch", MagicMock(side_effect=OSError("disk full")))
+        with pytest.raises(MlflowUnwatched, match=r"cannot write to MLflow at .*: disk full"):
+            watcher.display.update([], 4)
+    client_of(folder).delete_run(watcher.seen[0]["mine"].info.run_id)
+    monkeypatch.setattr(tally, "run_records", None)  # no run is counted again
+    for _ in range(2):
+        watcher.display.update([], 4)
+    assert [each.data.params["seed"] for each in by_name(folder).values()] == ["given"] * 3
+
+
+def test_process_shows_a_run_and_ends_it_after_an_error(folder, database, monkeypatch):
+    class Waiting(ProgressListener):
+        def ended(self, *_):
+            while not any("live/mean/y" in each.data.metrics for each in by_name(folder).values()):
+                time.sleep(0.3)
+            assert not list(left_reminders(folder)), "it is alive"
+            raise ZeroDivisionError
+
+    Path("model.py").write_text(MODEL)
+    shutil.copy(database, folder)
+    monkeypatch.setattr(updates, "EVERY_SECONDS", 0.1)
+    with pytest.raises(ZeroDivisionError):
+        run(folder, Waiting(), *SWEEP)
+    assert len(by_name(folder, "KILLED")) == 3
+    assert not list(folder.glob("mlflow.running*"))
