@@ -246,11 +246,13 @@ def status(
 ) -> None:
     """Show the progress of experiments and why runs failed."""
     from quorumlab.flows.commands.inspect import show_experiments, show_runs
+    from quorumlab.tasks.mlflow.messenger import end_left_runs
 
     if experiment is None:
         show_experiments(workspace, Console(highlight=False))
     else:
         show_runs(workspace, experiment, Console(highlight=False))
+    end_left_runs(workspace, print)
 
 
 @app.command(rich_help_panel=PANEL)
