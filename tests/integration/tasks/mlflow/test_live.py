@@ -60,9 +60,10 @@ class Watcher(ProgressListener):
 
 
 @pytest.fixture
-def watch(folder, ledger):
+def watch(folder, ledger, monkeypatch):
     """Return a function that runs an experiment with a `Watcher`, and returns that."""
     Path("model.py").write_text(MODEL)
+    monkeypatch.setattr(updates, "EVERY_SECONDS", 1e6)  # the watcher stands in for the process
     return lambda *keys, **options: run(folder, Watcher(folder, ledger, **options), *keys)
 
 
