@@ -10,7 +10,7 @@ prefect-version: 3.8.8
 definitions:
   work_pool: &pool
     name: quorumlab
-  # A second flow run waits for the first.
+  # A second flow run waits for the first. `up` allows four, because they share its Ray.
   one_at_a_time: &one_at_a_time
     limit: 1
     collision_strategy: ENQUEUE

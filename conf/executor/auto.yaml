@@ -1,7 +1,7 @@
-# Runs on a local Ray instance if simulations are large and Ray can start, otherwise in worker processes.
+# Runs on the Ray of `quorumlab up`. Without it, starts Ray if simulations are large, and otherwise worker processes.
 kind: auto
 address: auto # ray_cluster only
-min_nodes: null # smallest network for Ray; null: 1,000, or 1 in deployments
+min_nodes: null # smallest network for Ray; null: 1,000, or 1 in deployments and after `up`
 num_cpus: null # null: all CPUs
 nice: 0
 object_store_mb: 128

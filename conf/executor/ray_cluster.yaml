@@ -6,6 +6,6 @@ num_cpus: null # maximum CPUs; null: all of the cluster's, including those added
 nice: 0
 object_store_mb: 128 # ignored: set by the cluster
 dashboard: false # ignored: set by the cluster
-max_in_flight: null # batches submitted at once; null: CPUs + 1; raise it to trigger an autoscaler
+max_in_flight: null # batches submitted at once; null: CPUs + 1
 partitions: 1 # processes to split one large network across
 wait_seconds: null # for a node that is large enough; null: 1,800 if the cluster may grow, else 0

@@ -146,15 +146,18 @@ def up(
     mlflow_port: Annotated[int, Option(min=1, max=65_435, metavar="PORT")] = 5000,
     dashboard_port: Annotated[int, Option(min=1, max=65_435, metavar="PORT")] = 8501,
     workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+    ray_port: Annotated[
+        int, Option(min=1, max=65_435, metavar="PORT", help="Port of Ray's dashboard.")
+    ] = 8265,
 ) -> None:
-    """Start Prefect, MLflow and the dashboard on localhost.
+    """Start Prefect, MLflow, Ray and the dashboard on localhost.
 
     Running services are left alone. If a port is in use, the next free one is used.
     """
-    from quorumlab.flows.services.processes import DASHBOARD, MLFLOW, PREFECT
+    from quorumlab.flows.services.processes import DASHBOARD, MLFLOW, PREFECT, RAY
     from quorumlab.flows.services.start_stop import start_services
 
-    ports = {PREFECT: prefect_port, MLFLOW: mlflow_port, DASHBOARD: dashboard_port}
+    ports = {PREFECT: prefect_port, MLFLOW: mlflow_port, DASHBOARD: dashboard_port, RAY: ray_port}
     start_services(workspace, Console(), ports)
 
 

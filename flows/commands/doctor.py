@@ -40,6 +40,7 @@ from quorumlab.sim_core.ledger.tables import HEAD, missing_parts
 from quorumlab.sim_core.network.plugins import ENTRY_POINTS, load, offers
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.text.messages import shortened, without_logins
+from quorumlab.tasks.execution.shared_ray import find_shared_ray
 from quorumlab.tasks.monitoring.utilisation import here
 
 GIGABYTE = 1 << 30
@@ -99,6 +100,7 @@ def check_all(folder: Path) -> Iterator[CheckResult]:
     yield check_server("PREFECT_API_URL", is_needed=True)
     yield check_server("MLFLOW_TRACKING_URI", is_needed=False)
     yield from check_ledger(workspace)
+    yield from check_shared_ray(workspace.folder)
     yield from check_work()
 
 
@@ -156,6 +158,24 @@ def ask_ray() -> None:
 
         remote: Any = ray.remote(here)
         ray.get(remote.remote(), timeout=RAY_SECONDS)
+
+
+def check_shared_ray(folder: Path) -> Iterator[CheckResult]:
+    """Start a worker in the Ray of `up`, if the workspace has one."""
+    from quorumlab.tasks.execution.ray_start import link_to_shared
+
+    try:
+        if (shared := find_shared_ray(folder)) is None:
+            return
+        with link_to_shared(shared, "quorumlab doctor") as link:
+            used, size = link.figures()["ray_cpus_in_use"], link.nodes()[0]["Resources"]["CPU"]
+    except QuorumlabError as error:
+        advice = "Run quorumlab down, then up. Until then, experiments do not share the CPUs"
+        yield CheckResult(
+            "shared Ray", "warn", shortened(str(error.__cause__ or error), 300), advice
+        )
+    else:
+        yield CheckResult("shared Ray", "ok", f"works; {used:g} of {size:g} CPUs are in use")
 
 
 def unmet(requirements: Sequence[str]) -> list[str]:

@@ -147,7 +147,7 @@ def _model_mb(trials: Mapping[int, Trial], own_mb: float) -> float:
 def _added(config: ExperimentConfig, plan: Plan, workers: int, n_values: float) -> Cost:
     """Return what quorumlab and its libraries add to the cost of the runs."""
     is_tracked = config.tracking.kind != "off"
-    executor = worth_starting(config.executor, plan.size).kind
+    executor = worth_starting(config.executor, plan.size, config.workspace).kind
     results = _sum(
         (PLOTS, config.output.plots),
         (RUN, len(plan.runs)),

@@ -24,7 +24,7 @@ HOST = "127.0.0.1"
 RECORD = "services.json"
 LOGIN_FILE = "prefect.password"
 CLIENT = "PREFECT_API_AUTH_STRING"
-PREFECT, MLFLOW, WORKER, DASHBOARD = "Prefect", "MLflow", "worker", "dashboard"
+PREFECT, MLFLOW, WORKER, DASHBOARD, RAY = "Prefect", "MLflow", "worker", "dashboard", "Ray"
 MARKER = "QUORUMLAB_SERVICE_LOG"
 """Environment variable that identifies the processes left behind by a dead service."""
 MAX_PORTS = 100
@@ -145,10 +145,15 @@ def random_password() -> str:
 def new_password(folder: Path) -> str:
     """Create a password in a file that only its owner can read."""
     text = random_password()
-    descriptor = os.open(folder / LOGIN_FILE, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600)
+    write_secret(folder / LOGIN_FILE, text)
+    return text
+
+
+def write_secret(path: Path, text: str) -> None:
+    """Write a line to a new file that only its owner can read."""
+    descriptor = os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600)
     with os.fdopen(descriptor, "w") as file:
         file.write(text + "\n")
-    return text
 
 
 def is_free(port: int) -> bool:

@@ -30,6 +30,8 @@ from quorumlab.sim_core.text.messages import MAX_REASON, shortened
 
 PACKAGE = Path(__file__).parents[2]
 TEMPLATE = PACKAGE / "work_pool.json"
+AT_ONCE_ON_SHARED_RAY = 4
+"""Flow runs of `sweep`, and of `study`. Ray limits their CPUs, but each also takes memory."""
 ORIGIN = "Runs the flows of the project in "
 """Start of the work pool's description, which ends with a folder."""
 
@@ -39,6 +41,7 @@ def register(
     template: Annotated[Path, Option(exists=True, help="Its base job template.")] = TEMPLATE,
     *,
     replace: Annotated[bool, Option("--replace", help="Replace those of another folder.")] = False,
+    shared_ray: Annotated[bool, Option("--shared-ray", hidden=True)] = False,
 ) -> None:
     """Register the work pool and the deployments. Flows run in the current folder.
 
@@ -61,7 +64,10 @@ def register(
     _prefect("work-pool", "create", POOL, *pool)
     with get_client(sync_client=True) as client:
         client.update_work_pool(POOL, WorkPoolUpdate(description=f"{ORIGIN}{Path.cwd()}"))
-    _prefect("--no-prompt", "deploy", "--all", "--prefect-file", str(PACKAGE / "prefect.yaml"))
+    built_in = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())
+    if shared_ray:  # the deployments refer to this very object
+        built_in["definitions"]["one_at_a_time"]["limit"] = AT_ONCE_ON_SHARED_RAY
+    _deploy(yaml.safe_dump(built_in))
     register_crash_detection()
     register_project()
 
@@ -85,15 +91,20 @@ def register_project() -> None:
         said = StringIO()
         try:
             deployment.check()
-            with NamedTemporaryFile("w", suffix=".yaml") as file, redirect_stdout(said):
-                print(deployment.to_yaml(), file=file, flush=True)
-                _prefect("--no-prompt", "deploy", "--all", "--prefect-file", file.name)
+            with redirect_stdout(said):
+                _deploy(deployment.to_yaml())
         except SystemExit:
             _warn(f"{deployment.place} is not registered: {said.getvalue()[-MAX_REASON:]}")
         except Exception as error:  # noqa: BLE001 - the user's flow is imported
             _warn(f"{deployment.place} is not registered: {error}")
         else:
             print(f"{REPORT}registered {deployment.entry['name']}")
+
+
+def _deploy(text: str) -> None:
+    with NamedTemporaryFile("w", suffix=".yaml") as file:
+        print(text, file=file, flush=True)
+        _prefect("--no-prompt", "deploy", "--all", "--prefect-file", file.name)
 
 
 def _warn(text: str) -> None:

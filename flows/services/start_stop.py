@@ -29,6 +29,7 @@ from quorumlab.flows.services.processes import (
     MLFLOW,
     POLL_SECONDS,
     PREFECT,
+    RAY,
     RECORD,
     WORKER,
     Service,
@@ -45,17 +46,24 @@ from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import DashboardFailed, ServiceUnavailable, UserError
 from quorumlab.sim_core.folders.workspace import Workspace, open_workspace
 from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.execution.shared_ray import (
+    RAY_LOGIN_FILE,
+    RAY_RECORD,
+    SharedRay,
+    find_shared_ray,
+)
 from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.mlflow.database import DATABASE
 
 POOL = "quorumlab"
 REPORT, WARNING = "project: ", "warning: "
 """Start of the lines in which registration reports on the user's deployments."""
-WORKER_PORT = 4280
+WORKER_PORT, RAY_PORT = 4280, 8265
 PAGES = {
     PREFECT: "start experiments (click Deployments)",
     MLFLOW: "browse runs (click Model training)",
     DASHBOARD: "watch progress and compare results",
+    RAY: "see which experiments use the CPUs (click Jobs)",
 }
 START_SECONDS = 180.0
 LOG_LINES = 8
@@ -65,6 +73,7 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
     """Start the services that are not running, register deployments, and show the addresses.
 
     `ports` has the first port to try for each service with pages; the next free one is used.
+    If Ray does not start, that is only a warning.
 
     Raises:
         UserError: PREFECT_API_URL names another server.
@@ -82,13 +91,17 @@ def start_services(folder: Path, console: Console, ports: Mapping[str, int]) -> 
         running = {service.name: service for service in found if service.process is not None}
         if PREFECT not in running:  # the worker is connected to the old server
             running.pop(WORKER, None)
+        if find_shared_ray(workspace.folder) is None:  # the workspace has moved
+            running.pop(RAY, None)
         stop(service for service in found if service.name not in running)
         before = list(running.values())
         try:
-            _start_all(workspace, running, {**ports, WORKER: WORKER_PORT}, console)
+            _start_all(workspace, running, {RAY: RAY_PORT, **ports, WORKER: WORKER_PORT}, console)
         except BaseException:
             stop(service for service in running.values() if service not in before)
             write_services(workspace, before)
+            if all(service.name != RAY for service in before):
+                _forget_ray(workspace.folder)
             raise
     _show(workspace.folder, running, console)
 
@@ -112,6 +125,9 @@ def _start_all(
             write_services(workspace, running.values())
 
     start(PREFECT)
+    if RAY not in running:
+        SharedRay(folder, trouble="it is still starting").write()
+    start(RAY)
     start(DASHBOARD)
     if MLFLOW not in running and (folder / DATABASE).exists():
         with console.status("opening MLflow's database"), mlflow_client(TrackingConfig(), folder):
@@ -121,6 +137,7 @@ def _start_all(
     with console.status("registering deployments"):
         for line in _register(programs[WORKER].environment):
             console.out(line, style="yellow" if line.startswith(WARNING) else None, highlight=False)
+    _await_ray(folder, running[RAY], console)  # overdue flows begin as soon as the worker does
     start(WORKER)
     for name in (MLFLOW, WORKER, DASHBOARD):
         _await_answer(running[name], console)
@@ -148,6 +165,31 @@ def _await_answer(service: Service, console: Console) -> None:
                 reason = f"{service.name} {trouble}; last lines of {service.log}:\n{text}"
                 raise ServiceUnavailable(reason)
             time.sleep(POLL_SECONDS)
+
+
+def _await_ray(folder: Path, service: Service, console: Console) -> None:
+    """Wait until commands can find Ray, or warn that they will do without it."""
+    end = time.monotonic() + START_SECONDS
+    with console.status("waiting for Ray"):
+        while service.process is not None and time.monotonic() < end:
+            if (shared := find_shared_ray(folder)) and shared.address:
+                return
+            time.sleep(POLL_SECONDS)
+    lines = Path(service.log).read_text(errors="replace").strip().splitlines() or ["no output"]
+    reason = lines[-1].rpartition(" Ray: ")[2]
+    if service.process is None:
+        SharedRay(folder, trouble=f"it failed to start (see {service.log})").write()
+    console.out(
+        f"{WARNING}Ray failed to start: {reason}. Experiments use worker processes, and do not "
+        f"share the CPUs. See {service.log}, then run quorumlab up again",
+        style="yellow",
+        highlight=False,
+    )
+
+
+def _forget_ray(folder: Path) -> None:
+    for name in (RAY_RECORD, RAY_LOGIN_FILE):
+        (folder / name).unlink(missing_ok=True)
 
 
 class Program(NamedTuple):
@@ -194,12 +236,17 @@ def _programs(
             _streamlit(port[DASHBOARD]), {"QUORUMLAB_WORKSPACE": str(folder)}, "/ready"
         ),
         WORKER: Program(pool, worker, "/health"),
+        RAY: Program(
+            ["quorumlab.flows.services.ray_service", str(folder), port[RAY]], {}, "/api/gcs_healthz"
+        ),
     }
 
 
 def _register(environment: Mapping[str, str]) -> list[str]:
     """Register the work pool and the deployments, and return what became of the project's."""
-    call = program_call(["quorumlab.flows.services.register", "--replace"], environment)
+    call = program_call(
+        ["quorumlab.flows.services.register", "--replace", "--shared-ray"], environment
+    )
     done = subprocess.run(**call, capture_output=True, text=True, check=False)
     if done.returncode:
         lines = (done.stderr or done.stdout).strip().splitlines()[-LOG_LINES:]
@@ -242,17 +289,21 @@ def stop_services(folder: Path, console: Console) -> None:
         with console.status("stopping"):
             stop(found)
         write_services(workspace, [])
+        _forget_ray(workspace.folder)
     console.print(f"stopped: {names}" if names else "nothing was running")
 
 
 def _show(folder: Path, services: Mapping[str, Service], console: Console) -> None:
+    has_ray = services[RAY].process is not None
     lines = [
         f"{name:<10} {services[name].address.removesuffix('/api'):<23} {purpose}"
         for name, purpose in PAGES.items()
+        if name != RAY or has_ray
     ]
     lines += [
         "",
         f"Prefect's password is in {folder / LOGIN_FILE}",
+        *([f"Ray's token is in {folder / RAY_LOGIN_FILE}"] if has_ray else []),
         f"Logs are in {folder / 'logs'}",
         "The services run in the background. Stop them with: quorumlab down",
     ]

@@ -6,6 +6,7 @@ import logging
 import os
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, closing, contextmanager, nullcontext
+from pathlib import Path
 
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ExecutorStartError
@@ -13,6 +14,8 @@ from quorumlab.sim_core.machine.operating_system import usable_memory_mb, usable
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.inline_executor import InlineExecutor
+from quorumlab.tasks.execution.ray_calls import first_line
+from quorumlab.tasks.execution.shared_ray import SharedRay, find_shared_ray
 from quorumlab.tasks.monitoring.logs import LogTarget
 
 LOG = logging.getLogger("quorumlab.experiment")
@@ -28,32 +31,35 @@ def open_executor(
     size: int | None = None,
     warn: Callable[[str], None] = LOG.warning,
     needs: Needs | None = None,
+    workspace: Path | None = None,
 ) -> Iterator[Executor]:
     """Yield the executor for simulations of up to `size` agents, and stop it afterwards.
 
-    Without a size, they count as large enough for Ray. Its workers log to `log`. If `executor=auto`
-    chooses Ray and Ray does not start, `warn` is told and worker processes take over.
+    Without a size, they count as large enough for Ray. Its workers log to `log`. `executor=auto` prefers
+    the Ray that `up` keeps for `workspace`. If it chooses a Ray that does not work, `warn` is told and
+    worker processes take over.
 
     Raises:
         UserError: the token of the cluster is missing.
         ServiceUnavailable: Ray or a worker process does not start; there is no cluster at that address.
     """
+    shared = _shared_ray(config, workspace)
+    config = preferring_ray(config) if shared else config
     chosen = worth_starting(config, _min_nodes(config) if size is None else size)
     needs = needs or Needs()
     with ExitStack() as stack:
         try:
-            executor = stack.enter_context(_start(chosen, log, needs, warn))
+            executor = stack.enter_context(_start(chosen, log, needs, warn, shared))
         except ExecutorStartError as error:
             if (config.kind, chosen.kind) != ("auto", "ray_local"):
                 raise
-            from quorumlab.tasks.execution.ray_executor import first_line
-
+            failure = "the Ray of quorumlab up cannot be used" if shared else "Ray failed to start"
             warn(
-                f"Ray failed to start: {first_line(error.__cause__ or error)}. "
+                f"{failure}: {first_line(error.__cause__ or error)}. "
                 "Using worker processes, which give the same results"
             )
             executor = stack.enter_context(_start_processes(_fitting(config, needs), log))
-            executor.reason = "Ray failed to start"
+            executor.reason = failure
         else:
             if chosen.kind != config.kind and _min_nodes(config) > 1:
                 executor.reason = (
@@ -64,8 +70,12 @@ def open_executor(
         yield executor
 
 
-def worth_starting(config: ExecutorConfig, size: int) -> ExecutorConfig:
-    """Choose between Ray and worker processes by the size of the largest simulation."""
+def worth_starting(
+    config: ExecutorConfig, size: int, workspace: Path | None = None
+) -> ExecutorConfig:
+    """Choose between Ray and worker processes by the size of the largest simulation, and by `up`."""
+    if _shared_ray(config, workspace):
+        config = preferring_ray(config)
     if config.kind in ("inline", "processes"):
         return config
     if max(size, 1) < _min_nodes(config):
@@ -73,11 +83,22 @@ def worth_starting(config: ExecutorConfig, size: int) -> ExecutorConfig:
     return config.model_copy(update={"kind": "ray_local"}) if config.kind == "auto" else config
 
 
+def describe_start(config: ExecutorConfig, size: int, workspace: Path) -> str:
+    """Say what `open_executor` is about to do."""
+    kind = worth_starting(config, size, workspace).kind
+    is_shared = kind == "ray_local" and _shared_ray(config, workspace)
+    return "joining the Ray of quorumlab up" if is_shared else f"starting {kind}"
+
+
 def preferring_ray(config: ExecutorConfig) -> ExecutorConfig:
     """Let `executor=auto` choose Ray for any size, unless `min_nodes` is set."""
     if config.kind == "auto" and config.min_nodes is None:
         return config.model_copy(update={"min_nodes": 1})
     return config
+
+
+def _shared_ray(config: ExecutorConfig, workspace: Path | None) -> SharedRay | None:
+    return find_shared_ray(workspace) if workspace and config.kind == "auto" else None
 
 
 def _min_nodes(config: ExecutorConfig) -> int:
@@ -95,7 +116,11 @@ def _fitting(config: ExecutorConfig, needs: Needs) -> ExecutorConfig:
 
 
 def _start(
-    config: ExecutorConfig, log: LogTarget | None, needs: Needs, warn: Callable[[str], None]
+    config: ExecutorConfig,
+    log: LogTarget | None,
+    needs: Needs,
+    warn: Callable[[str], None],
+    shared: SharedRay | None,
 ) -> AbstractContextManager[Executor]:
     if config.kind == "inline":
         if config.nice > os.getpriority(os.PRIO_PROCESS, 0):
@@ -104,7 +129,10 @@ def _start(
     if config.kind == "processes":
         return _start_processes(_fitting(config, needs), log)
     from quorumlab.tasks.execution.ray_executor import ray_executor
+    from quorumlab.tasks.execution.shared_executor import shared_executor
 
+    if shared:
+        return shared_executor(shared, config, log, needs)
     if config.kind == "ray_local":
         return ray_executor(_fitting(config, needs), log, warn=warn)
     return ray_executor(config, log, needs, warn)

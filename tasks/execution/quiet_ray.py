@@ -9,12 +9,38 @@ from __future__ import annotations
 import logging
 import os
 import site
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.folders.user_folders import private_folder
+from quorumlab.sim_core.machine.operating_system import MAX_SOCKET_PATH
+
+MAX_TMPDIR = MAX_SOCKET_PATH - 68
+"""Ray adds up to 68 bytes for the paths of its sockets."""
+
+
+def start_head(**settings: Any) -> str:
+    """Start a quiet Ray that ends with this process, and return its address. It imports Ray."""
+    import ray
+
+    with quiet_ray():
+        ray.init(
+            address="local",
+            resources={"TPU": 0},  # Ray would ask a metadata address about a TPU
+            log_to_driver=False,
+            logging_level=logging.ERROR,
+            **settings,
+        )
+    return str(ray.get_runtime_context().gcs_address)
+
+
+def folder_for_sockets(more_bytes: int = 0) -> str:
+    """Return the temporary folder, or /tmp if Ray's sockets would not fit with so many bytes more."""
+    folder = tempfile.gettempdir()
+    return folder if len(os.fsencode(folder)) + more_bytes <= MAX_TMPDIR else "/tmp"  # noqa: S108  # nosec B108
 
 
 @contextmanager

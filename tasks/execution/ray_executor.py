@@ -1,67 +1,41 @@
-"""Execute batches on a local Ray instance or an existing cluster.
-
-Each batch is one streaming task. Ray's retries are off: the thread that waits for a batch notices a dead
-worker and decides what to repeat.
-"""
+"""Execute each batch as one streaming task: on a local Ray, the Ray of `up`, or a cluster."""
 
 from __future__ import annotations
 
 import logging
-import os
-import secrets
+import pickle  # noqa: TID251 - only between our own processes, as Ray does itself  # nosec B403
 import signal
-import socket
 import sys
-import tempfile
 import threading
+import time
 from collections.abc import Callable, Generator, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
-from pathlib import Path
+from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.config import ExecutorConfig
-from quorumlab.sim_core.config.experiment import NO_RAY_CLIENT
-from quorumlab.sim_core.errors import (
-    ExecutorStartError,
-    Interrupted,
-    RayNodeDiffers,
-    RayUnreachable,
-    ServiceLost,
-    ServiceUnavailable,
-    UserError,
-    WorkerDied,
-)
-from quorumlab.sim_core.machine.operating_system import MAX_SOCKET_PATH, MIB, usable_processors
+from quorumlab.sim_core.errors import Interrupted, RayNodeDiffers, ServiceLost, WorkerDied
+from quorumlab.sim_core.machine.operating_system import MIB
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import Segment
-from quorumlab.sim_core.text.messages import listed, shortened, without_logins
-from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, Executor
-from quorumlab.tasks.execution.quiet_ray import messages_to, quiet_ray, token_file
+from quorumlab.sim_core.runs.watch import Heartbeat
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.execution.executor import CLOSED, Executor
+from quorumlab.tasks.execution.quiet_ray import messages_to
+from quorumlab.tasks.execution.ray_calls import RayCalls
 from quorumlab.tasks.execution.ray_capacity import Capacity
-from quorumlab.tasks.execution.ray_worker import PACKED, LacksLibraries, program, simulate_on_node
+from quorumlab.tasks.execution.ray_link import RayLink
+from quorumlab.tasks.execution.ray_start import link_to_cluster, start_local
+from quorumlab.tasks.execution.ray_worker import LacksLibraries, program, simulate_on_node
 from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
-LOCAL_SETTINGS = {
-    # Workers import this before Ray puts the current folder on their search path.
-    "RAY_preload_python_modules": "quorumlab.tasks.execution.ray_worker",
-    # Use 127.0.0.1, on Linux too. Other addresses change with Wi-Fi and VPNs.
-    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
-    # Under `uv run`, Ray would copy the current folder and install it again for its workers.
-    "RAY_ENABLE_UV_RUN_RUNTIME_ENV": "0",
-}
-MAX_TMPDIR = MAX_SOCKET_PATH - 68
-"""Ray adds up to 68 bytes for the paths of its sockets."""
-PACKAGE = Path(__file__).parents[2]
-"""Shipped to the workers of a cluster, so that they run the same code as the driver."""
-NOT_SHIPPED = ["**/__pycache__/**", "/flows", "/conf", "/dashboard"]
-CONNECT_SECONDS = 10.0
-POLL_SECONDS = 2.0
 LOG = logging.getLogger("quorumlab.experiment")
-SEGMENTS_AHEAD = 4
-"""Objects that a worker may be ahead of the driver before it waits."""
+DEMAND_SECONDS = 1.0
+MAX_DEMAND = 1_000
+"""Ray's autoscaler looks at no more pending tasks than this."""
 
 
 @contextmanager
@@ -80,27 +54,28 @@ def ray_executor(
         ServiceUnavailable: Ray does not start, or there is no cluster.
     """
     if "ray" in sys.modules and sys.modules["ray"].is_initialized():
-        yield RayExecutor(config, log, is_local=False, needs=needs, warn=warn)
+        with closing(RayExecutor(config, log, is_local=False, needs=needs, warn=warn)) as executor:
+            yield executor
+        return
+    if config.kind == "ray_cluster":
+        with link_to_cluster(
+            config.address, needs or Needs(), log.experiment if log else ""
+        ) as link:
+            yield RayExecutor(config, log, is_local=False, needs=needs, warn=warn, link=link)
         return
     handler = signal.getsignal(signal.SIGTERM)
-    if config.kind == "ray_cluster":
-        find_token()
-        _connect(config.address, needs or Needs())
-    else:
-        invent_token()
-        _start_local(config)
+    start_local(config)
     if handler is not None and threading.current_thread() is threading.main_thread():
         signal.signal(signal.SIGTERM, handler)  # Ray has replaced it
     try:
-        is_local = config.kind == "ray_local"
         with messages_to(LOG):
-            yield RayExecutor(config, log, is_local=is_local, needs=needs, warn=warn)
+            yield RayExecutor(config, log, needs=needs, warn=warn)
     finally:
         sys.modules["ray"].shutdown()
 
 
 class RayExecutor(Executor):
-    """Executes each batch as one streaming task on the Ray that this process is connected to."""
+    """Executes batches through a link, or on the Ray that this process is connected to."""
 
     def __init__(
         self,
@@ -110,11 +85,10 @@ class RayExecutor(Executor):
         is_local: bool = True,
         needs: Needs | None = None,
         warn: Callable[[str], None] = LOG.warning,
+        link: RayLink | None = None,
     ) -> None:
         """Without `is_local`, workers check that they would simulate what was planned."""
-        import ray
-
-        self._ray: Any = ray
+        self._ray = link or RayCalls()
         self._config, self._log = config, log
         self._is_local, self._is_closed = is_local, False
         needs = needs or Needs()
@@ -122,26 +96,35 @@ class RayExecutor(Executor):
         self._capacity, self._warn = Capacity(self._needs, config.wait_seconds, warn), warn
         self._installs = False
         """Whether a node has lacked a library. Installing takes minutes, so it is not done before."""
-        self._streams = set[Any]()
         self._seen = set[WorkerId]()
-        remote: Any = ray.remote  # its stubs know neither streaming nor back-pressure
-        self._remote = remote(
-            num_cpus=self._needs.cpus,
-            memory=needs.memory_mb and needs.memory_mb * MIB,
-            max_retries=0,
-            num_returns="streaming",
-            _generator_backpressure_num_objects=SEGMENTS_AHEAD,
-        )(simulate_on_node)
+        self._last_resources = self._resources()
+        self._next_demand = time.monotonic() + DEMAND_SECONDS
 
     @property
     def max_in_flight(self) -> int:  # type: ignore[override]  # a cluster grows and shrinks
-        """One batch more than Ray has room for, so that an autoscaler sees demand."""
+        """One batch more than Ray has room for, so that no worker waits for the driver."""
         if self._config.max_in_flight:
             return self._config.max_in_flight
         n_runs = self._capacity.runs_at_once(self._ray.nodes())
         if self._config.num_cpus:
             n_runs = min(n_runs, self._config.num_cpus // self._needs.cpus)
         return max(1, n_runs) + 1
+
+    def show_demand(self, count: Callable[[], int]) -> None:
+        """Let a cluster's autoscaler see the batches that wait, as far as they would be executed."""
+        if self._is_local or self._config.max_in_flight:  # then it sees all that may be in flight
+            return
+        if time.monotonic() < self._next_demand:
+            return
+        n_batches, self._next_demand = count(), time.monotonic() + DEMAND_SECONDS
+        if self._config.num_cpus:
+            allowed = self._config.num_cpus // self._last_resources["num_cpus"]
+            n_batches = min(n_batches, max(0, allowed - self.max_in_flight))
+        self._ray.demand(min(n_batches, MAX_DEMAND), self._last_resources)
+
+    def _resources(self) -> dict[str, Any]:
+        """Return what a batch asks of Ray."""
+        return {"num_cpus": self._needs.cpus, "memory": (self._needs.memory_mb or 0) * MIB}
 
     def _workers(self) -> str:
         """Count the workers that have been given a batch."""
@@ -156,16 +139,9 @@ class RayExecutor(Executor):
             OSError: Ray is gone.
         """
         try:
-            total, free = self._ray.cluster_resources(), self._ray.available_resources()
-        except self._ray.exceptions.RayError as error:
-            raise OSError(first_line(error)) from error
-        used = {name: total[name] - free.get(name, 0.0) for name in total}
-        n_nodes = sum(name.startswith("node:") and not name.endswith("__") for name in total)
-        return {
-            "ray_nodes": float(n_nodes),
-            "ray_cpus_in_use": used.get("CPU", 0.0),
-            "ray_object_store_megabytes_in_use": used.get("object_store_memory", 0.0) / 1e6,
-        }
+            return self._ray.figures()
+        except ServiceLost as error:
+            raise OSError(str(error)) from error
 
     def execute(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
@@ -184,35 +160,49 @@ class RayExecutor(Executor):
     def _attempt(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None], *, installs: bool
     ) -> Generator[Item, None, LacksLibraries | None]:
-        task, planned_by = self._remote, None if self._is_local else program(jobs[0][0].config)
+        planned_by = None if self._is_local else program(jobs[0][0].config)
+        work = partial(simulate_on_node, list(jobs), planned_by, self._log, is_installed=installs)
+        options = self._last_resources = self._resources()
         if installs:
-            task = task.options(runtime_env={"pip": list(self._needs.requirements)})
-        stream: Any = None
-        try:
-            stream = task.remote(list(jobs), planned_by, self._log, is_installed=installs)
-            self._streams.add(stream)
-            if self._is_closed:  # closed during submission
-                self.close()
-            while not (self._is_local or self._ray.wait([stream], timeout=POLL_SECONDS)[0]):
-                self._capacity.check(self._ray.nodes())
-            worker = self._ray.get(next(stream))
+            options = options | {"runtime_env": {"pip": list(self._needs.requirements)}}
+        with closing(self._answers(work, options)) as answers:
+            worker = next(answers)
             if isinstance(worker, LacksLibraries):
                 return worker
             self._seen.add(worker)
             placed(worker)
             settings = {spec.run_key: spec.config for spec, _ in jobs}
-            for reference in stream:
-                for item in self._ray.get(reference):
+            for items in answers:
+                for item in items:
                     self._expect_same_inputs(settings[item.run_key], item, worker)
-                    yield item
-        except self._ray.exceptions.RayError as error:
-            raise self._translated(error) from error
-        except (GeneratorExit, ServiceUnavailable):  # no more of it is needed
-            self._ray.cancel(stream, force=True)
-            raise
-        finally:
-            self._streams.discard(stream)
+                    yield item if self._is_local else self._with_remote_stack(item)
         return None
+
+    def _answers(
+        self, work: Callable[[], Iterator[Any]], options: dict[str, Any]
+    ) -> Generator[Any, None, None]:
+        """Yield what the work yields in a task. Until it starts, check that some node is large enough."""
+        has_room = self._is_local
+        try:
+            with closing(self._ray.stream(pickle.dumps(work), options)) as stream:
+                for answer in stream:
+                    if answer:
+                        has_room = True
+                        yield pickle.loads(answer)  # noqa: S301  # nosec B301
+                    elif not has_room:
+                        self._capacity.check(self._ray.nodes())
+        except (Interrupted, ServiceLost, WorkerDied) as error:
+            if self._is_closed:
+                raise Interrupted(CLOSED) from error
+            raise
+
+    def _with_remote_stack(self, item: Item) -> Item:
+        """Let the process that is connected to Ray fetch the stack that a node's heartbeat offers."""
+        if not isinstance(item, Heartbeat):
+            return item
+        return replace(
+            item, look=item.look._replace(stack=partial(self._ray.call, item.look.stack))
+        )
 
     def _expect_same_inputs(self, settings: Any, item: Item, worker: WorkerId) -> None:
         """Refuse a result from files that nobody knew of before the run, and that differ here."""
@@ -225,117 +215,4 @@ class RayExecutor(Executor):
     def close(self) -> None:
         """Cancel all jobs and end the workers that execute them."""
         self._is_closed = True
-        for stream in list(self._streams):
-            self._ray.cancel(stream, force=True)
-
-    def _translated(self, error: Exception) -> Exception:
-        """Return the quorumlab error for a Ray error."""
-        errors, reason = self._ray.exceptions, first_line(error)
-        dead = errors.WorkerCrashedError, errors.ActorDiedError, errors.OutOfMemoryError
-        if isinstance(error, errors.TaskCancelledError):
-            return Interrupted(CLOSED)
-        if isinstance(error, (*dead, errors.ObjectLostError, errors.NodeDiedError)):
-            return WorkerDied(reason=reason)
-        if isinstance(error, errors.RuntimeEnvSetupError):
-            lines = str(error).strip().splitlines()
-            said = " ".join(line for line in lines if "ERROR:" in line) or lines[-1]
-            return ServiceUnavailable(
-                f"Ray cannot set up a node: {shortened(without_logins(said), 600)}. Check `requirements`, "
-                "and that the nodes have pip and reach a package index"
-            )
-        if isinstance(error, errors.RayTaskError):  # raised by our own code
-            cause = getattr(error, "cause", None)
-            return (
-                ServiceUnavailable(str(cause)) if isinstance(cause, ServiceUnavailable) else error
-            )
-        return ServiceLost(reason=reason)
-
-
-def invent_token() -> None:
-    """Create a token, so that only this process and its children can use Ray.
-
-    Call this before Ray is imported, which reads these variables once.
-    """
-    if "RAY_AUTH_MODE" not in os.environ:
-        os.environ["RAY_AUTH_MODE"] = "token"
-        os.environ.setdefault("RAY_AUTH_TOKEN", secrets.token_hex(32))
-
-
-def find_token() -> None:
-    """Make Ray use the user's cluster token. Call this before Ray is imported.
-
-    Raises:
-        UserError: there is no token, and RAY_AUTH_MODE is not set.
-    """
-    if "RAY_AUTH_MODE" in os.environ:
-        return
-    file = token_file()
-    if not os.environ.get("RAY_AUTH_TOKEN") and not file.is_file():
-        raise UserError(
-            f"executor=ray_cluster: no token in RAY_AUTH_TOKEN or {file}. Set the one that the cluster was "
-            "started with. A cluster without a token runs code for anyone who can reach it. If yours has "
-            "none on purpose, set RAY_AUTH_MODE=disabled"
-        )
-    os.environ["RAY_AUTH_MODE"] = "token"
-
-
-def n_cpus(config: ExecutorConfig) -> int:
-    """Return the number of processors for a local Ray instance."""
-    return max(config.num_cpus or usable_processors(), config.partitions)
-
-
-def _start_local(config: ExecutorConfig) -> None:
-    folder = tempfile.gettempdir()
-    sockets = {"RAY_TMPDIR": folder if len(os.fsencode(folder)) <= MAX_TMPDIR else "/tmp"}  # noqa: S108  # nosec B108
-    settings = WORKER_ENVIRONMENT | LOCAL_SETTINGS | sockets
-    inherited = {k: v for k, v in settings.items() if k not in os.environ}
-    os.environ.update(inherited)  # in a runtime environment it would cost workers a second each
-    try:
-        _init(
-            ExecutorStartError,
-            address="local",
-            num_cpus=n_cpus(config),
-            resources={"TPU": 0},  # Ray would ask a metadata address about a TPU
-            object_store_memory=config.object_store_mb * 1024 * 1024,
-            include_dashboard=config.dashboard,
-        )
-    finally:
-        for name in inherited:
-            del os.environ[name]
-
-
-def _connect(address: str, needs: Needs) -> None:
-    """Connect to a cluster, to which this machine belongs, and have it fetch our code and the model."""
-    place = os.environ.get("RAY_ADDRESS", address) if address == "auto" else address
-    if "://" in place:
-        raise UserError(f"RAY_ADDRESS: {NO_RAY_CLIENT}")
-    if ":" in place:  # Ray itself tries for minutes
-        host, _, port = place.rpartition(":")
-        try:
-            socket.create_connection((host.strip("[]"), int(port)), CONNECT_SECONDS).close()
-        except (OSError, ValueError) as error:
-            raise RayUnreachable(place=place, reason=first_line(error)) from error
-    with tempfile.TemporaryDirectory(prefix="quorumlab-") as temporary:
-        packed = Path(temporary, PACKED)
-        packed.mkdir()
-        (packed / "__init__.py").touch()
-        if needs.pack is not None:
-            needs.pack(packed)
-        modules = [str(PACKAGE), str(packed)]
-        code = {"py_modules": modules, "excludes": NOT_SHIPPED, "env_vars": WORKER_ENVIRONMENT}
-        _init(RayUnreachable, place, address=address, runtime_env=code)
-
-
-def _init(failure: type[ServiceUnavailable], place: str = "", **settings: Any) -> None:
-    try:
-        import ray
-
-        with quiet_ray():
-            ray.init(log_to_driver=False, logging_level=logging.ERROR, **settings)
-    except Exception as error:  # Ray also raises plain `Exception`
-        raise failure(what="Ray", place=place, reason=first_line(error)) from error
-
-
-def first_line(error: BaseException) -> str:
-    """Return the first line of an error's text, or its name where it has none."""
-    return (str(error).strip().splitlines() or [type(error).__name__])[0].rstrip(".")
+        self._ray.close()

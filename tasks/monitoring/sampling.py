@@ -36,6 +36,8 @@ MAX_WAIT_SECONDS = 5.0
 """Timeout for a sample, for example if Ray does not respond."""
 MIN_RATE_SECONDS = 0.05
 """Shorter intervals are too coarse for a rate of processor time."""
+OUTSIDE_WORKERS = set[psutil.Process]()
+"""Processes that work only for this one, and count as its children: those of a shared Ray."""
 Sample = Mapping[str, float]
 """One measurement: `time` in milliseconds since 1970, `seconds` since the first sample, resources."""
 
@@ -86,8 +88,11 @@ class ResourceUsage:
 
     def _processes(self) -> dict[psutil.Process, tuple[float, float]]:
         """Return resident megabytes and processor seconds of each process, this one first."""
-        found = {}
-        for process in (self._root, *self._root.children(recursive=True)):
+        found, family = {}, list[psutil.Process]()
+        for root in (self._root, *OUTSIDE_WORKERS):
+            with suppress(psutil.Error):  # it has ended
+                family += [root, *root.children(recursive=True)]
+        for process in family:
             with suppress(psutil.Error):  # it has ended
                 times = process.cpu_times()
                 rss = process.memory_info().rss / MEGABYTE

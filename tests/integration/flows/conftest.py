@@ -40,8 +40,10 @@ def prefect_here(
 @pytest.fixture(scope="module")  # idle services would slow down all later tests
 def services(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Services]:
     """Return the services that `up` has started; in the end `down` must stop all of them."""
-    program = Program(tmp_path_factory.mktemp("up"), {"PREFECT_WORKER_QUERY_SECONDS": "1"})
-    names = ("prefect", "mlflow", "dashboard")
+    program = Program(
+        tmp_path_factory.mktemp("up"), {"PREFECT_WORKER_QUERY_SECONDS": "1", "OF_SERVICE": "up"}
+    )
+    names = ("prefect", "mlflow", "dashboard", "ray")
     made = Services(program, tuple(f"--{name}-port={free_port()}" for name in names))
     with own_environment():
         up = made.up()

@@ -51,7 +51,8 @@ from quorumlab.sim_core.runs.batch import RunError, simulate_jobs
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
 from quorumlab.sim_core.runs.simulate import Segment, simulate
 from quorumlab.tasks.execution.open_executor import open_executor
-from quorumlab.tasks.execution.ray_executor import RayExecutor, invent_token
+from quorumlab.tasks.execution.ray_executor import RayExecutor
+from quorumlab.tasks.execution.ray_start import invent_token
 from quorumlab.tasks.execution.ray_worker import expect_the_same
 from quorumlab.tasks.execution.simulate_batch import load_checkpoint
 from quorumlab.tasks.monitoring.utilisation import here

@@ -1,4 +1,7 @@
-"""`quorumlab up`: real servers for one workspace, safe from others, started again when they die."""
+"""`quorumlab up`: real servers and forms for one workspace, safe from others, started again when they die.
+
+The tests are in one module, because starting the services takes longer than they do.
+"""
 
 from __future__ import annotations
 
@@ -8,23 +11,29 @@ import sqlite3
 import subprocess
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import closing
+from pathlib import Path
+from typing import Any
 
 import httpx
 import psutil
 import pytest
 
 from quorumlab.dashboard.components import links
+from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.services import processes
 from tests.support.commands.program import PATIENCE_SECONDS, call_prefect
+from tests.support.services.timed_project import TimedProject, files_with
 from tests.support.services.workspace_services import LATER, Services
 
-NAMES = {"Prefect", "MLflow", "worker", "dashboard"}
+NAMES = {"Prefect", "MLflow", "worker", "dashboard", "Ray"}
 
 
 @pytest.mark.parametrize("name", sorted(NAMES))
 def test_service_listens_on_the_loopback_alone(services: Services, name: str) -> None:
     connections = [c for p in services.processes(name) for c in p.net_connections(kind="tcp")]
-    listening = {c.laddr.ip for c in connections if c.status == psutil.CONN_LISTEN}
+    listening = {
+        c.laddr.ip.removeprefix("::ffff:") for c in connections if c.status == psutil.CONN_LISTEN
+    }
     assert listening == {"127.0.0.1"}
 
 
@@ -106,6 +115,84 @@ def test_experiment_is_shown_by_prefect_and_mlflow(services: Services) -> None:
     }
     runs = httpx.post(f"{mlflow}/runs/search", json=wanted).json()["runs"]
     assert len(runs) == 1 + 1, "one for the point and one for the experiment"
+
+
+def test_shared_ray_has_a_token_and_keeps_no_variable_of_a_command(
+    services: Services, tmp_path: Path
+) -> None:
+    workspace, secret = services.program.workspace, "a-secret-of-22-letters"
+    file, parts = workspace / "ray.token", services.processes("Ray")
+    token = file.read_text().strip()
+    assert file.stat().st_mode & 0o777 == 0o600
+    assert not any(token in word for part in parts for word in part.cmdline())
+    jobs = f"{services.entries['Ray']['address']}/api/jobs/"
+    assert httpx.get(jobs, timeout=PATIENCE_SECONDS).status_code == httpx.codes.UNAUTHORIZED
+    project = TimedProject(tmp_path / "project", workspace, OF_COMMAND=secret)
+    runs = project.results(project.sweep(2, 0, "executor.num_cpus=1"), "1 Ray worker (shared")
+    assert [(run["OF_COMMAND"], run["OF_SERVICE"]) for run in runs] == [(22, 0)] * 2
+    shown = httpx.get(jobs, headers={"Authorization": f"Bearer {token}"}, timeout=PATIENCE_SECONDS)
+    assert secret not in shown.raise_for_status().text
+    logs = workspace / "logs", Path(parts[1].cwd())
+    assert files_with(secret, *logs) == files_with(token, *logs) == []
+
+
+def test_forms_that_share_ray_do_not_wait_for_each_other(services: Services) -> None:
+    for name in ("sweep/sweep", "study/study"):
+        deployment = services.ask("GET", f"deployments/name/{name}").json()
+        assert deployment["global_concurrency_limit"]["limit"] == 4
+
+
+@pytest.mark.parametrize(
+    ("parameters", "named"),
+    [
+        ({"adversary_shares": [2]}, "maximum of 1"),
+        ({"consensus_rules": ["dictator"]}, "dictator"),
+        ({"nodes": ["many"]}, "integer"),
+    ],
+)
+def test_what_the_form_does_not_allow_is_refused_when_it_is_sent(
+    services: Services, parameters: dict[str, Any], named: str
+) -> None:
+    answer = services.trigger("sweep/sweep", parameters)
+    assert answer.status_code == 409
+    assert named in answer.text
+
+
+def test_what_gets_past_the_form_is_refused_by_the_flow(services: Services) -> None:
+    sent = services.trigger("sweep/sweep", {"nodes": [10_001]}, enforce_parameter_schema=False)
+    state, message = services.end_of(sent)
+    assert state == "FAILED"
+    assert "10000" in message
+
+
+def test_nobody_makes_a_worker_write_outside_of_its_workspace(services: Services) -> None:
+    elsewhere = services.program.folder / "elsewhere"
+    config, _ = compose_experiment(["profile=edge", f"workspace={elsewhere}"])
+    parameters = {"config": config.model_dump(mode="json"), "points": []}
+    state, message = services.end_of(services.trigger("experiment/experiment", parameters))
+    assert state == "FAILED"
+    assert str(elsewhere) in message
+    assert not elsewhere.exists()
+
+
+def test_triggered_sweep_is_carried_out_and_shows_its_results(services: Services) -> None:
+    asked = {
+        "name": "triggered",
+        "adversaries": ["poisoner"],
+        "adversary_shares": [0.1, 0.2],
+        "nodes": [8],
+        "steps": 5,
+        "replicates": 2,
+        "executor": "inline",
+    }
+    hostile = services.program.folder / "hostile"
+    command = {"command": f"touch {hostile}"}
+    sent = services.trigger("sweep/sweep", asked, job_variables=command)
+    assert services.end_of(sent)[0] == "COMPLETED"
+    assert not hostile.exists(), "the worker chooses its command"
+    assert (services.program.workspace / "experiments/triggered/report.html").exists()
+    artifacts = services.ask("POST", "artifacts/filter", {}).json()
+    assert {"results", "verdicts", "summary"} <= {found["key"] for found in artifacts}
 
 
 def test_second_up_replaces_what_has_died(services: Services) -> None:

@@ -25,7 +25,7 @@ from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 from quorumlab.tasks.execution.open_executor import open_executor
 from quorumlab.tasks.execution.process_executor import ProcessExecutor
-from quorumlab.tasks.execution.ray_executor import LOCAL_SETTINGS
+from quorumlab.tasks.execution.ray_start import LOCAL_SETTINGS
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 

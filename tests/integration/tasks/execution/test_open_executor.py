@@ -1,10 +1,14 @@
 """An executor says what it is, and only `auto` replaces a Ray that cannot start."""
 
+import shutil
+
 import pytest
 
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.errors import ExecutorStartError
 from quorumlab.tasks.execution.open_executor import open_executor
+from quorumlab.tasks.execution.shared_ray import SharedRay
+from tests.support.services.ports import free_port
 
 
 def test_auto_says_why_it_chose_processes():
@@ -23,3 +27,19 @@ def test_only_auto_falls_back_when_ray_cannot_start(monkeypatch, tmp_path, make_
     assert executor.describe() == "1 worker process (Ray failed to start)"
     [warning] = warnings
     assert "Not a directory" in warning
+
+
+def test_only_auto_looks_for_the_ray_of_up_and_does_without_it(tmp_path):
+    SharedRay(tmp_path / "workspace", f"127.0.0.1:{free_port()}").write()
+    copy = shutil.copytree(tmp_path / "workspace", tmp_path / "copy")
+    warnings, auto = [], ExecutorConfig(num_cpus=1)
+    for config, workspace in [
+        (ExecutorConfig(kind="inline"), tmp_path / "workspace"),
+        (auto, copy),
+        (auto, tmp_path / "workspace"),
+    ]:
+        assert warnings == []
+        with open_executor(config, size=1, warn=warnings.append, workspace=workspace) as executor:
+            pass
+    assert executor.describe() == "1 worker process (the Ray of quorumlab up cannot be used)"
+    assert "Using worker processes" in warnings[0]

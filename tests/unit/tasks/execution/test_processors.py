@@ -9,7 +9,7 @@ import pytest
 
 from quorumlab.sim_core.config import ExecutorConfig
 from quorumlab.sim_core.machine.operating_system import usable_processors
-from quorumlab.tasks.execution import open_executor, process_executor, ray_executor
+from quorumlab.tasks.execution import open_executor, process_executor, ray_start
 from quorumlab.tasks.execution.capacity import n_workers
 
 
@@ -28,7 +28,7 @@ def test_affinity_limits_every_executor(monkeypatch: pytest.MonkeyPatch) -> None
     monkeypatch.setattr(process_executor, "ProcessExecutor", Pool)
     with open_executor.open_executor(ExecutorConfig(kind="processes")):
         assert started == [1]
-    assert ray_executor.n_cpus(ExecutorConfig(kind="ray_local")) == 1
+    assert ray_start.n_cpus(ExecutorConfig(kind="ray_local")) == 1
     assert n_workers(ExecutorConfig(kind="ray_local")) == 1
 
 

@@ -10,7 +10,7 @@ from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.models.external.cluster import requirement_lines
 from quorumlab.tasks.execution.open_executor import _fitting
 from quorumlab.tasks.execution.ray_capacity import Capacity
-from quorumlab.tasks.execution.ray_executor import _connect
+from quorumlab.tasks.execution.ray_start import link_to_cluster
 
 
 def node(cpus, memory_mb=1_000, **more):
@@ -61,8 +61,8 @@ def test_ray_client_is_refused_with_the_alternative(monkeypatch):
     with pytest.raises(ConfigurationError, match="ray start --address"):
         compose_experiment(["executor=ray_cluster", "executor.address=ray://127.0.0.1:9"])
     monkeypatch.setenv("RAY_ADDRESS", "ray://127.0.0.1:9")
-    with pytest.raises(UserError, match="ray start --address"):
-        _connect("auto", Needs())
+    with pytest.raises(UserError, match="ray start --address"), link_to_cluster("auto", Needs()):
+        pass
 
 
 def test_requirements_are_read_as_pip_would(tmp_path):

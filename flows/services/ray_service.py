@@ -1,0 +1,138 @@
+"""The service Ray of `quorumlab up`: keeps one head running, on loopback and with a token.
+
+    python -m quorumlab.flows.services.ray_service WORKSPACE DASHBOARD_PORT
+
+The head lives in a child, because Ray ends the process that has started it when it fails.
+"""
+
+from __future__ import annotations
+
+import multiprocessing
+import os
+import secrets
+import shutil
+import signal
+import sys
+import tempfile
+import time
+import traceback
+from contextlib import suppress
+from multiprocessing.connection import Connection
+from pathlib import Path
+
+import psutil
+
+from quorumlab.flows.services.processes import HOST, STOP_SECONDS, write_secret
+from quorumlab.sim_core.machine.operating_system import MIB, usable_memory_mb, usable_processors
+from quorumlab.tasks.execution.quiet_ray import folder_for_sockets, start_head
+from quorumlab.tasks.execution.ray_calls import first_line, job_named
+from quorumlab.tasks.execution.shared_ray import RAY_LOGIN_FILE, SharedRay
+
+DEFAULTS = {
+    # Each command has workers of its own. They stay while others have their turn, and end with it.
+    "RAY_idle_worker_killing_time_threshold_ms": "600000",
+    "RAY_enable_worker_prestart": "0",
+    "RAY_prestart_worker_first_driver": "0",
+    "RAY_ROTATION_MAX_BYTES": str(10 * MIB),  # of each log; the default is 512 MiB
+}
+OBJECT_STORE_MB = 256
+"""Results only pass through it. What does not fit goes through the disk."""
+START_SECONDS, WATCH_SECONDS, RETRY_SECONDS = 120.0, 1.0, 30.0
+FIRST_TRIES = 3
+"""On a busy machine, Ray can miss its own time limits."""
+PREFIX = "quorumlab-"
+
+
+def keep_running(workspace: Path, port: int) -> None:
+    """Start Ray, and again whenever a part of it dies. Give up only if it has never started."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    (workspace / RAY_LOGIN_FILE).unlink(missing_ok=True)
+    write_secret(workspace / RAY_LOGIN_FILE, secrets.token_hex(32))
+    if not any(_run_once(workspace, port) for _ in range(FIRST_TRIES)):
+        sys.exit(1)
+    while (workspace / RAY_LOGIN_FILE).exists():  # or the workspace has been moved or deleted
+        if not _run_once(workspace, port):
+            time.sleep(RETRY_SECONDS)
+
+
+def _run_once(workspace: Path, port: int) -> bool:
+    """Run a head until it dies, and return whether it had started."""
+    parent = os.environ.get("RAY_TMPDIR") or folder_for_sockets(len(f"/{PREFIX}12345678"))
+    Path(parent).mkdir(parents=True, exist_ok=True)
+    ours, theirs = multiprocessing.Pipe()
+    with ours, tempfile.TemporaryDirectory(prefix=PREFIX, dir=parent) as folder:
+        head = multiprocessing.get_context("fork").Process(
+            target=_be_head, args=(SharedRay(workspace), port, folder, theirs)
+        )
+        try:
+            with theirs:
+                head.start()
+            state = SharedRay(workspace, trouble="it did not finish starting")
+            with suppress(EOFError):
+                state = ours.recv() if ours.poll(START_SECONDS) else state
+            _announce(state, folder)
+            if state.address:
+                while head.is_alive():  # `join` would wait for Ray's processes too
+                    time.sleep(WATCH_SECONDS)
+                _announce(
+                    SharedRay(workspace, trouble="it has died, and is starting again"), folder
+                )
+        finally:
+            _end_the_rest(os.getpid())
+    return bool(state.address)
+
+
+def _announce(state: SharedRay, folder: str) -> None:
+    news = state.trouble or f"it runs at {state.address}, with its own logs in {folder}"
+    print(time.strftime("%F %T"), "Ray:", news, flush=True)
+    if state.workspace.exists():
+        state.write()
+
+
+def _be_head(shared: SharedRay, port: int, folder: str, service: Connection) -> None:
+    """Start Ray and report to the service. Return when a part of Ray, or the service, has ended."""
+    environment = DEFAULTS | shared.environment() | {"RAY_TMPDIR": folder, "TMPDIR": folder}
+    os.environ.clear()
+    os.environ.update(environment)
+    os.chdir(folder)  # no file of a project may hide a library
+    parent = psutil.Process(os.getppid())
+    try:
+        address = start_head(
+            num_cpus=usable_processors(),
+            _memory=int(usable_memory_mb() * MIB),
+            object_store_memory=OBJECT_STORE_MB * MIB,
+            include_dashboard=True,
+            dashboard_host=HOST,
+            dashboard_port=port,
+            job_config=job_named("quorumlab up"),
+        )
+    except Exception as error:  # noqa: BLE001 - Ray also raises plain `Exception`
+        traceback.print_exc()
+        service.send(SharedRay(shared.workspace, trouble=first_line(error)))
+        return
+    parts = [parent, *psutil.Process().children()]
+    service.send(SharedRay(shared.workspace, address))
+    with suppress(psutil.NoSuchProcess):
+        while all(part.status() != psutil.STATUS_ZOMBIE for part in parts):
+            time.sleep(WATCH_SECONDS)
+    if os.getppid() != parent.pid:  # the service was killed
+        _end_the_rest(parent.pid)
+        shutil.rmtree(folder)
+
+
+def _end_the_rest(session: int) -> None:
+    """Kill the other processes of the service's session, and their descendants."""
+    found = set[psutil.Process]()
+    for process in psutil.process_iter():
+        with suppress(ProcessLookupError, PermissionError, psutil.NoSuchProcess):
+            if os.getsid(process.pid) == session:
+                found |= {process, *process.children(recursive=True)}
+    found.discard(psutil.Process())
+    for process in found:
+        with suppress(psutil.NoSuchProcess):
+            process.kill()
+    psutil.wait_procs(found, timeout=STOP_SECONDS)
+
+
+if __name__ == "__main__":
+    keep_running(Path(sys.argv[1]), int(sys.argv[2]))

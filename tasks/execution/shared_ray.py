@@ -1,0 +1,69 @@
+"""The files through which commands find the Ray that `quorumlab up` keeps for a workspace."""
+
+from __future__ import annotations
+
+import json
+import os
+from dataclasses import dataclass
+from pathlib import Path
+
+import psutil
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.folders.workspace import write_whole
+
+RAY_RECORD, RAY_LOGIN_FILE = "ray.json", "ray.token"
+ON_LOOPBACK = {
+    # Use 127.0.0.1, on Linux too. Other addresses change with Wi-Fi and VPNs.
+    "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
+    # Under `uv run`, Ray would copy the current folder and install it again for its workers.
+    "RAY_ENABLE_UV_RUN_RUNTIME_ENV": "0",
+}
+
+
+@dataclass(frozen=True)
+class SharedRay:
+    """The Ray of a workspace, between `up` and `down`."""
+
+    workspace: Path
+    address: str = ""
+    """HOST:PORT of its head, while it runs."""
+    trouble: str = ""
+    """Why it has no address."""
+
+    def write(self) -> None:
+        """Tell later commands."""
+        record = {"address": self.address, "trouble": self.trouble}
+        write_whole(
+            self.workspace / RAY_RECORD, json.dumps(record | {"for": _place(self.workspace)})
+        )
+
+    def environment(self) -> dict[str, str]:
+        """Return this process's variables, with access to this Ray in place of any other."""
+        other = ("RAY_AUTH_", "RAY_ADDRESS")
+        kept = {name: value for name, value in os.environ.items() if not name.startswith(other)}
+        token = self.workspace.absolute() / RAY_LOGIN_FILE
+        return kept | ON_LOOPBACK | {"RAY_AUTH_MODE": "token", "RAY_AUTH_TOKEN_PATH": str(token)}
+
+
+def find_shared_ray(workspace: Path) -> SharedRay | None:
+    """Return a workspace's Ray, working or not. None after a reboot, in a copy, or on another machine.
+
+    Raises:
+        UserError: the record is damaged.
+    """
+    file = workspace.expanduser() / RAY_RECORD
+    try:
+        record = json.loads(file.read_bytes())
+        if record["for"] != _place(file.parent) or file.stat().st_mtime < psutil.boot_time():
+            return None
+        return SharedRay(file.parent, record["address"], record["trouble"])
+    except (FileNotFoundError, NotADirectoryError, PermissionError):
+        return None
+    except (OSError, ValueError, LookupError, TypeError) as error:
+        raise UserError(f"{file} cannot be read: {error}. Run quorumlab down, then up") from error
+
+
+def _place(workspace: Path) -> str:
+    machine = "" if psutil.MACOS else os.uname().nodename  # a Mac's name changes with the network
+    return f"{os.getuid()}@{machine}:{workspace.resolve()}"
