@@ -27,7 +27,7 @@ from quorumlab.tasks.execution.batches import Adaptation
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
-from quorumlab.tasks.execution.open_executor import open_executor, worth_starting
+from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
 from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule
@@ -115,15 +115,16 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
 
 
 def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -> Executor:
-    settings = worth_starting(session.config.executor, plan.size)
+    what = describe_start(session.config.executor, plan.size, session.workspace.folder)
     stack.callback(remove_abandoned)  # workers are killed, and leave their copies of the project
-    with session.stage("executor", f"starting {settings.kind}"):
+    with session.stage("executor", what):
         return stack.enter_context(
             open_executor(
                 session.config.executor,
                 session.log_target,
                 size=plan.size,
                 warn=session.warn,
+                workspace=session.workspace.folder,
                 needs=Placement.of(load_model(session.config.model)).needs(
                     session.config, plan.configs
                 ),
@@ -197,10 +198,15 @@ class _Dispatcher:
                     early_failure.review(waiting, {context.shared.finished[0].run_key: None})
                 adaptation.allow(executor.max_in_flight)
                 while waiting and len(running) < adaptation.in_flight:
-                    batch = waiting.take(_n_workers(adaptation.in_flight), adaptation.batch_runs)
+                    batch = waiting.take(
+                        _n_workers(adaptation.in_flight),
+                        adaptation.batch_runs,
+                        executor.max_batch_seconds,
+                    )
                     future = orchestrator.submit(batch, context)
                     running.append(future)
                     future.add_done_callback(ended.put)
+                executor.show_demand(waiting.demand)
                 with contextlib.suppress(queue.Empty):
                     future = ended.get(timeout=POLL_SECONDS if running else SHARED_POLL_SECONDS)
                     running.remove(future)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
 
@@ -25,6 +26,8 @@ class Executor(ABC):
     """Whether a run that crashes its process also crashes the driver."""
     max_in_flight = 1
     """Number of batches it accepts at once. This changes with the size of a cluster."""
+    max_batch_seconds = math.inf
+    """How long a batch of several runs may keep its worker."""
     reason = ""
     """Why this kind of executor was chosen, if the user has not named it."""
 
@@ -39,6 +42,9 @@ class Executor(ABC):
     def figures(self) -> dict[str, float]:
         """Return the executor's own resource metrics. This must be fast."""
         return {}
+
+    def show_demand(self, count: Callable[[], int]) -> None:  # noqa: B027 - only a cluster can grow
+        """Ask for more workers. `count` returns how many batches wait besides those in flight."""
 
     @abstractmethod
     def execute(

@@ -124,10 +124,24 @@ class Schedule:
         self.add(spec for spec in specs if not is_removed(spec))
         return list(filter(is_removed, specs))
 
-    def take(self, n_workers: int, max_runs: int = MAX_RUNS) -> Batch:
+    def demand(self) -> int:
+        """Return how many more workers would each get a full batch. A run of unknown length is one."""
+        self._learn()
+        return int(
+            sum(
+                len(point.units)
+                if point.step_seconds is None
+                else min(len(point.units), point.n_steps * point.step_seconds / MAX_SECONDS)
+                for point in self._points.values()
+            )
+        )
+
+    def take(
+        self, n_workers: int, max_runs: int = MAX_RUNS, max_seconds: float = math.inf
+    ) -> Batch:
         """Return the next batch. Some runs must be waiting."""
         self._learn()
-        target = min(MAX_SECONDS, max(MIN_SECONDS, self._seconds / (2 * n_workers)))
+        target = min(MAX_SECONDS, max_seconds, max(MIN_SECONDS, self._seconds / (2 * n_workers)))
         untried = math.ceil(self._n_untried / (4 * n_workers))
         specs, share = self._with_check(), 0.0
         while self._n_runs and len(specs) < max_runs:

@@ -87,3 +87,17 @@ def test_runs_that_were_held_back_return():
     waiting.add(held)
     rest = [waiting.take(1, max_runs=1).specs[0].run_key for _ in range(9)]
     assert sorted([first[0].run_key, *rest]) == [spec.run_key for spec in runs_of(2, 5)]
+
+
+def test_demand_is_a_worker_for_each_long_run_and_each_minute_of_short_ones():
+    waiting = Schedule(runs_of(2, 600), 1)
+    assert waiting.demand() == 1_200
+    waiting.pace.add("0", 3_600, 1)
+    waiting.pace.add("1", 0.5, 1)
+    assert waiting.demand() == 600 + 5
+
+
+def test_executor_can_ask_for_shorter_batches():
+    waiting = Schedule(runs_of(1, 600), 1)
+    waiting.pace.add("0", 0.5, 1)
+    assert len(waiting.take(1, max_seconds=5).specs) == 10
