@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pickle  # noqa: TID251 - only between our own processes, as Ray does itself  # nosec B403
 from collections.abc import Callable, Generator, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import Any, TypeVar
 
 from quorumlab.sim_core.errors import Interrupted, ServiceLost, ServiceUnavailable, WorkerDied
@@ -69,6 +69,12 @@ class RayCalls:
         """Return the result of a function that uses Ray. Without a connection, Ray would start anew."""
         with self._translating():
             return function()
+
+    def within(
+        self, manager: Callable[[], AbstractContextManager[Result]]
+    ) -> AbstractContextManager[Result]:
+        """Enter a context that uses Ray."""
+        return manager()
 
     def stream(self, work: bytes, options: Options) -> Generator[bytes, None, None]:
         """Yield what `simulate_runs` yields in a task, and no bytes after each second without news.

@@ -16,7 +16,7 @@ import sys
 import tempfile
 import threading
 from collections.abc import Callable, Generator, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import AbstractContextManager, contextmanager, suppress
 from multiprocessing.connection import Client, Connection, Pipe
 from pathlib import Path
 from typing import Any
@@ -116,6 +116,12 @@ class RayLink:
         with self._calling("call", function) as call:
             result: Result = _answer(call)
             return result
+
+    @contextmanager
+    def within(self, manager: Callable[[], AbstractContextManager[Result]]) -> Iterator[Result]:
+        """Have the child stay in a context that uses Ray while the block lasts, and yield its value."""
+        with self._calling("within", manager) as call:
+            yield _answer(call)
 
     def stream(self, work: bytes, options: Options) -> Generator[bytes, None, None]:
         """Yield what a task yields."""

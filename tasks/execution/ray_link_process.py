@@ -91,6 +91,11 @@ def _serve(calls: RayCalls, call: Connection) -> None:
         method, *arguments = call.recv()
         try:
             answer = getattr(calls, method)(*arguments)
+            if method == "within":
+                with answer as value:
+                    call.send(value)
+                    call.poll(None)  # until the command closes the connection
+                return
             if method == "stream":
                 with closing(answer):
                     for part in answer:
