@@ -12,6 +12,7 @@ from tests.support.services.timed_project import QUICK, TimedProject, files_with
 
 SECRET = "a-secret-of-22-letters"
 ON_CLUSTER = "executor=ray_cluster"
+DECISION = {1: r"Queue (\d+) new nodes", 2: r"Adding (\d+) node"}
 
 
 @pytest.fixture
@@ -47,8 +48,7 @@ def test_cluster_grows_at_once_and_shrinks_also_after_a_kill(project, monkeypatc
             process = killed.sweep(2_000, 3_600, ON_CLUSTER)
             await_workers(cluster, 4)
             log = (cluster.folder / "session_latest/logs/monitor.log").read_text()
-            decisions = [int(n) for n in re.findall(r"Adding (\d+) node", log)]
-            print("decisions:", decisions)
+            decisions = [int(n) for n in re.findall(DECISION[version], log)]
             assert sum(decisions[:2]) == 4
             assert psutil.Process(process.pid).num_threads() < 50
             assert len(killed.query("SELECT 1 FROM run WHERE state = 'running'")) < 50
