@@ -21,7 +21,7 @@ from quorumlab.tasks.execution.quiet_ray import folder_for_sockets, start_head, 
 from quorumlab.tasks.execution.ray_calls import first_line
 from quorumlab.tasks.execution.ray_link import RayLink
 from quorumlab.tasks.execution.ray_worker import PACKED
-from quorumlab.tasks.execution.shared_ray import ON_LOOPBACK, SharedRay
+from quorumlab.tasks.execution.shared_ray import ON_LOOPBACK, SPARE_WATCHER, SharedRay
 
 LOCAL_SETTINGS = ON_LOOPBACK | {
     # Workers import this before Ray puts the current folder on their search path.
@@ -113,7 +113,9 @@ def link_to_cluster(address: str, needs: Needs, name: str = "") -> Iterator[RayL
             code = {"py_modules": [str(PACKAGE), str(packed)], "excludes": NOT_SHIPPED}
             try:
                 _expect_listener(place)
-                link.connect(address, code | for_a_cluster(link.offer, WORKER_ENVIRONMENT))
+                link.connect(
+                    address, code | for_a_cluster(link.offer, WORKER_ENVIRONMENT | SPARE_WATCHER)
+                )
             except (OSError, ValueError) as error:
                 raise RayUnreachable(place=place, reason=first_line(error)) from error
         yield link

@@ -13,7 +13,9 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import write_whole
 
 RAY_RECORD, RAY_LOGIN_FILE = "ray.json", "ray.token"
-ON_LOOPBACK = {
+SPARE_WATCHER = {"RAY_kill_child_processes_on_worker_exit": "0"}
+"""A worker's child is the watcher that ends a model's processes. If Ray killed it, they would stay."""
+ON_LOOPBACK = SPARE_WATCHER | {
     # Use 127.0.0.1, on Linux too. Other addresses change with Wi-Fi and VPNs.
     "RAY_ENABLE_WINDOWS_OR_OSX_CLUSTER": "0",
     # Under `uv run`, Ray would copy the current folder and install it again for its workers.

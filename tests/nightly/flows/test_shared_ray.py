@@ -132,7 +132,9 @@ def test_killed_command_frees_its_cpus(services, project):
     service = services.processes("Ray")[0]
     killed.wait_for(process, lambda: len(ray_workers(service)) == N_CPUS)
     assert f"{N_CPUS} of {N_CPUS} CPUs" in services.program.run("doctor", "--json").stdout
+    models = [each for worker in ray_workers(service) for each in worker.children(recursive=True)]
     process.kill()
+    assert psutil.wait_procs(models, timeout=60)[1] == []
     assert len(later.results(later.sweep(2, 0), SHARED)) == 2
 
 
