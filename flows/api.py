@@ -20,7 +20,7 @@ from quorumlab.flows.config.calibration import expect_calibration
 from quorumlab.flows.config.compose import compose_experiment, compose_optimisation, compose_study
 from quorumlab.flows.config.model_objects import model_overrides
 from quorumlab.flows.config.overrides import override_value
-from quorumlab.flows.environment import is_in_flow, worker_overrides
+from quorumlab.flows.environment import CallersOutput, is_in_flow, worker_overrides
 from quorumlab.flows.load_results import chosen_workspace, load
 from quorumlab.flows.results import Results
 from quorumlab.sim_core.config import ExperimentConfig
@@ -190,7 +190,8 @@ def _results(
 ) -> Results:
     # MLflow and Optuna import tqdm, which asks a notebook for widgets that are never used.
     warnings.filterwarnings("ignore", "IProgress not found")
-    console = Console(quiet=quiet, highlight=False, force_jupyter=False)  # one block of text
+    output: Any = CallersOutput()  # in a notebook too, where it makes one block of text
+    console = Console(file=output, quiet=quiet, highlight=False, force_jupyter=False)
     name, failure = launch_study(config, points, console)
     if failure is not None:
         if raise_on_failure:

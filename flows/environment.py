@@ -11,12 +11,14 @@ import gc
 import io
 import logging
 import os
+import select
 import shlex
 import sys
+from contextlib import suppress
 from importlib.util import find_spec
 from pathlib import Path
 from threading import Event
-from typing import TYPE_CHECKING, NoReturn
+from typing import IO, TYPE_CHECKING, Any, NoReturn
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.user_folders import is_writable, private_folder
@@ -59,12 +61,48 @@ class Output(io.FileIO):
     def write(self, content: ReadableBuffer, /) -> int:
         """Write the content, or drop it."""
         try:
-            return super().write(content)
+            written: int | None
+            while (written := super().write(content)) is None:  # a full pipe that does not block
+                select.select([], [self], [])
         except OSError as error:
             was_complete, self._is_complete = self._is_complete, False
             if was_complete and error.errno != errno.EPIPE and self.fileno() == 1:
-                print(f"quorumlab: warning: output is lost: {error.strerror}", file=sys.stderr)
+                # A progress display leads `sys.stderr` into the stream that is being written.
+                with suppress(OSError):  # both are gone
+                    os.write(2, f"quorumlab: warning: output is lost: {error.strerror}\n".encode())
+            _discard_if_gone(self, error)
             return memoryview(content).nbytes
+        return written
+
+
+class CallersOutput:
+    """The standard output of a script that calls quorumlab. Like `Output`, it never raises."""
+
+    def __init__(self) -> None:
+        self._stream = getattr(sys.stdout, "rich_proxied_file", sys.stdout) or io.StringIO()
+
+    def write(self, text: str) -> int:
+        """Write the text at once, or drop it."""
+        try:
+            self._stream.write(text)
+            self._stream.flush()
+        except OSError as error:
+            _discard_if_gone(self._stream, error)
+        return len(text)
+
+    def flush(self) -> None:
+        """Write out what the caller has left in the stream."""
+        self.write("")
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
+
+
+def _discard_if_gone(stream: IO[Any], error: OSError) -> None:
+    """Replace a closed terminal or pipe by the null device, for libraries and child processes too."""
+    if error.errno in (errno.EIO, errno.EPIPE):
+        with Path(os.devnull).open("wb") as nowhere:
+            os.dup2(nowhere.fileno(), stream.fileno())
 
 
 def _open_output(descriptor: int) -> io.TextIOWrapper:
@@ -83,7 +121,7 @@ def prepare_process() -> None:
         try:
             os.fstat(descriptor)
         except OSError:  # closed: the next file to be opened would get its number
-            os.open(os.devnull, os.O_RDWR)
+            os.set_inheritable(os.open(os.devnull, os.O_RDWR), True)
     sys.stdin = sys.stdin or os.fdopen(0)
     if not IS_UNIX and isinstance(sys.stdout, io.TextIOWrapper):
         sys.stdout.reconfigure(errors="replace")  # a Windows console would misread plain bytes
