@@ -23,7 +23,7 @@ fresh: false # true: simulate again although no file has changed
 metrics: {} # direction, unit and wording, such as {wait: {better: lower, unit: min}}
 requirements: [] # packages or requirements.txt, for Ray to install on a cluster
 
-resources: # of one run
+resources: # of one run; points may differ in them
   cpus: 1
   memory_mb: null
 

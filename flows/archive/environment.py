@@ -164,7 +164,7 @@ def with_todays_libraries(settings: ExternalSettings) -> tuple[str, list[str]]:
     stored = store.version(settings.frozen)
     host = Host(settings, Version(**stored.model_dump() | {"libraries": {}}), store)
     try:
-        found = described(host)["libraries"] | executable_of(settings.program)
+        found = described(host)["libraries"] | executable_of(settings)
     finally:
         host.close()
     today = {name: found.get(name, "none") for name in stored.libraries}

@@ -74,6 +74,7 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
         found,
         lambda request: host.ask(request, lambda: None),
         steps=spec.steps,
+        is_for_user=True,
     )
 
 

@@ -26,14 +26,16 @@ from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
 from quorumlab.flows.config.tables import with_table_of_draws
 from quorumlab.flows.config.values import checked_points, in_point, load_values, read_values
+from quorumlab.flows.config.variables import check_variables
 from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_registry import experiment_config, load_model
+from quorumlab.sim_core.models.external.variables import ENV_SET
 from quorumlab.sim_core.runs.plan import MAX_LABEL, Point
-from quorumlab.sim_core.runs.point_maker import Compose, changed_settings
+from quorumlab.sim_core.runs.point_maker import changed_settings
 from quorumlab.sim_core.text.messages import expect_known, shortened
 
 
@@ -65,8 +67,9 @@ def compose_experiment(
         if preview is not None:
             with explained(overrides):
                 preview(unresolved(config_name, sweeps[0]).values)
-        base, study = _base(config_name, common, sweeps[0])
-        study |= checked_points({label: list(own) for label, own in (points or {}).items()})
+        added = checked_points({label: list(own) for label, own in (points or {}).items()})
+        base, study = _base(config_name, common, sweeps[0], added)
+        study |= added
         config = experiment_config(base)
         if config.optimise.factors:
             raise IsOptimisation(
@@ -88,6 +91,7 @@ def compose_experiment(
         config = with_table_of_draws(config, [point.settings for point in found] or [{}])
         config = with_observations(config, found)
         _warn_of_drawn(config, overrides)
+        check_variables(config, found, unresolved(config_name, sweeps[0]).values)
         flags = _flags(config_name, multirun=multirun and sweeps != [overrides])
         return with_command(config, typed, flags), found
 
@@ -143,11 +147,14 @@ def _with_design(
 ) -> list[Point]:
     """Return the points of the design, for each point of a sweep or a study."""
 
-    def composing(own: list[str]) -> Compose:
-        return lambda more: load_values(config_name, [*own, *more])[0]
+    def points_of(scenario: ExperimentConfig, own: list[str]) -> list[Point]:
+        def compose(more: list[str]) -> dict[str, Any]:
+            return load_values(config_name, [*own, *more])[0]
+
+        return design_points(scenario, compose, config, unresolved(config_name, own).values)
 
     if not scenarios:
-        return design_points(config, composing(common))
+        return points_of(config, common)
     if config.design.kind in ("morris", "saltelli"):
         raise ConfigurationError(
             f"design={config.design.kind} makes all points of an experiment: leave out the sweep "
@@ -156,7 +163,7 @@ def _with_design(
         )
     points: list[Point] = []
     for scenario, own in zip(scenarios, overrides, strict=True):
-        rows = design_points(config.with_settings(scenario.settings), composing(own), config)
+        rows = points_of(config.with_settings(scenario.settings), own)
         method_of(config).check_run_limit(len(rows) * len(scenarios))
         names = (f"{row.label}_{scenario.label}" for row in rows)
         short = (
@@ -201,6 +208,7 @@ def compose_optimisation(
                 "design, and put what varies into optimise.factors"
             )
         config = with_command(with_table_of_draws(config, [{}]), typed, _flags(config_name))
+        check_variables(config, [], unresolved(config_name, overrides).values)
         return with_choices(config, lambda more: load_values(config_name, [*overrides, *more])[0])
 
 
@@ -218,7 +226,7 @@ def job_values(
         values, study = (
             read_values(config_name, common)
             if has_no_program
-            else _base(config_name, common, sweeps[0])
+            else _base(config_name, common, sweeps[0], {})
         )
         if len(sweeps) > 1:
             points = _points(experiment_config(values), config_name, common, sweeps, study)
@@ -260,7 +268,7 @@ def _sweeps(
 
 
 def _base(
-    config_name: str, common: list[str], first: list[str]
+    config_name: str, common: list[str], first: list[str], added: Mapping[str, list[str]]
 ) -> tuple[dict[str, Any], dict[str, list[str]]]:
     """Load what the points share. If the sweep supplies the model or required values, load its start."""
     if any(key_of(word) == "model" and word not in common for word in first):
@@ -271,9 +279,12 @@ def _base(
     try:
         return load_values(config_name, common)
     except ConfigurationError:
-        if first == common:
+        study = read_values(config_name, first)[1] | dict(added)
+        # The model may not be imported without the variables that the points set.
+        variables = [w for w in next(iter(study.values()), []) if key_of(w).startswith(ENV_SET)]
+        if first == common and not variables:
             raise
-        return load_values(config_name, first)
+        return load_values(config_name, [*first, *variables])
 
 
 def _points(

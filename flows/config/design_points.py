@@ -6,9 +6,10 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from quorumlab.flows.config.overrides import choices_of
+from quorumlab.flows.config.overrides import choices_of, override_value
 from quorumlab.flows.config.search_path import groups
 from quorumlab.flows.config.tables import scenarios_of
+from quorumlab.flows.config.variables import decides_the_process
 from quorumlab.sim_core.analysis.designs import ends_of, listed_rows, make_design
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import NoDesign, OneAtATimeDesign, SampledDesign, TableDesign
@@ -24,11 +25,15 @@ MAX_LABEL = 40
 
 
 def design_points(
-    config: ExperimentConfig, compose: Compose, base: ExperimentConfig | None = None
+    config: ExperimentConfig,
+    compose: Compose,
+    base: ExperimentConfig | None = None,
+    unresolved: Mapping[str, Any] | None = None,
 ) -> list[Point]:
     """Return the points of a configuration's design, each validated like any other point.
 
     Their settings are those that differ from `base`, by default the configuration itself.
+    `unresolved` has its interpolations, by which variables and resources follow a factor.
 
     Raises:
         ConfigurationError: naming the factor, and what is wrong with it or one of its values.
@@ -50,7 +55,8 @@ def design_points(
         factors, rows = design.factors, listed_rows(design)
     labels = labels or _labels(list(factors), rows)
     method_of(config).check_run_limit(len(rows))
-    maker = checked_maker(base or config, factors, rows, compose, place)
+    composed = [key for key in factors if decides_the_process(key, unresolved or {})]
+    maker = checked_maker(base or config, factors, rows, compose, place, composed)
     return list(map(maker.point, labels, rows))
 
 
@@ -86,14 +92,22 @@ def checked_maker(
     rows: Sequence[Sequence[Any]],
     compose: Compose,
     place: str,
+    composed: Sequence[str] = (),
 ) -> PointMaker:
     """Return a maker of points for factors, after checking them on some rows.
+
+    Hydra composes each value of the factors in `composed`, as it does each choice of a group.
 
     Raises:
         ConfigurationError: naming the factor, and what is wrong with it or one of its values.
     """
     refuse_unfit(factors, place)
-    maker = PointMaker(config, factors, set(filter(is_group, factors)), compose, place)
+
+    def override(key: str, value: Any) -> str:
+        return f"{key}={override_value(value) if key in composed else value}"
+
+    through_hydra = {*filter(is_group, factors), *composed}
+    maker = PointMaker(config, factors, through_hydra, compose, place, override)
     maker.check(rows)
     return maker
 

@@ -25,6 +25,7 @@ from quorumlab.flows.config.interpolations import refuse_large_interpolations
 from quorumlab.flows.config.overrides import check_overrides, hydra_advice, not_data, quoted
 from quorumlab.flows.config.project_files import leaves, project_files
 from quorumlab.flows.config.search_path import CONF, files_of, own_folders
+from quorumlab.flows.config.variables import explained_copying, take_variables
 from quorumlab.sim_core.compat.keys import allow_old_key
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache, planning_cache
@@ -43,7 +44,8 @@ PLAIN = re.compile(
 DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?")
 """A number that Hydra and Python read alike."""
 OPEN_SECTION = re.compile(
-    r"\+*(parameters|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns)(\.|=\{)"
+    r"\+*(parameters|classes|metrics|comparison\.cost|(uncertainty|calibrate)\.factors|collect\.patterns"
+    r"|hydra\.job\.env_set)(\.|=\{)"
 )
 _times: dict[object, str] = {}
 """Values of `${now:...}`, which all points of an experiment share."""
@@ -117,14 +119,24 @@ def composed(config_name: str, overrides: Sequence[str]) -> Values:
         key: values.pop(key) for key in ("points",) if key in values
     }  # resolved in each point
     refuse_large_interpolations(values)
-    needs_hydra = any("${hydra:" in text for text in texts.values())
-    config = OmegaConf.create({**values, "hydra": composition.hydra if needs_hydra else None})
+    own = values.pop("hydra", {}).get("job", {})
+    settings = composition.hydra if any("${hydra" in text for text in texts.values()) else {}
+    config = OmegaConf.create(
+        {**values, "hydra": settings | {"job": settings.get("job", {}) | own}}
+    )
     OmegaConf.get_cache(config)["now"] = _times
-    resolved = {key: config[key] for key in values}
+    resolved = _resolved(config, values)
+    if own:
+        resolved["hydra"] = {"job": _resolved(config.hydra.job, own)}
+    return resolved | {key: composition.values[key] for key in points}
+
+
+def _resolved(config: Any, keys: Iterable[str]) -> Values:
+    parts = {key: config[key] for key in keys}
     return {
         key: OmegaConf.to_container(part, resolve=True) if OmegaConf.is_config(part) else part
-        for key, part in resolved.items()
-    } | {key: composition.values[key] for key in points}
+        for key, part in parts.items()
+    }
 
 
 def _replaced(value: Any, old: str, new: str) -> Any:
@@ -153,7 +165,7 @@ def unresolved(config_name: str, overrides: Sequence[str]) -> Composition:
     if is_set:
         found = _compose(config_name, others)
         values = copied(found.values)
-        is_set = "${hydra:" not in repr(values) and all(
+        is_set = "${hydra" not in repr(values) and all(
             _set(values, word) for word in overrides if word not in others
         )
     if not is_set:
@@ -218,7 +230,8 @@ def _value_of(override: str) -> Any:
 @lru_cache(maxsize=256)
 def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
     try:
-        config = hydra.compose(config_name, list(overrides), return_hydra_config=True)
+        with explained_copying():
+            config = hydra.compose(config_name, list(overrides), return_hydra_config=True)
     except MissingConfigException as error:
         group, _, name = str(error.missing_cfg_file).partition("/")
         if name not in (
@@ -232,6 +245,7 @@ def _compose(config_name: str, overrides: tuple[str, ...]) -> Composition:
     for group in ("hydra/launcher", "hydra/sweeper"):
         if settings["runtime"]["choices"].get(group) != "basic":
             raise ConfigurationError(f"{hydra_advice(group)}", key=group)
+    values |= take_variables(settings["job"])
     return Composition({str(key): value for key, value in values.items()}, settings)
 
 
@@ -289,5 +303,5 @@ def hand_to_hydra(overrides: Sequence[str], config_name: str) -> None:
         del config
 
     os.environ["HYDRA_FULL_ERROR"] = "1"  # raise errors instead of printing them
-    with project_files(), explained(overrides):
+    with project_files(), explained(overrides), explained_copying():
         show()

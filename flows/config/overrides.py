@@ -37,6 +37,8 @@ ENVIRONMENT = re.compile(r"\$\\*\{\s*(oc\.)?env\s*\\*:")
 NUMERIC_NAME = re.compile(r"(\+*(?:experiment\.name|comparison\.baseline)=)(\d[\w.-]*)")
 IS_MODEL = re.compile(r"(?m)^(program:|# *@package +_global_)")
 """Tells our files in `conf/model` from those of another Hydra application."""
+HAS_EFFECT = re.compile(r"hydra\.(mode|sweeper\.params|job\.env_set|job\.env_copy)\b")
+"""The settings of Hydra's own that quorumlab follows."""
 CONTROL = re.compile(r"[\x00-\x08\x0a-\x1f\x7f-\x9f]")
 WORKSPACE = re.compile(r"\+*workspace=(['\"]?)(.*)\1", re.DOTALL)
 BARE_PATHS = re.compile(
@@ -200,7 +202,7 @@ def _objection(override: Any) -> str | None:
     if max(depths, default=0) > MAX_NESTING or key.count(".") > MAX_NESTING:
         return f"nested more than {MAX_NESTING} deep. Put the value in a file in conf/"
     group = key.lstrip("+~").partition("@")[0].strip()
-    if re.match(r"hydra\b", group) and not re.match(r"hydra\.(mode|sweeper\.params)\b", group):
+    if re.match(r"hydra\b", group) and not HAS_EFFECT.match(group):
         return hydra_advice(group)
     if not CONFIG_NAME.fullmatch(group) or not files_of(group) or re.search(r"[({]", value):
         return None
@@ -216,9 +218,9 @@ def _objection(override: Any) -> str | None:
 def not_data(text: str) -> str | None:
     """Return why a key or value is refused even from the operator; None if it is accepted."""
     if ENVIRONMENT.search(text):
-        return (
-            "oc.env is not accepted, since configurations are published. Pass KEY=$VARIABLE instead"
-        )
+        is_variable = text.lstrip("+").startswith("hydra.job.")
+        advice = "List the variable in hydra.job.env_copy" if is_variable else "Pass KEY=$VARIABLE"
+        return f"oc.env is not accepted, since configurations are published. {advice} instead"
     if re.search(r"\b_target_\b", text):
         return "_target_ is not accepted; configuration is data. Name your model in `program`"
     return None

@@ -39,6 +39,7 @@ FROM_FORMS = {
     "parameters",
     "simulation",
     "checkpoints",
+    "resources",
     "code",
     "frozen",
     "extendable",

@@ -107,7 +107,9 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
     known = [*load_model(values["model"]).experiment.model_fields, "choices", "points"]
     for key in [key for key in values if key not in known]:
         texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
-        if re.search(rf"\$\{{([^}}]*[ .:,])?{re.escape(key)}\b", texts):
+        if key == "hydra" or re.search(
+            rf"\$\{{([^}}]*[ .:,])?{re.escape(key)}\b", texts
+        ):  # `check_variables` says that this model does not get them
             del values[key]
         elif (key in groups() and not (CONF / key).is_dir()) or key in ("study", "profile"):
             raise ConfigurationError(

@@ -191,6 +191,7 @@ def _planned_runs(
             if seen.setdefault(key, index) != index:
                 raise ConfigurationError(
                     f"points {labels[seen[key]]!r} and {labels[index]!r} are the same configuration"
+                    + _apart_from(configs[seen[key]], part)
                 )
             spec = RunSpec(
                 run_key=key,
@@ -208,6 +209,16 @@ def _planned_runs(
             )
             runs.append(PlannedRun(index, spec))
     return tuple(runs)
+
+
+def _apart_from(one: ModelSettings, other: ModelSettings) -> str:
+    """Say why two points have the same runs, if they differ in their resources."""
+    if getattr(one, "resources", None) == getattr(other, "resources", None):
+        return ""
+    return (
+        " apart from resources, which change no result. Let them follow what the model is given, "
+        "as in 'resources.cpus=${parameters.workers}', or set them in each point of a study"
+    )
 
 
 def _seeds_of_point(config: ExperimentConfig, index: int, replicates: range) -> list[int]:

@@ -41,8 +41,13 @@ class PointMaker:
         groups: Collection[str],
         compose: Compose,
         place: str,
+        override: Callable[[str, Any], str] = "{}={}".format,
     ) -> None:
-        """Compose lazily. `groups` are keys of `factors`. `place` is the key of those, for messages."""
+        """Compose lazily. `groups` are keys of `factors`. `place` is the key of those, for messages.
+
+        `override` spells the value of one of `groups` for `compose`.
+        """
+        self._override = override
         self.base = config.model_dump(mode="json")
         self._factors, self._groups, self._place = factors, groups, place
         self._compose = cache(lambda choices: compose(list(choices)))
@@ -50,7 +55,9 @@ class PointMaker:
     def _choices(self, row: Sequence[Any]) -> tuple[str, ...]:
         pairs = zip(self._factors, row, strict=True)
         return tuple(
-            f"{key}={value}" for key, value in pairs if key in self._groups and value is not KEEP
+            self._override(key, value)
+            for key, value in pairs
+            if key in self._groups and value is not KEEP
         )
 
     def composed(self, row: Sequence[Any]) -> dict[str, Any]:

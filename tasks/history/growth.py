@@ -224,7 +224,7 @@ def _lost_points(
         if content_hash(parts) not in new:
             missing.append(label)
             now = by_label.get(label, parts)
-            keys |= {key for key in parts if parts[key] != now.get(key)}
+            keys |= {key for key in parts | now if parts.get(key) != now.get(key)}
     if keys == {"steps"}:
         conflicts.append(
             "this model's runs cannot get more steps, as it is told their number or ignores its seed"

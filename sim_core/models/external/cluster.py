@@ -13,6 +13,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
 from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.models.external.edits.text import decoded
 from quorumlab.sim_core.models.external.frozen import executable_of
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.settings import ExternalExperiment, ExternalSettings
@@ -64,12 +65,12 @@ def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:
     lines = []
     for entry in requirements:
         try:
-            text = (project / entry).read_text("utf-8-sig") if entry.endswith(".txt") else entry
-        except (OSError, UnicodeError) as error:
+            text = decoded((project / entry).read_bytes()).body if entry.endswith(".txt") else entry
+        except OSError as error:
             raise ConfigurationError(f"cannot read {entry}: {error}", key="requirements") from error
         lines += [
             re.sub(r"(^|\s)#.*", "", line).strip()
-            for line in text.replace("\\\n", " ").splitlines()
+            for line in re.sub(r"\\\r?\n", " ", text).splitlines()
         ]
     if local := next(filter(NOT_FOR_NODES.match, lines), None):
         raise ConfigurationError(
@@ -99,13 +100,14 @@ def on_node(
     if is_installed or (settings.python and shutil.which(settings.python) is None):
         settings = settings.model_copy(update={"python": sys.executable})
     host = host_of(settings)
+    host.follow_environment()  # the workers of a notebook's Ray outlast an experiment
     version = host.checkout.version
     if names := outdated(version, host.store.root_of(version)):
         raise DataError(
             f"{listed(names)} in {version.root} is too large to send, and is missing or different "
             "there (if it is no input, add it to ignore=[...])"
         )
-    found = host.process().description["libraries"] | executable_of(settings.program)
+    found = host.process().description["libraries"] | executable_of(settings)
     # The host has compared those that are there. A model may go on without one, in another way.
     needed = {n: v for n, v in version.libraries.items() if n in version.modules or n in found}
     if changes := library_differences(needed, {n: found[n] for n in needed.keys() & found}):

@@ -13,6 +13,7 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.external.reuse import changed_inputs
+from quorumlab.sim_core.models.external.variables import HydraSection
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.runs.run_row import ENDED
 from quorumlab.sim_core.versions.checkout import outdated
@@ -24,6 +25,7 @@ from quorumlab.sim_core.versions.store import version_of
 from quorumlab.sim_core.versions.version import Version
 
 OF_THE_VERSION = ("code", "frozen")
+OF_THE_MACHINE = ("workspace", "resources")
 OF_THE_CODE = ("code", "program", "python", "inputs", "ignore")
 
 
@@ -84,7 +86,8 @@ def _is_same(experiment: Experiment, config: ExperimentConfig, points: Sequence[
         keys = [*config.settings.model_fields, "experiment", "design", "optimise"]
         keys += ["uncertainty"] if config.uncertainty.is_set else []
         keys += ["calibrate"] if config.calibrate.is_set else []
-        return [values.get(key) for key in keys if key not in (*OF_THE_VERSION, "workspace")]
+        values = {"hydra": HydraSection().model_dump(mode="json"), **values}  # older ones lack it
+        return [values.get(key) for key in keys if key not in (*OF_THE_VERSION, *OF_THE_MACHINE)]
 
     stored, given = [p["settings"] for p in experiment.points], [p.settings for p in points]
     is_alike = runs_of(experiment.config) == runs_of(config.model_dump(mode="json"))

@@ -40,12 +40,14 @@ SOURCE_KEYS = frozenset({"program", "python", "inputs", "ignore", "fresh", "work
 def todays_version(source: ExternalSettings, experiment: object = None) -> Version:
     """Return the version of a model's project, which is the same for all points of an experiment.
 
+    Only its libraries can differ, where the points' variables decide what the model imports.
+
     Raises:
         ConfigurationError: the model cannot be loaded, or `inputs` names no file.
     """
     cache, key = (
         current_planning_cache(),
-        source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates"}),
+        source.model_dump_json(include={*SOURCE_KEYS, "parameter_file", "templates", "hydra"}),
     )
     store = VersionStore(cache.workspace or source.workspace)
     name = None if experiment is None else str(experiment)  # it is not validated yet
@@ -67,7 +69,7 @@ def _freeze(source: ExternalSettings, store: VersionStore, experiment: str | Non
     draft, contents = freeze(project, mentions, histories)
     hold(draft, contents)
     host = Host(source, draft, store)
-    libraries = described(host)["libraries"] | executable_of(source.program)
+    libraries = described(host)["libraries"] | executable_of(source)
     version = identified(draft, libraries, name_of(source.program), experiment, fresh=source.fresh)
     hold(version, {})
     adopt(host, version)
@@ -141,10 +143,10 @@ def _of_command(command: str, start: Path) -> Mentions:
     return found
 
 
-def executable_of(program: str) -> dict[str, str]:
+def executable_of(settings: ExternalSettings) -> dict[str, str]:
     """Return the hash of the installed program that a command starts."""
-    name = program.split()[0]
-    path = None if "/" in name or name.startswith("python") else shutil.which(name)
+    name, folders = settings.program.split()[0], settings.hydra.job.env_set.get("PATH")
+    path = None if "/" in name or name.startswith("python") else shutil.which(name, path=folders)
     return {} if path is None else {f"the program {name}": fingerprint(Path(path))[:12]}
 
 
@@ -160,7 +162,7 @@ def expect_unchanged(settings: ExternalSettings) -> None:
     names = _in_use(store, version, name_of(settings.program), outdated(version, root))
     changed = _changed_inputs(store, version, start)
     names += [name for name in changed if not _is_not_in_copy(version, name, root, start)]
-    executables = executable_of(settings.program).items()
+    executables = executable_of(settings).items()
     names += [name for name, found in executables if version.libraries.get(name) != found]
     if names:
         raise ConfigurationError(no_copy_of(names))

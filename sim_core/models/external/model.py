@@ -69,6 +69,8 @@ NOT_IN_KEYS = {
     "extendable",
     "binding",
     "run_as",
+    "resources",
+    "hydra",
 }
 IN_KEYS = ExternalSettings.model_fields.keys() - NOT_IN_KEYS
 UNDEFINED = np.array(np.nan, "<f8").tobytes()[-2:]
@@ -97,7 +99,7 @@ class External(
     name = "external"
     settings = ExternalSettings
     experiment = ExternalExperiment
-    derived_keys = ("binding",)
+    derived_keys = ("binding", "resources")
     informative_keys = ("share",)
     checks_seed = True
     usual_seed_advice = "name its seed: seed_parameter=NAME"
@@ -202,6 +204,8 @@ class External(
             del identity["isolation"]
         if settings.seeding != "separate":  # the keys of earlier releases
             del identity["seeding"]
+        if env_set := settings.hydra.job.env_set:
+            identity["hydra"] = {"job": {"env_set": dict(env_set)}}
         identity["program"] = name_of(settings.program)
         if not settings.extendable:
             identity["steps"] = settings.simulation.steps

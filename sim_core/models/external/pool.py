@@ -7,7 +7,7 @@ import os
 import sys
 import time
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Hashable, Iterator
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, ModelFailed
@@ -34,6 +34,9 @@ class Host:
     def __init__(self, settings: ExternalSettings, version: Version, store: VersionStore) -> None:
         """Make the copy. The process starts when it is first needed."""
         self.python, self.program = settings.python, settings.program
+        self.key, self._job = _key_of(settings), settings.hydra.job
+        self._inherited: dict[str, str] = {}
+        """The environment of this process when the model's was started."""
         self.store, self.checkout = store, Checkout(version, store)
         self.written = WrittenFiles(store.workspace, name_of(settings.program))
         self.expected = store.expected(version.id)
@@ -104,6 +107,13 @@ class Host:
         """Stop the process and all that it has started. The next run gets a new one."""
         self._stop()
 
+    def follow_environment(self) -> None:
+        """End a process that has inherited other variables than this one has now."""
+        if self._inherited != dict(os.environ):
+            self.end_process()
+            for known in (self._signatures, self._calls, self.answers):
+                known.clear()
+
     def edited_files(self, settings: ExternalSettings, kind: str) -> EditedFiles:
         """Return the files that hold the model's parameters.
 
@@ -141,7 +151,7 @@ class Host:
 
     def explained(self, error: ModelFailed) -> str:
         """Return an error with the user's own paths, and with advice if it is about a hidden output."""
-        text = self.checkout.as_original(str(error))
+        text = self._job.without_secrets(self.checkout.as_original(str(error)))
         if hidden := [name for name in self.checkout.version.outputs if name in text]:
             text += (
                 f"\n  Runs do not see what earlier runs wrote. To read it, set inputs=[{hidden[0]}]"
@@ -157,7 +167,8 @@ class Host:
         checkout, version = self.checkout, self.checkout.version
         root = str(checkout.project)
         copy = {"top": str(checkout.top), "root": root, "modules": version.modules}
-        variables = {
+        self._inherited = dict(os.environ)
+        variables = self._job.fixed() | {
             COPY: json.dumps(copy | {"isolation": self._isolation}),
             "PWD": str(checkout.cwd),
         }
@@ -172,7 +183,7 @@ class Host:
         except ModelFailed as error:
             raise ModelFailed(self.explained(error)) from error
         process.description |= {
-            key: self._portable(value)
+            key: self._portable(value, is_default=key == "parameters")
             for key, value in process.description.items()
             if key not in ("known", "words")
         }
@@ -185,17 +196,24 @@ class Host:
             )
         return process
 
-    def _portable(self, value: Any) -> Any:
-        """Return defaults that are the same in every copy, also if they were made from `__file__`."""
+    def _portable(self, value: Any, *, is_default: bool) -> Any:
+        """Return defaults that are the same in every copy, also if they were made from `__file__`.
+
+        One that was read from a copied variable gets its name, since defaults are stored.
+        """
         if isinstance(value, dict):
-            return {key: self._portable(part) for key, part in value.items()}
+            return {
+                key: self._portable(part, is_default=is_default or key == "parameters")
+                for key, part in value.items()
+            }
         if isinstance(value, list):
-            return [self._portable(part) for part in value]
+            return [self._portable(part, is_default=is_default) for part in value]
         if not isinstance(value, str):
             return value
         if value.startswith(str(self.checkout.top)):
             return os.path.relpath(value, self.checkout.cwd)
-        return self.checkout.as_original(value)
+        text = self.checkout.as_original(value)
+        return self._job.without_secrets(text) if is_default else text
 
     def _program_in_copy(self) -> str:
         version, parts = self.checkout.version, parts_of(self.program)
@@ -208,23 +226,32 @@ class Host:
 
 
 MAX_HOSTS = 4
-_hosts: dict[tuple[str | None, str], Host] = {}
-"""By interpreter and program."""
+_hosts: dict[Hashable, Host] = {}
+
+
+def _key_of(settings: ExternalSettings) -> Hashable:
+    """Return what runs must have in common to share a process. A model may read variables on import.
+
+    Raises:
+        ConfigurationError: a variable that is to be copied is not set.
+    """
+    job = settings.hydra.job
+    return settings.python, settings.program, *sorted(job.env_set.items()), *job.copied().items()
 
 
 def adopt(host: Host, version: Version) -> None:
     """Let a host serve a version with the files of its copy, in place of any earlier host."""
     host.checkout.version = version
-    if (earlier := _hosts.pop((host.python, host.program), None)) is not None:
+    if (earlier := _hosts.pop(host.key, None)) is not None:
         earlier.close()
-    _hosts[host.python, host.program] = host
+    _hosts[host.key] = host
     if len(_hosts) > MAX_HOSTS:
         _hosts.pop(next(iter(_hosts))).close()
 
 
 def running_host(settings: ExternalSettings) -> Host | None:
     """Return the host of a model's version, if this process has one."""
-    host = _hosts.get((settings.python, settings.program))
+    host = _hosts.get(_key_of(settings))
     return host if host is not None and host.checkout.version.id == settings.frozen else None
 
 

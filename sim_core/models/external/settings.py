@@ -11,6 +11,7 @@ from pydantic import AfterValidator, Field, JsonValue, model_validator
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.metrics import DeclaredMetrics
 from quorumlab.sim_core.models.external.binding import STOP_WHEN, Binding
+from quorumlab.sim_core.models.external.variables import HydraSection
 from quorumlab.sim_core.models.external.worker.loading import parts_of
 from quorumlab.sim_core.schema import Added, Frozen, ModelSettings, Texts
 
@@ -54,6 +55,15 @@ class CollectSection(Frozen):
     every: Added[Annotated[int, AfterValidator(_as_period)] | None] = None
     """The tables `agents` and `model` keep every Nth collection and the last one; with -1, only the last.
     By default, `agents` keeps the last, and `model` all."""
+
+
+class ResourcesSection(Frozen):
+    """What is reserved for each run, and so how many are executed at once."""
+
+    cpus: int = Field(1, ge=1, le=4_096)
+    """CPUs of one run, for a model that starts threads or processes. Points may differ in it."""
+    memory_mb: int | None = Field(None, ge=1)
+    """Memory of one run. `limits.memory_mb` stops a run that takes more."""
 
 
 class ExternalSettings(ModelSettings):
@@ -101,6 +111,8 @@ class ExternalSettings(ModelSettings):
     """Files that results do not depend on, written as in `.gitignore`."""
     fresh: bool = False
     """Simulate again although no file has changed. Later experiments reuse the new runs."""
+    hydra: HydraSection = HydraSection()
+    resources: ResourcesSection = ResourcesSection()
     workspace: Path = Path("workspace")
     """Workspace directory, where all output is stored."""
     code: str = Field("", json_schema_extra={"readOnly": True})
@@ -117,15 +129,6 @@ class ExternalSettings(ModelSettings):
     """How the model is called, seeded and read. Filled in automatically."""
 
 
-class ResourcesSection(Frozen):
-    """What is reserved for each run, and so how many are executed at once."""
-
-    cpus: int = Field(1, ge=1, le=4_096)
-    """CPUs of one run, for a model that starts threads or processes."""
-    memory_mb: int | None = Field(None, ge=1)
-    """Memory of one run. `limits.memory_mb` stops a run that takes more."""
-
-
 class ExternalExperiment(ExternalSettings, ExperimentConfig):
     """An experiment with a user's model."""
 
@@ -134,7 +137,6 @@ class ExternalExperiment(ExternalSettings, ExperimentConfig):
     metrics: DeclaredMetrics = Field(default_factory=dict)
     """Direction, unit and wording of the model's metrics, by name: `{wait: lower}` or
     `{wait: {better: lower, unit: min}}`. They never affect a run."""
-    resources: ResourcesSection = ResourcesSection()
     requirements: Texts = ()
     """Packages, or files such as `requirements.txt`, that Ray installs if a cluster lacks them."""
 

@@ -17,6 +17,7 @@ from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_o
 
 Values = dict[str, Any]
 Lines = Iterator[str]
+SEARCH_PATHS = ("PATH", "PYTHONPATH")
 HEADING = '''"""Repeat one run without quorumlab. The last line that it prints has the run's numbers, as JSON.
 
 Run it with the model's Python, in the folder where the experiment was started.
@@ -31,8 +32,11 @@ def script_of(
     ask: Callable[[Values], Iterable[Values]],
     *,
     steps: int,
+    is_for_user: bool = False,
 ) -> str:
     """Return the script of a run that takes at most `steps`. The model is imported, but not run.
+
+    Unless it `is_for_user`, the model's process starts it.
 
     Raises:
         ModelFailed: the model cannot be imported, or an argument cannot be written down.
@@ -44,12 +48,21 @@ def script_of(
     if binding_of(settings).kind not in ("script", "command", "program"):
         (spelled,) = ask(request | {"task": "spell", "taken": taken_names()})
     writer = MainFunction(settings, host, request, spelled, found, steps)
-    body = [f"restart_with({', '.join(f'{k}={v!r}' for k, v in DEFAULTS.items())})"]
+    body = list(_variables(settings, is_inherited=not is_for_user))
     body += _edits(settings, replicate, host)
     constants = [f"METRICS = {found.metrics!r}"]
     if request.get("notebook"):
         constants.append(f"NOTEBOOK = {_long_text(request['notebook'])}")
     return assembled(HEADING, constants, [*body, *writer.lines()])
+
+
+def _variables(settings: ExternalSettings, *, is_inherited: bool) -> Lines:
+    """Yield what gives a script the run's environment. Inherited search paths lead into a copy."""
+    job = settings.hydra.job
+    if job.env_copy and not is_inherited:
+        yield f"expect_variables({', '.join(map(repr, job.env_copy))})"
+    fixed = {k: v for k, v in job.fixed().items() if not (is_inherited and k in SEARCH_PATHS)}
+    yield f"restart_with({fixed!r}, {', '.join(f'{k}={v!r}' for k, v in DEFAULTS.items())})"
 
 
 def _edits(settings: ExternalSettings, replicate: Replicate, host: Host) -> Lines:

@@ -65,9 +65,10 @@ def test_ray_client_is_refused_with_the_alternative(monkeypatch):
         pass
 
 
-def test_requirements_are_read_as_pip_would(tmp_path):
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be", "utf-32-le"])
+def test_requirements_are_read_as_pip_would(tmp_path, encoding):
     text = "\ufeff# ours\r\nmesa>=3 # agents\r\n\r\nquorumlab[all]\r\nsimpy==4 \\\r\n--hash=sha256:0\r\n"
-    (tmp_path / "a.txt").write_text(text, "utf-8")
+    (tmp_path / "a.txt").write_text(text, encoding)
     expected = ["mesa>=3", "simpy==4  --hash=sha256:0", "quorumlab-example"]
     assert requirement_lines(["a.txt", "quorumlab-example"], tmp_path) == expected
     for wrong in ("b.txt", "-e ."):

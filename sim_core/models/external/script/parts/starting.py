@@ -24,10 +24,16 @@ from collections.abc import Iterator
 from typing import Any
 
 
-def restart_with(**variables: str) -> None:
-    """Start again if need be: the order of a set of texts depends on PYTHONHASHSEED."""
-    is_set = os.environ.get("PYTHONHASHSEED") == "0"
-    os.environ.update({**variables, **os.environ, "PYTHONHASHSEED": "0"})
+def expect_variables(*names: str) -> None:
+    """Stop unless the variables are set that the run has copied from its command."""
+    if missing := [name for name in names if name not in os.environ]:
+        sys.exit(f"The run had {', '.join(missing)} in its environment. Export that first.")
+
+
+def restart_with(fixed: dict[str, str], **defaults: str) -> None:
+    """Set the run's variables, and start again if need be: some count only when Python starts."""
+    is_set = all(os.environ.get(name) == value for name, value in fixed.items())
+    os.environ.update({**defaults, **os.environ, **fixed})
     if not is_set and os.path.isfile(sys.argv[0]):
         os.execv(sys.executable, [sys.executable, sys.argv[0]])
 

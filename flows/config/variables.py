@@ -1,0 +1,137 @@
+"""Take `hydra.job.env_set` and `env_copy` from Hydra, and say what they cannot do."""
+
+from __future__ import annotations
+
+import os
+import re
+import sys
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any
+
+from hydra.errors import ConfigCompositionException
+
+from quorumlab.flows.config.interpolations import sources_of
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.models.external.settings import ExternalExperiment
+from quorumlab.sim_core.models.external.variables import ENV_COPY, ENV_SET, THREAD_COUNTS, not_set
+from quorumlab.sim_core.runs.plan import Point
+
+OF_A_LAUNCHER = re.compile(r"\$\{hydra[:.]job\.(num|id)\}")
+OF_THE_PROCESS = ("hydra", "resources")
+"""The sections that are settled before a model's process starts."""
+
+
+@contextmanager
+def explained_copying() -> Iterator[None]:
+    """Explain why Hydra cannot copy a variable while it composes in the block.
+
+    Raises:
+        ConfigurationError: the variable is not set, or Hydra cannot hold its value.
+    """
+    try:
+        yield
+    except ConfigCompositionException as error:
+        section, _, name = str(getattr(error.__cause__, "full_key", "")).rpartition(".")
+        if section != ENV_SET or "${" not in os.environ.get(name, ""):
+            raise
+        problem = f"Hydra cannot copy {name}, whose value has `${{`. Encode it, such as in Base64"
+        raise ConfigurationError(problem, key=ENV_COPY) from None  # its message quotes the value
+    except KeyError as error:
+        if type(error) is not KeyError:  # a subclass is about a key of the configuration
+            raise
+        raise not_set(error.args[0]) from error
+
+
+def take_variables(job: dict[str, Any]) -> dict[str, Any]:
+    """Return the section `hydra` of a model's settings, if Hydra's `job` names any variable.
+
+    Hydra has put the copied values into `env_set`. They are removed from `job`, so that no
+    interpolation can reach them.
+
+    Raises:
+        ConfigurationError: a value needs one of Hydra's launchers.
+    """
+    copied = job.get("env_copy", [])
+    job["env_set"] = {k: v for k, v in job.get("env_set", {}).items() if k not in copied}
+    for name, value in job["env_set"].items():
+        if OF_A_LAUNCHER.search(value):
+            raise ConfigurationError(
+                "runs have no job number, because experiments share them. Give each point its "
+                "value, or refer to a parameter",
+                key=f"{ENV_SET}.{name}",
+            )
+    own = {"env_set": job["env_set"], "env_copy": copied}
+    return {"hydra": {"job": own}} if any(own.values()) else {}
+
+
+def decides_the_process(
+    key: str, unresolved: Mapping[str, Any], sections: Collection[str] = OF_THE_PROCESS
+) -> bool:
+    """Return whether a key is a variable, or one from which these sections take a value."""
+    sources = {ENV_SET, *sources_of(unresolved, sections)}
+    return any(f"{key}.".startswith(f"{s}.") or s.startswith(f"{key}.") for s in sources)
+
+
+def check_variables(
+    config: ExperimentConfig, points: Sequence[Point], unresolved: Mapping[str, Any]
+) -> None:
+    """Warn of variables that will not have the effect that the user expects.
+
+    Raises:
+        ConfigurationError: variables or resources are searched for, or drawn.
+    """
+    if isinstance(config, ExternalExperiment):
+        _refuse_chosen_later(config, unresolved)
+        base = config.model_dump(mode="json", include=set(OF_THE_PROCESS))
+        every = [base | point.settings for point in points] or [base]
+        warning = next(filter(None, map(_about_threads, every)), None)
+    elif "hydra" in unresolved:
+        warning = (
+            f"{ENV_SET} and env_copy have no effect on model={config.model}, which runs in "
+            "quorumlab's own processes. Export the variables instead"
+        )
+    else:
+        return
+    if warning:
+        print(f"quorumlab: warning: {warning}", file=sys.stderr)
+
+
+def _refuse_chosen_later(config: ExperimentConfig, unresolved: Mapping[str, Any]) -> None:
+    chosen = {
+        "optimise.factors": [*config.optimise.factors],
+        "calibrate.factors": [*config.calibrate.factors],
+        "uncertainty": [*config.uncertainty.factors, *config.uncertainty.columns()],
+    }
+    for place, keys in chosen.items():
+        for key in keys:
+            is_own = key.partition(".")[0] in OF_THE_PROCESS
+            if is_own or decides_the_process(key, unresolved, ["hydra"]):
+                raise ConfigurationError(
+                    f"{key} decides the model's environment or resources, which cannot be searched "
+                    "for or drawn. Sweep over it with -m, or give it to the model only as a parameter",
+                    key=place,
+                )
+
+
+def _about_threads(settings: Mapping[str, Any]) -> str | None:
+    """Return a warning if a point has asked for threads in vain, or for more than it has CPUs."""
+    cpus, env_set = settings["resources"]["cpus"], settings["hydra"]["job"]["env_set"]
+    allowed, in_shell = _threads_in(env_set), _threads_in(os.environ)
+    if allowed > cpus:
+        return (
+            f"runs have {allowed} threads but resources.cpus={cpus}, so they compete for CPUs. "
+            f"Set resources.cpus={allowed}"
+        )
+    if not allowed and (wanted := min(cpus, in_shell)) > 1:
+        return (
+            "runs have one thread whatever the shell says, because sums depend on the number. "
+            f"For {wanted} threads, add {ENV_SET}.{THREAD_COUNTS[0]}={wanted}"
+        )
+    return None
+
+
+def _threads_in(variables: Mapping[str, str]) -> int:
+    texts = (variables.get(name, "") for name in THREAD_COUNTS)
+    return max((int(text) for text in texts if text.isdecimal()), default=0)

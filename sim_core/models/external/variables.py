@@ -1,0 +1,91 @@
+"""The environment variables that a configuration gives a user's model."""
+
+from __future__ import annotations
+
+import os
+import re
+from typing import Annotated
+
+from pydantic import AfterValidator, BeforeValidator, Field
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.schema import Frozen, Texts
+from quorumlab.sim_core.text.messages import shown
+
+ENV_SET, ENV_COPY = "hydra.job.env_set", "hydra.job.env_copy"
+THREAD_COUNTS = ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS")
+"""The others follow the first, as they do by hand."""
+HASH_SEED = "PYTHONHASHSEED"
+MIN_SECRET = 6
+"""Shorter values, such as `1` or `true`, occur in a text by chance."""
+
+
+def _as_name(name: str) -> str:
+    if not re.fullmatch(r"[^=\s\0]+", name):
+        raise ValueError("expected the name of a variable, without a space or =")
+    return name
+
+
+def _as_text(value: object) -> object:
+    """Spell a number or a flag as Hydra does."""
+    return str(value) if isinstance(value, int | float) else value
+
+
+def _may_be_copied(names: tuple[str, ...]) -> tuple[str, ...]:
+    for name in map(_as_name, names):
+        if name in (*THREAD_COUNTS, HASH_SEED):
+            raise ValueError(f"results depend on {name}, so set {ENV_SET}.{name}=VALUE instead")
+    return names
+
+
+Name = Annotated[str, AfterValidator(_as_name)]
+Value = Annotated[str, Field(pattern=r"^[^\x00]*$"), BeforeValidator(_as_text)]
+
+
+class JobSection(Frozen):
+    """Environment variables of the model, on every machine."""
+
+    env_set: dict[Name, Value] = Field({})
+    """Environment variables of the model, by name. They are stored, and are part of a run's key.
+    `OMP_NUM_THREADS` allows a run several threads."""
+    env_copy: Annotated[Texts, AfterValidator(_may_be_copied)] = ()
+    """Variables of the command that other machines get too. Their values are not stored, and are no part of the key."""
+
+    def fixed(self) -> dict[str, str]:
+        """Return the variables that are the same whoever executes the run, and wherever.
+
+        A sum depends on the number of threads, and the order of a set on the hash seed.
+        """
+        threads = self.env_set.get(THREAD_COUNTS[0], "1")
+        return dict.fromkeys(THREAD_COUNTS, threads) | {HASH_SEED: "0"} | self.env_set
+
+    def copied(self) -> dict[str, str]:
+        """Return the values that this process has for `env_copy`.
+
+        Raises:
+            ConfigurationError: one is not set.
+        """
+        for name in self.env_copy:
+            if name not in os.environ:
+                raise not_set(name)
+        return {name: os.environ[name] for name in self.env_copy}
+
+    def without_secrets(self, text: str) -> str:
+        """Return a text with `$NAME` in place of each copied value."""
+        for name, value in sorted(self.copied().items(), key=lambda pair: -len(pair[1])):
+            if len(value) >= MIN_SECRET:
+                text = text.replace(value, f"${name}").replace(repr(value)[1:-1], f"${name}")
+        return text
+
+
+class HydraSection(Frozen):
+    """The settings of Hydra's own that reach a run."""
+
+    job: JobSection = JobSection()
+
+
+def not_set(name: str) -> ConfigurationError:
+    """Return the error for a variable of `env_copy` that the command lacks."""
+    return ConfigurationError(
+        f"the variable {shown(name)} is not set. Export it before you start quorumlab", key=ENV_COPY
+    )
