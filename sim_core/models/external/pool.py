@@ -151,7 +151,7 @@ class Host:
 
     def explained(self, error: ModelFailed) -> str:
         """Return an error with the user's own paths, and with advice if it is about a hidden output."""
-        text = self._job.without_secrets(self.checkout.as_original(str(error)))
+        text = self.checkout.as_original(str(error))
         if hidden := [name for name in self.checkout.version.outputs if name in text]:
             text += (
                 f"\n  Runs do not see what earlier runs wrote. To read it, set inputs=[{hidden[0]}]"
@@ -176,7 +176,12 @@ class Host:
             str(version.start / self.python) if "/" in self.python else self.python
         )
         process = ModelProcess(
-            python, self._program_in_copy(), checkout.cwd, variables, checkout.own_folder
+            python,
+            self._program_in_copy(),
+            checkout.cwd,
+            variables,
+            checkout.own_folder,
+            self._job.without_secrets,
         )
         try:
             found = process.description["libraries"]

@@ -7,6 +7,7 @@ import os
 import tempfile
 import threading
 import weakref
+from collections.abc import Callable
 
 from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES, NewOutput
 
@@ -14,7 +15,8 @@ from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES, NewOu
 class PrintedOutput:
     """A file that takes standard output and error, and outlasts the process. Thread-safe."""
 
-    def __init__(self) -> None:
+    def __init__(self, without_secrets: Callable[[str], str] = str) -> None:
+        self._without_secrets = without_secrets
         file = tempfile.TemporaryFile("a+b")  # noqa: SIM115 - closed with this object
         weakref.finalize(self, file.close)
         self.descriptor = file.fileno()
@@ -28,7 +30,7 @@ class PrintedOutput:
     def last(self, most: int) -> bytes:
         """Return the last bytes."""
         size = self.size()
-        return os.pread(self.descriptor, min(size, most), max(0, size - most)) if size else b""
+        return self._read(min(size, most), max(0, size - most)) if size else b""
 
     def replace(self, content: bytes = b"") -> None:
         """Begin anew. The process must not be printing."""
@@ -43,5 +45,9 @@ class PrintedOutput:
         with self._lock:
             seen, self._n_seen = self._n_seen, self.size()
             begin = min(self._n_seen, max(seen, self._n_seen - MAX_PRINTED_BYTES))
-            content = os.pread(self.descriptor, self._n_seen - begin, begin)
+            content = self._read(self._n_seen - begin, begin)
         return NewOutput(content, is_first=not seen or begin != seen)
+
+    def _read(self, size: int, begin: int) -> bytes:
+        text = os.fsdecode(os.pread(self.descriptor, size, begin))
+        return os.fsencode(self._without_secrets(text))

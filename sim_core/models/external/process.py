@@ -42,8 +42,6 @@ POLL_SECONDS = 0.5
 """Interval between time and memory checks while waiting for the model."""
 MAX_SHOWN = 500
 """Maximum characters of the model's output to include in an error."""
-THREADS = dict.fromkeys(("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS"), "1")
-"""One thread under every executor, because the result of a sum depends on the number of threads."""
 DEFAULTS = {"MPLBACKEND": "Agg"}
 """Environment of a model, unless the user sets it. `plt.show()` must not wait for a window."""
 MAX_GROWTH_MB = 1_000
@@ -63,6 +61,7 @@ class ModelProcess:
         cwd: Path | None = None,
         variables: dict[str, str] | None = None,
         own_folder: Path | None = None,
+        without_secrets: Callable[[str], str] = str,
     ) -> None:
         """Start the worker. Its temporary files go into `own_folder`.
 
@@ -71,16 +70,16 @@ class ModelProcess:
         """
         self._first_mb = self._growth_mb = 0.0
         self._is_answering = self._is_closed = False
-        self._output = PrintedOutput()
+        self._output, self._without_secrets = PrintedOutput(without_secrets), without_secrets
         self.last_stack = ""
         """Where the model stood when a limit stopped it."""
         position = self._new_folder(own_folder)
         (position / STEP).write_bytes(bytes(STEP_BYTES))
         (position / STACK).touch()
         self._step = step_counter(position)
-        environment = DEFAULTS | os.environ | THREADS | {"PYTHONHASHSEED": "0"} | (variables or {})
+        environment = DEFAULTS | os.environ | (variables or {})
         if python is not None and parts_of(program) is None:
-            environment["PATH"] = self._path_with(python, own_folder)
+            environment["PATH"] = self._path_with(python, own_folder, environment)
         try:
             self._process = subprocess.Popen(  # noqa: S603 - the user's own program
                 [python or sys.executable, "-u", str(WORKER), program],
@@ -104,13 +103,13 @@ class ModelProcess:
         weakref.finalize(self, shutil.rmtree, folder, ignore_errors=True)
         return folder
 
-    def _path_with(self, python: str, parent: Path | None) -> str:
+    def _path_with(self, python: str, parent: Path | None, environment: dict[str, str]) -> str:
         """Return a search path on which `python` and `python3` are this interpreter."""
         folder, found = self._new_folder(parent), Path(shutil.which(python) or python).absolute()
         for name in ("python", "python3"):  # a link would lose the virtual environment
             (folder / name).write_text(f'#!/bin/sh\nexec {shlex.quote(str(found))} "$@"\n')
             (folder / name).chmod(0o700)
-        return os.pathsep.join([str(folder), *os.get_exec_path(), str(found.parent)])
+        return os.pathsep.join([str(folder), *os.get_exec_path(environment), str(found.parent)])
 
     def is_usable(self) -> bool:
         """Return whether the process is alive, idle and within its growth limit.
@@ -157,7 +156,7 @@ class ModelProcess:
                 finished = "done" in response or "error" in response
                 self._is_answering = not finished
                 if "error" in response:
-                    raise ModelFailed(self._with_output(response["error"]))
+                    raise ModelFailed(self._with_output(self._without_secrets(response["error"])))
                 yield response
                 if finished and request.get("isolation") == "none":
                     self._first_mb = self._first_mb or response["rss_mb"]

@@ -17,6 +17,7 @@ import os
 RATE = float(os.environ["RATE"])
 
 def f(seed, n=1, rate=RATE, token=os.environ.get("TOKEN", "")):
+    print("logging in with", token)
     if n < 0:
         raise ValueError(f"{token} was refused")
     return {"y": n * rate, "letters": len(token), "threads": int(os.environ["MKL_NUM_THREADS"])}
@@ -65,8 +66,8 @@ def test_each_point_imports_the_model_with_its_own_value(way):
     assert ran(*ONCE, *way).values("y") == [2, 5]
 
 
-def test_copied_value_is_not_stored_with_an_error_or_a_default():
-    done = attempt(*ONCE, f"{RATE}=2", COPY, "-m", "parameters.n=1,-1")
+def test_copied_value_is_not_stored_with_errors_output_or_defaults():
+    done = attempt(*ONCE, f"{RATE}=2", COPY, "-m", "parameters.n=1,-1", "logging.level=DEBUG")
     assert "$TOKEN was refused" in done.out
     files = filter(Path.is_file, Path().rglob("*"))
     assert [file for file in files if COPIED.encode() in file.read_bytes()] == []
