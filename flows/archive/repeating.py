@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from enum import IntEnum
@@ -18,6 +18,7 @@ from quorumlab.sim_core.ledger.series import read_series
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
+from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.records.checks import differing_tables
 from quorumlab.sim_core.records.stored import descriptions, table_file
@@ -94,8 +95,11 @@ def repeat(
             settings[row.point] = _runnable(spec, frozen, found.libraries)
         own = {"config": settings[row.point], "run_key": row.run_key, "max_seconds": math.inf}
         specs.append(replace(spec, **own))  # type: ignore[arg-type]
-    config = ExecutorConfig(kind="processes")
-    with open_executor(config) as executor, ThreadPoolExecutor(executor.max_in_flight) as threads:
+    config, needs = ExecutorConfig(kind="processes"), _largest(settings.values())
+    with (
+        open_executor(config, needs=needs) as executor,
+        ThreadPoolExecutor(executor.max_in_flight) as threads,
+    ):
         size = max(1, min(RUNS_IN_BATCH, len(rows) // (2 * executor.max_in_flight)))
         pairs = list(zip(specs, rows, strict=True))
         batches = [pairs[first : first + size] for first in range(0, len(pairs), size)]
@@ -109,6 +113,13 @@ def repeat(
             executor.close()
             threads.shutdown(cancel_futures=True)
     return found
+
+
+def _largest(points: Iterable[ModelSettings]) -> Needs:
+    """Return the resources that suffice for a run of any of the points."""
+    asked = [point.resources for point in points if isinstance(point, ExternalSettings)]
+    memory_mb = max((each.memory_mb for each in asked if each.memory_mb), default=None)
+    return Needs(max((each.cpus for each in asked), default=1), memory_mb)
 
 
 def _runnable(spec: RunSpec, frozen: dict[str, str], libraries: list[str]) -> ModelSettings:

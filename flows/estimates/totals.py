@@ -87,9 +87,10 @@ def estimate(
     n_bytes = _of_all_points({p: each.ledger_bytes for p, each in stored.items()}, work)
     n_bytes += _of_all_points({p: each.file_bytes for p, each in stored.items()}, work / steps)
     values = _of_all_points({p: trial.n_values for p, trial in trials.items()}, steps)
-    workers = min(_workers(config, plan), len(missing))
+    at_once = np.minimum(_runs_at_once(config, plan), len(missing))[points]
+    workers = int(at_once.max(initial=0))
     added = _added(config, plan, workers, float(values[[run.point for run in plan.runs]].sum()))
-    simulating = _duration(seconds * _unshared(missing), workers)
+    simulating = _duration(seconds * _unshared(missing), at_once)
     total = Cost(
         seconds=added.seconds * slowness() + simulating,
         memory_mb=added.memory_mb + workers * _model_mb(trials, own_mb),
@@ -121,21 +122,24 @@ def _unshared(runs: Sequence[PlannedRun]) -> NDArray[np.float64]:
     return np.array([shares.get(run.spec.run_key, 1.0) for run in runs])
 
 
-def _duration(seconds: NDArray[np.float64], workers: int) -> float:
-    """Return how long workers need for runs of these durations.
+def _duration(seconds: NDArray[np.float64], workers: int | NDArray[np.int64]) -> float:
+    """Return how long workers need for runs of these durations. Fewer may fit for a large run.
 
     >>> _duration(np.array([1.0, 1.0, 1.0, 1.0]), 2), _duration(np.array([9.0, 1.0]), 2)
     (2.0, 9.0)
     """
-    return float(max(seconds.sum() / workers, seconds.max())) if workers else 0.0
+    return float(max((seconds / workers).sum(), seconds.max())) if len(seconds) else 0.0
 
 
-def _workers(config: ExperimentConfig, plan: Plan) -> int:
+def _runs_at_once(config: ExperimentConfig, plan: Plan) -> list[int]:
+    """Return how many runs of each point fit side by side."""
     executor = config.executor
     needs = Placement.of(load_model(config.model)).needs(config, plan.configs)
+    points = list(map(needs.of_point, plan.configs))
     if executor.kind == "ray_cluster":  # the memory of this machine is no limit there
-        needs = replace(needs, memory_mb=None)
-    return max(1, needs.runs_at_once(n_workers(executor), usable_memory_mb()))
+        points = [replace(each, memory_mb=None) for each in points]
+    machine = n_workers(executor), usable_memory_mb()
+    return [max(1, each.runs_at_once(*machine)) for each in points]
 
 
 def _model_mb(trials: Mapping[int, Trial], own_mb: float) -> float:

@@ -2,15 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Hashable, Mapping
+from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
+
+
+class RunKind(NamedTuple):
+    """What the runs of one batch have in common."""
+
+    cpus: int = 1
+    memory_mb: int | None = None
+    process: Hashable = None
+    """Runs that differ in this cannot share a process, so changing between them takes time."""
 
 
 @dataclass(frozen=True)
 class Needs:
-    """Resources, packages and files. None of them is part of a run key."""
+    """Resources, packages and files. None of them is part of a run key.
+
+    If points differ in CPUs or memory, `cpus` and `memory_mb` are the least that any of them needs.
+    """
 
     cpus: int = 1
     memory_mb: int | None = None
@@ -20,6 +32,19 @@ class Needs:
     """Writes files into a folder that travels to the nodes, where `Model.on_node` gets it."""
     other_inputs: Callable[[Any, Mapping[str, Any]], list[str]] | None = None
     """Given a run's settings and details, names what it has read that is different on this machine."""
+    by_point: Callable[[Any], RunKind] | None = None
+    """Given a point's settings, returns the kind of its runs."""
+    variables: Mapping[str, str] = field(default_factory=dict, repr=False, hash=False)
+    """Environment variables for the nodes. They may be secrets, so they travel only with a batch."""
+
+    def kind_of(self, settings: Any) -> RunKind:
+        """Return the kind of a point's runs."""
+        return self.by_point(settings) if self.by_point else RunKind(self.cpus, self.memory_mb)
+
+    def of_point(self, settings: Any) -> Needs:
+        """Return the needs with the CPUs and memory of one point."""
+        kind = self.kind_of(settings)
+        return replace(self, cpus=kind.cpus, memory_mb=kind.memory_mb)
 
     def runs_at_once(self, cpus: float, memory_mb: float) -> int:
         """Return how many runs fit on a machine.

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import ConfigurationError, DataError, ModelFailed
-from quorumlab.sim_core.model_interface.needs import Needs
+from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.models.external.edits.text import decoded
 from quorumlab.sim_core.models.external.frozen import executable_of
 from quorumlab.sim_core.models.external.pool import host_of
@@ -35,7 +35,7 @@ def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> 
     """Return the needs of an experiment whose versions are stored.
 
     Raises:
-        ConfigurationError: its requirements cannot be used.
+        ConfigurationError: its requirements cannot be used, or a variable to copy is not set.
     """
     store, frozen = VersionStore(config.workspace), {point.frozen for point in points}
     start_of = cache(lambda name: store.start_of(store.version(name)))
@@ -52,8 +52,20 @@ def needs_of(config: ExternalExperiment, points: Sequence[ExternalSettings]) -> 
         lines = requirement_lines(config.requirements, start_of(points[0].frozen))
         if not any("--hash" in line for line in lines):  # pip would want one for every line
             lines += _pins(store.version(points[0].frozen).libraries)
-    cpus, memory_mb = config.resources.cpus, config.resources.memory_mb
-    return Needs(cpus, memory_mb, tuple(lines), partial(store.export, frozen), other_inputs)
+    return Needs(
+        cpus=min(point.resources.cpus for point in points),
+        memory_mb=min(point.resources.memory_mb or 0 for point in points) or None,
+        requirements=tuple(lines),
+        pack=partial(store.export, frozen),
+        other_inputs=other_inputs,
+        by_point=_kind_of,
+        variables={k: v for point in points for k, v in point.hydra.job.copied().items()},
+    )
+
+
+def _kind_of(settings: ExternalSettings) -> RunKind:
+    variables = frozenset(settings.hydra.job.env_set.items())
+    return RunKind(settings.resources.cpus, settings.resources.memory_mb, variables)
 
 
 def requirement_lines(requirements: Iterable[str], project: Path) -> list[str]:

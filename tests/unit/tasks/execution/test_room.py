@@ -1,0 +1,43 @@
+"""Runs of different sizes share CPUs and memory."""
+
+import pytest
+
+from quorumlab.sim_core.config import ExecutorConfig
+from quorumlab.sim_core.model_interface.needs import Needs, RunKind
+from quorumlab.tasks.execution.room import Room
+
+SMALL, LARGE, HUGE = RunKind(1, 100), RunKind(3), RunKind(64)
+HEAVY, TOO_HEAVY = RunKind(1, 850), RunKind(1, 5_000)
+
+
+def filled(waiting, running=(), nodes=None, num_cpus=4):
+    """Return what is started beside the running batches, if there are enough runs of each kind."""
+    config = ExecutorConfig(kind="processes" if nodes is None else "ray_cluster", num_cpus=num_cpus)
+    room, started = Room(Needs(), config, lambda: nodes), []
+    while kind := room.next_kind(waiting, [*running, *started]):
+        started.append(kind)
+    return started
+
+
+@pytest.mark.parametrize(
+    ("waiting", "running", "started"),
+    [
+        ([SMALL], [], [SMALL] * 4),
+        ([SMALL, LARGE], [], [LARGE, SMALL]),
+        ([SMALL, LARGE], [SMALL], [LARGE]),
+        ([SMALL, LARGE], [SMALL] * 2, [SMALL] * 2),
+        ([SMALL, HEAVY], [], [HEAVY, SMALL]),
+        ([SMALL, HUGE], [], [HUGE]),
+        ([LARGE, TOO_HEAVY], [], [TOO_HEAVY]),
+    ],
+)
+def test_machine_with_4_cpus_and_1000_mib(monkeypatch, waiting, running, started):
+    monkeypatch.setattr("quorumlab.tasks.execution.room.usable_memory_mb", lambda: 1_000)
+    assert filled(waiting, running) == started
+
+
+def test_run_needs_one_node_and_others_go_on_while_it_waits_for_one():
+    nodes = [(4, 1_000), (2, 1_000)]
+    assert filled([SMALL, LARGE], nodes=nodes, num_cpus=None) == [LARGE, *[SMALL] * 3]
+    assert filled([SMALL, HUGE], nodes=nodes) == [HUGE, *[SMALL] * 4]
+    assert filled([SMALL, LARGE], nodes=[]) == [LARGE]
