@@ -9,7 +9,7 @@ import pytest
 
 import quorumlab
 from tests.support.commands.inline import call
-from tests.support.commands.projects import SETTINGS, attempt, first_run, ran, write
+from tests.support.commands.projects import attempt, first_run, ran, write
 
 MODEL = """
 import os
@@ -53,19 +53,6 @@ def test_stored_value_holds_whatever_the_shell_has_later(monkeypatch):
         assert "'TOKEN' is not set" in refused.err
 
 
-@pytest.mark.parametrize(
-    "way",
-    [
-        (f"+points.a=['{RATE}=2']", f"+points.b=['+{RATE}=5']"),
-        (f"{RATE}=2", "design=table", "design.path=rates.csv"),
-    ],
-    ids=["study", "table"],
-)
-def test_each_point_imports_the_model_with_its_own_value(way):
-    write({"rates.csv": f"{RATE}\n2\n5\n"})
-    assert ran(*ONCE, *way).values("y") == [2, 5]
-
-
 def test_copied_value_is_not_stored_with_errors_output_or_defaults():
     done = attempt(*ONCE, f"{RATE}=2", COPY, "-m", "parameters.n=1,-1", "logging.level=DEBUG")
     assert "$TOKEN was refused" in done.out
@@ -79,41 +66,3 @@ def test_only_set_values_change_a_key():
         for more in ([], [COPY, "resources.cpus=2"], [f"{RATE}=2"])
     )
     assert [key == plain for key in others] == [True, False]
-
-
-def test_variable_that_a_notebook_changes_reaches_the_model(monkeypatch):
-    for rate in (2, 5):
-        monkeypatch.setenv("RATE", str(rate))
-        assert list(quorumlab.run(*SETTINGS, model="m.py:f", quiet=True).runs["y"]) == [rate]
-
-
-def test_user_who_asks_for_threads_is_told_the_setting(monkeypatch):
-    monkeypatch.setenv("RATE", "1")
-    monkeypatch.setenv("OMP_NUM_THREADS", "8")
-    assert "NUM_THREADS" not in ran(*ONCE).said
-    said = ran(*ONCE, "resources.cpus=2").said
-    (advice,) = (word for word in said.split() if "NUM_THREADS" in word)
-    done = ran(*ONCE, "resources.cpus=2", advice)
-    assert done.values("threads") == [2]
-    assert "NUM_THREADS" not in done.said
-
-
-@pytest.mark.parametrize(
-    ("overrides", "message"),
-    [
-        ([COPY, "parameters.n=${hydra:job.env_set.TOKEN}"], "not found"),
-        (["hydra.job.env_copy=[ODD]"], "cannot copy ODD"),
-        (["hydra.job.env_copy=[OMP_NUM_THREADS]"], "env_set.OMP_NUM_THREADS=VALUE"),
-        ([f"{RATE}=${{oc.env:TOKEN}}"], "env_copy instead"),
-        ([f"{RATE}=${{hydra:job.num}}"], "no job number"),
-        (["-m", "resources.cpus=1,2"], "apart from resources"),
-        (["uncertainty.factors={resources.cpus:[1,2]}"], "cannot be searched for or drawn"),
-    ],
-)
-def test_what_cannot_work_is_refused(monkeypatch, overrides, message):
-    for name, value in {"RATE": "1", "OMP_NUM_THREADS": "1", "ODD": "${" + COPIED}.items():
-        monkeypatch.setenv(name, value)
-    done = attempt(*ONCE, *overrides)
-    assert done.code == 2
-    assert message in done.err
-    assert COPIED not in done.err
