@@ -89,6 +89,7 @@ def read_table(
     sheet: str | None = None,
     *,
     every_row: bool = False,
+    max_rows: int | None = None,
 ) -> Cells:
     """Return the cells of a table.
 
@@ -99,6 +100,7 @@ def read_table(
         workspace: Workspace folder.
         sheet: Sheet of a workbook; by default the only one with numbers.
         every_row: Keep last rows that look like totals or footnotes.
+        max_rows: Refuse a file with more rows, without reading them all.
 
     Raises:
         DataError: it cannot be read, or is empty.
@@ -110,9 +112,12 @@ def read_table(
         if source.startswith(MLFLOW):
             cells = _read_mlflow(source.removeprefix(MLFLOW), workspace)
         else:
-            cells = read_cells(_content(source), keys, sheet)
+            cells = read_cells(_content(source, max_rows), keys, sheet, max_rows)
         cells = cells.with_every_row() if every_row else cells
-    except (OSError, ValueError, EOFError, UserError, csv.Error, zlib.error) as error:
+    except UserError as error:
+        problem = f"{without_logins(source)}: {error.problem}"
+        raise DataError(problem, code=error.code, advice=error.advice) from error
+    except (OSError, ValueError, EOFError, csv.Error, zlib.error) as error:
         reason = getattr(error, "strerror", None) or error
         raise DataError(f"{without_logins(source)}: {reason}") from error
     if cells.frame.empty:
@@ -120,7 +125,9 @@ def read_table(
     return cells
 
 
-def _content(source: str) -> bytes:
+def _content(source: str, max_rows: int | None) -> bytes:
+    from quorumlab.sim_core.analysis.tables.sizes import MAX_UNPACKED_BYTES, check_rows
+
     if source.startswith(("http://", "https://")):
         from urllib.request import urlopen
 
@@ -128,8 +135,14 @@ def _content(source: str) -> bytes:
             return bytes(response.read())
     if (path := Path(source).expanduser()).is_dir():  # Parquet in parts
         import pandas as pd
+        from pyarrow.dataset import dataset
 
+        check_rows(dataset(path).count_rows(), max_rows)
         return pd.read_parquet(path).to_parquet()
+    if max_rows is not None and path.stat().st_size > MAX_UNPACKED_BYTES:
+        raise UserError(
+            f"it is larger than {MAX_UNPACKED_BYTES >> 30} GiB. Save fewer rows or columns"
+        )
     return path.read_bytes()
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sized
 from pathlib import Path
 
+from quorumlab.flows.config.table_files import cells_of_setting
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import ConfigurationError, DataError, UserError
+from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.folders.project import project_folder
-from quorumlab.tasks.read_table import read_table
 
 
 def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConfig:
@@ -29,15 +29,12 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
             "Run them afterwards, with uncertainty.table=NAME_OF_THE_CALIBRATION"
         )
     file = project_folder() / Path(settings.data).expanduser()
+    cells = cells_of_setting("calibrate.data", file, settings.sheet, columns=list(settings.columns))
     try:
-        cells = read_table(
-            str(file), list(settings.columns), file.parent, settings.sheet, every_row=True
-        )
         observed = observed_in(cells, settings, config.output.time)
     except UserError as error:
-        place = "" if isinstance(error, DataError) else f"={settings.data}"
         raise ConfigurationError(
-            f"calibrate.data{place}: {error}", subjects=("calibrate.data",)
+            f"calibrate.data={settings.data}: {error}", subjects=("calibrate.data",)
         ) from error
     noise_model(observed.observations, settings.noise)
     content = observed.model_dump_json(exclude_none=True)

@@ -6,20 +6,24 @@ import json
 import math
 import re
 import tempfile
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.search_path import groups
+from quorumlab.flows.config.table_files import cells_of_setting
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import TableDesign
+from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
 from quorumlab.sim_core.models.external.detection.seeds import SEED_NAMES, SET_PER_REPLICATE
 from quorumlab.sim_core.runs.draws import part_at
@@ -27,7 +31,6 @@ from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.escaping import csv_lines
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
-from quorumlab.tasks.read_table import read_table
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -56,7 +59,7 @@ def with_table_of_draws(
     cells, warnings = _draws(settings.table, config.workspace, place)
     known = _keys(config, points)
     names = [n for n in cells.names if _matches(n, known) or not NO_KEYS.fullmatch(n)]
-    columns = {}
+    columns, n_characters = {}, 0
     for name, key in _keys_of(names, known, f"{place}={settings.table}").items():
         values = _values(cells, name, known.get(key), settings.table)
         if KEEP in values:
@@ -65,6 +68,13 @@ def with_table_of_draws(
                 f"{settings.table}: column {name!r} has no value in data row {row}. Fill it in, or remove the row"
             )
         columns[key] = values
+        n_characters += len(json.dumps({key: values}, separators=(",", ":")))
+        if n_characters > MAX_TABLE_CHARACTERS:
+            raise ConfigurationError(
+                f"{settings.table}: its values have more than {MAX_TABLE_CHARACTERS:,} characters. "
+                "Save fewer rows",
+                key=place,
+            )
     if both := sorted(columns.keys() & settings.factors.keys()):
         raise ConfigurationError(
             f"{listed(both)} is both in factors and in {settings.table}. Remove one",
@@ -103,7 +113,7 @@ def _draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
     file = project_folder() / Path(name).expanduser()
     owner, fit = _calibration(name, workspace)
     if file.is_file():
-        return _read(file, place), inherited_warnings(fit, owner) if fit else []
+        return cells_of_setting(place, file), inherited_warnings(fit, owner) if fit else []
     if fit is None or fit.draws is None:
         raise ConfigurationError(
             f"there is no file {file}, and no finished calibration {shown(name)} in the workspace",
@@ -113,7 +123,7 @@ def _draws(name: str, workspace: Path, place: str) -> tuple[Cells, list[Doubt]]:
         # Read as any table, so that its values get the same types.
         file = Path(temporary, POSTERIOR)
         file.write_text("".join(csv_lines(fit.draws)), "utf-8", newline="")
-        return _read(file, place), inherited_warnings(fit, owner)
+        return cells_of_setting(place, file), inherited_warnings(fit, owner)
 
 
 def _fit_of(name: str, workspace: Workspace) -> Findings | None:
@@ -132,8 +142,7 @@ def scenarios_of(
     Raises:
         UserError: it cannot be read, a column is no key, or a label is missing or repeated.
     """
-    file = project_folder() / Path(design.path).expanduser()
-    cells, known = _read(file, "design.path", design.sheet), _keys(config, [{}])
+    cells, known = _scenario_cells(design, config), _keys(config, [{}])
     known |= {group: "" for group in groups() if group in type(config).settings.model_fields}
     unknown = [name for name in cells.names if not _matches(name, known)]
     named = [name for name in unknown if name.lower() in LABELS]
@@ -147,18 +156,24 @@ def scenarios_of(
     keys = _keys_of(names, known, f"design.path={design.path}")
     columns = [_values(cells, name, known.get(key), design.path) for name, key in keys.items()]
     labels = [] if label is None else [" ".join(text.split()) for text in cells.frame[label]]
+    counts = Counter(labels)
     for row, text in zip(cells.frame.index, labels, strict=False):
-        if not text or labels.count(text) > 1:
+        if not text or counts[text] > 1:
             what = f"the label {shown(text)} of another row" if text else "no label"
             raise ConfigurationError(f"{design.path}: data row {row} has {what}. Give it its own")
     return list(keys.values()), list(zip(*columns, strict=True)), labels
 
 
-def _read(file: Path, place: str, sheet: str | None = None) -> Cells:
-    try:
-        return read_table(str(file), (), file.parent, sheet, every_row=True)
-    except UserError as error:
-        raise ConfigurationError(f"{error}", key=place) from error
+def _scenario_cells(design: TableDesign, config: ExperimentConfig) -> Cells:
+    n_each, limit = method_of(config).most_replicates, config.limits.max_runs
+    return cells_of_setting(
+        "design.path",
+        project_folder() / Path(design.path).expanduser(),
+        design.sheet,
+        max_rows=max(1, limit // n_each),
+        if_too_long=f"With {n_each:,} per row, the runs exceed limits.max_runs={limit}. "
+        "Raise that limit, or save fewer rows",
+    )
 
 
 def _keys(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from quorumlab.sim_core.schema import Frozen, dump_for_key
 from quorumlab.sim_core.text.doubts import Doubt
 
 MAX_TABLE_CHARACTERS = 50_000_000
+MAX_TABLE_ROWS = 1_000_000
 
 
 class UncertaintyConfig(Frozen):

@@ -85,11 +85,18 @@ class Cells:
         is_mostly_filled = 2 * len(given) > len(self.frame)
         return name not in self.numeric and is_mostly_filled and 2 * given.nunique() <= len(given)
 
+    @cached_property
+    def _by_folded_name(self) -> dict[str, list[str]]:
+        found: dict[str, list[str]] = {}
+        for name in self.names:
+            found.setdefault(folded(name), []).append(name)
+        return found
+
     def find(self, asked: str) -> str | None:
         """Return the column that a user means, who need not match its case, spaces or prefix."""
-        if asked in self.names:
+        if asked in self.frame.columns:
             return asked
-        found = [name for name in self.names if folded(name) == folded(asked)]
+        found = self._by_folded_name.get(folded(asked), [])
         return found[0] if len(found) == 1 else None
 
     def columns(self, asked: Iterable[str]) -> list[str]:

@@ -26,7 +26,14 @@ from quorumlab.sim_core.analysis.tables.cells import (
     refuse_sparse,
 )
 from quorumlab.sim_core.analysis.tables.numbers import canonical, is_number
-from quorumlab.sim_core.analysis.tables.sizes import check_gzip, check_parquet, check_workbook
+from quorumlab.sim_core.analysis.tables.sizes import (
+    ROWS_AROUND,
+    check_gzip,
+    check_parquet,
+    check_rows,
+    check_workbook,
+    rows_within,
+)
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.delimited import FALLBACK_ENCODING, SEPARATORS
 from quorumlab.sim_core.text.messages import expect_known, listed
@@ -35,34 +42,45 @@ SEPARATOR_NAMES = {"\t": "tabs", ";": "semicolons", "|": "bars", " ": "spaces"}
 WORKBOOKS = (b"PK\x03\x04", b"\xd0\xcf\x11\xe0")
 WRAPPED = re.compile(r'"[^",]*,(?:[^"]|"")*";*')
 """A spreadsheet has read a line of CSV as one cell, and saved it in quotes."""
+LINE = re.compile(r"(?!\Z)([^\r\n]*)\r?\n?")
 HEAD_CHARACTERS = 200_000
 MAX_DEPTH = 50
 TOO_DEEP = f"it is nested more than {MAX_DEPTH} deep. Save a list with an object for each run"
 
 
-def read_cells(content: bytes, keys: Sequence[str] = (), sheet: str | None = None) -> Cells:
+def read_cells(
+    content: bytes, keys: Sequence[str] = (), sheet: str | None = None, max_rows: int | None = None
+) -> Cells:
     r"""Return the table in a file. Its content decides the format, not its name.
 
     >>> read_cells(b"Results\n\nplan;cost\na;1,5\na;2,5\n").notes
     ('separated by semicolons', 'the header is in line 3')
 
     Raises:
-        UserError: it holds no table, or several.
+        UserError: it holds no table, or several, or more than `max_rows` rows.
         ValueError: it is damaged.
     """
+    cells = _by_format(content, keys, sheet, max_rows)
+    check_rows(len(cells.frame), max_rows)
+    return cells
+
+
+def _by_format(
+    content: bytes, keys: Sequence[str], sheet: str | None, max_rows: int | None
+) -> Cells:
     if content.startswith(b"\x1f\x8b"):
         check_gzip(content)
         content = gzip.decompress(content)
     if content.startswith(WORKBOOKS):
-        return _workbook(content, keys, sheet)
+        return _workbook(content, keys, sheet, max_rows)
     if sheet is not None:
         raise UserError("it is not a workbook. Leave out --sheet")
     if content.startswith(b"PAR1"):
-        check_parquet(content)
+        check_parquet(content, max_rows)
         return cells_of_frame(pd.read_parquet(io.BytesIO(content)))
     text, notes = _decoded(content)
     is_json = re.match(r"\s*(\{|\[\s*[\[\]{])", text)
-    cells = _json(text, keys) if is_json else _delimited(text, keys)
+    cells = _json(text, keys, max_rows) if is_json else _delimited(text, keys, max_rows)
     return replace(cells, notes=(*notes, *cells.notes))
 
 
@@ -79,17 +97,17 @@ def _decoded(content: bytes) -> tuple[str, list[str]]:
     return text, notes
 
 
-def _delimited(text: str, keys: Sequence[str]) -> Cells:
+def _delimited(text: str, keys: Sequence[str], max_rows: int | None) -> Cells:
     # A cell may hold a list with a value for each agent.
     csv.field_size_limit(max(csv.field_size_limit(), len(text)))
     head = [line for line in text[:HEAD_CHARACTERS].splitlines()[:SAMPLE] if line]
     if 2 * sum(bool(WRAPPED.fullmatch(line)) for line in head) > len(head):
-        text = "\n".join(row[0] if row else "" for row in _rows(text, ";"))
+        text = "\n".join(row[0] if row else "" for row in rows_within(_rows(text, ";"), max_rows))
     if declared := re.match(r'"?sep=(.)"?[^\w\r\n]*(?=[\r\n])', text, re.IGNORECASE):
         separator, text = declared[1], text[declared.end() :]
     else:
         separator = _separator(text[:HEAD_CHARACTERS])
-    rows = list(_rows(text, separator))
+    rows = rows_within(_rows(text, separator), max_rows)
     if text.count('"') % 2 and (broken := [r for r in rows if "\n" in "".join(r).strip()]):
         raise UserError(f"a quote in line {rows.index(broken[0]) + 1} is not closed. Remove it")
     cells = cells_of_rows(rows, keys)
@@ -100,7 +118,8 @@ def _delimited(text: str, keys: Sequence[str]) -> Cells:
 
 
 def _rows(text: str, separator: str) -> Iterator[list[str]]:
-    return csv.reader(io.StringIO(text, newline=None), delimiter=separator, skipinitialspace=True)
+    lines = (f"{line[1]}\n" for line in LINE.finditer(text))  # StringIO would copy all of it
+    return csv.reader(lines, delimiter=separator, skipinitialspace=True)
 
 
 def _separator(head: str) -> str:
@@ -118,7 +137,9 @@ def _separator(head: str) -> str:
     return " " if score(" ")[0] else ","
 
 
-def _workbook(content: bytes, keys: Sequence[str], sheet: str | None) -> Cells:
+def _workbook(
+    content: bytes, keys: Sequence[str], sheet: str | None, max_rows: int | None
+) -> Cells:
     from python_calamine import CalamineError, CalamineWorkbook
 
     try:
@@ -127,40 +148,39 @@ def _workbook(content: bytes, keys: Sequence[str], sheet: str | None) -> Cells:
         book = CalamineWorkbook.from_filelike(io.BytesIO(content))
         expect_known("sheet", [sheet] if sheet else [], book.sheet_names)
         sheets = {
-            name: book.get_sheet_by_name(name).to_python()
-            for name in ([sheet] if sheet else book.sheet_names)
+            name: book.get_sheet_by_name(name) for name in ([sheet] if sheet else book.sheet_names)
         }
     except (CalamineError, zipfile.BadZipFile, NotImplementedError) as error:
         raise UserError(f"it cannot be read as a workbook ({error}). Save it as CSV") from error
     tables = [
         name
-        for name, rows in sheets.items()
-        if sum(any(is_number(str(cell)) for cell in row) for row in rows[:SAMPLE]) > 1
+        for name, own in sheets.items()
+        if sum(any(is_number(str(cell)) for cell in row) for row in own.to_python(nrows=SAMPLE)) > 1
     ] or list(sheets)
     if len(tables) != 1:
         raise UserError(f"it has several sheets. Pass --sheet with one of: {listed(tables)}")
+    check_rows(sheets[tables[0]].height - ROWS_AROUND, max_rows)
     rows = [
         [str(cell).removesuffix(".0") if isinstance(cell, float) else cell for cell in row]
-        for row in sheets[tables[0]]
+        for row in sheets[tables[0]].to_python()
     ]
     cells = cells_of_rows(rows, keys)
     return replace(cells, notes=(f"sheet {tables[0]}", *cells.notes), usual_decimal=None)
 
 
-def _json(text: str, keys: Sequence[str]) -> Cells:
+def _json(text: str, keys: Sequence[str], max_rows: int | None) -> Cells:
     """Read one document, or a document per line. Numbers stay text, so they keep every digit."""
-    decoder = json.JSONDecoder(parse_float=str, parse_int=str, parse_constant=str)
-    documents, position, visible = [], 0, re.compile(r"\S")
-    while start := visible.search(text, position):
-        try:
-            document, position = decoder.raw_decode(text, start.start())
-        except json.JSONDecodeError as error:
-            raise UserError(f"it is not valid JSON: {error}") from error
-        except RecursionError:
-            raise UserError(TOO_DEEP) from None
-        documents.append(document)
-    _refuse_deep(documents)
+    try:
+        documents = _documents(text, max_rows)
+    except json.JSONDecodeError as error:
+        raise UserError(f"it is not valid JSON: {error}") from error
+    except RecursionError:
+        raise UserError(TOO_DEEP) from None
     found = documents[0] if len(documents) == 1 else documents
+    for part in [found, *found.values()] if isinstance(found, dict) else ():
+        if isinstance(part, list | dict):  # its rows, or one of its columns
+            check_rows(len(part) - ROWS_AROUND, max_rows)
+    _refuse_deep(documents)
     if isinstance(found, dict):
         found = _rows_of_object(found)
     if _is_list_of(list, found):
@@ -173,6 +193,22 @@ def _json(text: str, keys: Sequence[str]) -> Cells:
     given = Counter(path for row in found for path in _paths(row))
     refuse_sparse(len(found), len(given), given.total())
     return cells_of_frame(pd.json_normalize(found))
+
+
+def _documents(text: str, max_rows: int | None) -> list[Any]:
+    decoder = json.JSONDecoder(parse_float=str, parse_int=str, parse_constant=str)
+    if max_rows is not None:  # count the items of a list, before all of them take memory
+        before, comma, n_items = re.match(r"\s*\[\s*(?=[\[{])", text), re.compile(r"\s*,\s*"), 0
+        while before:
+            before = comma.match(text, decoder.raw_decode(text, before.end())[1])
+            n_items += 1
+            check_rows(n_items - ROWS_AROUND, max_rows)
+    documents, position, visible = [], 0, re.compile(r"\S")
+    while start := visible.search(text, position):
+        document, position = decoder.raw_decode(text, start.start())
+        documents.append(document)
+        check_rows(len(documents) - ROWS_AROUND, max_rows)
+    return documents
 
 
 def _refuse_deep(level: list[Any]) -> None:

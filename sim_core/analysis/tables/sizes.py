@@ -1,4 +1,4 @@
-"""Refuse a small file that holds a huge table, before a library unpacks it."""
+"""Refuse a table that is too large, before it is unpacked or read to its end."""
 
 from __future__ import annotations
 
@@ -6,16 +6,48 @@ import gzip
 import io
 import re
 import zipfile
+from collections.abc import Iterable, Sequence
 from functools import reduce
+from typing import TypeVar
 
 from quorumlab.sim_core.analysis.tables.cells import MAX_ABSENT_CELLS
 from quorumlab.sim_core.errors import UserError
 
 MAX_UNPACKED_BYTES = 2**30
 BYTES_PER_VALUE = 8
+TOO_LONG = "too-many-rows"
+ROWS_AROUND = 1_000
+"""Room for the header, titles and comments, while it is not known which rows are data."""
+AnyRow = TypeVar("AnyRow", bound=Sequence[object])
 FILLED_CELL = re.compile(
     rb'<(?:\w+:)?c\s(?:[^<>]*?\s)?r="([A-Z]{1,3})(\d{1,7})"[^<>]*(?<!/)><(?!/)'
 )
+
+
+def check_rows(n_rows: int, max_rows: int | None) -> None:
+    """Check a number of rows against a limit, if there is one.
+
+    Raises:
+        UserError: they are too many.
+    """
+    if max_rows is not None and n_rows > max_rows:
+        raise UserError(
+            f"it has more than {max_rows:,} rows", code=TOO_LONG, advice="Save fewer rows"
+        )
+
+
+def rows_within(rows: Iterable[AnyRow], max_rows: int | None) -> list[AnyRow]:
+    """Return the rows of a text or a sheet. Empty ones do not count against the limit.
+
+    Raises:
+        UserError: they are too many. The rest is not read.
+    """
+    found, n_filled = [], 0
+    for row in rows:
+        found.append(row)
+        n_filled += row.count("") < len(row)
+        check_rows(n_filled - ROWS_AROUND, max_rows)
+    return found
 
 
 def check_gzip(content: bytes) -> None:
@@ -29,7 +61,7 @@ def check_gzip(content: bytes) -> None:
             _check_unpacked(file.tell())
 
 
-def check_parquet(content: bytes) -> None:
+def check_parquet(content: bytes, max_rows: int | None = None) -> None:
     """Check the size of a Parquet table. A column of equal values takes almost no room in the file.
 
     Raises:
@@ -38,6 +70,7 @@ def check_parquet(content: bytes) -> None:
     from pyarrow.parquet import read_metadata  # not in the small installation
 
     table = read_metadata(io.BytesIO(content))
+    check_rows(table.num_rows, max_rows)
     groups = map(table.row_group, range(table.num_row_groups))
     columns = [group.column(n) for group in groups for n in range(group.num_columns)]
     sizes = (max(c.total_uncompressed_size, BYTES_PER_VALUE * c.num_values) for c in columns)

@@ -1,0 +1,37 @@
+"""Read the file that a setting names, with advice in the terms of that setting."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from quorumlab.sim_core.config.uncertainty import MAX_TABLE_ROWS
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.tasks.read_table import read_table
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.analysis.tables.cells import Cells
+
+
+def cells_of_setting(
+    key: str,
+    file: Path,
+    sheet: str | None = None,
+    *,
+    columns: Sequence[str] = (),
+    max_rows: int = MAX_TABLE_ROWS,
+    if_too_long: str = "",
+) -> Cells:
+    """Return the table in a file. `columns` are those that the user has named.
+
+    Raises:
+        ConfigurationError: it cannot be read, or has too many rows. `if_too_long` is the advice then.
+    """
+    from quorumlab.sim_core.analysis.tables.sizes import TOO_LONG  # imports pandas
+
+    try:
+        return read_table(str(file), columns, file.parent, sheet, every_row=True, max_rows=max_rows)
+    except UserError as error:
+        advice = {TOO_LONG: if_too_long}.get(error.code) or error.advice
+        raise ConfigurationError(error.problem, key=key, subjects=(key,), advice=advice) from error
