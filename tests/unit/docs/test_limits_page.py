@@ -11,7 +11,8 @@ from quorumlab.sim_core.analysis import designs
 from quorumlab.sim_core.analysis.tables import cells, formats, sizes
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import LimitsConfig
-from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS
+from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS, MAX_TABLE_ROWS
+from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS, MAX_SUMMED
 from quorumlab.sim_core.model_interface import outputs
 from quorumlab.sim_core.models.external.worker import kept_tables, protocol, report, snapshots, text
 from quorumlab.sim_core.models.network import dry_run, model
@@ -46,6 +47,14 @@ def test_page_has_the_limits_of_the_code() -> None:
         "Calibration": [
             CalibrateConfig.model_json_schema()["properties"]["factors"]["maxProperties"],
             MAX_OBSERVATIONS,
+            MAX_SUMMED,
+        ],
+        "Table of observations (`calibrate.data`)": [MAX_TABLE_ROWS, sizes.MAX_UNPACKED_BYTES],
+        "Table of scenarios (`design.path`)": [LimitsConfig().max_runs, sizes.MAX_UNPACKED_BYTES],
+        "Table of draws (`uncertainty.table`)": [
+            MAX_TABLE_ROWS,
+            sizes.MAX_UNPACKED_BYTES,
+            MAX_TABLE_CHARACTERS,
         ],
         "Archive, unpacked": [container.MAX_MEGABYTES, container.MAX_ENTRIES],
         "Experiment": [LimitsConfig().max_runs],
@@ -67,7 +76,7 @@ def test_page_has_the_limits_of_the_code() -> None:
             fingerprints.MAX_COPIED_BYTES,
             freeze.MAX_COPIED_IN_ALL,
         ],
-        "Table for `compare`": [
+        "Table for `compare`, or of observations, scenarios or draws": [
             sizes.MAX_UNPACKED_BYTES,
             formats.MAX_DEPTH,
             cells.MAX_ABSENT_CELLS,
