@@ -16,7 +16,7 @@ from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
-from quorumlab.sim_core.model_registry import load_model
+from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow, State
@@ -29,6 +29,7 @@ from quorumlab.tasks.execution.early_failure import EarlyFailure
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import describe_start, open_executor
 from quorumlab.tasks.execution.orchestrator import Orchestrator
+from quorumlab.tasks.execution.room import Room
 from quorumlab.tasks.execution.rounds import expect_no_misspelt_metric, rounds
 from quorumlab.tasks.execution.schedule import Schedule
 from quorumlab.tasks.execution.simulate_batch import BatchContext
@@ -85,9 +86,10 @@ def simulate(
             if missing := missing_runs(current, rows):
                 if dispatcher is None:
                     missing[0] = with_profiler(missing[0], session.config.profiling.kind)
-                    executor = _start_executor(session, current, stack)
+                    needs = Placement.of(missing[0].model).needs(session.config, current.configs)
+                    executor = _start_executor(session, current, needs, stack)
                     stack.callback(stages.close)
-                    dispatcher = _Dispatcher(session, executor, stages, delivery)
+                    dispatcher = _Dispatcher(session, executor, stages, delivery, needs)
                 # A search expects some points to fail, and a second command is meant to try all.
                 explores = method_of(session.config).explores
                 may_give_up = not explores and all(row.state == State.PLANNED for row in rows)
@@ -114,7 +116,9 @@ def missing_runs(plan: Plan, rows: Sequence[RunRow]) -> list[RunSpec]:
     return [run.spec for run in plan.runs if run.spec.run_key not in finished]
 
 
-def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -> Executor:
+def _start_executor(
+    session: Session, plan: Plan, needs: Needs, stack: contextlib.ExitStack
+) -> Executor:
     what = describe_start(session.config.executor, plan.size, session.workspace.folder)
     stack.callback(remove_abandoned)  # workers are killed, and leave their copies of the project
     with session.stage("executor", what):
@@ -125,9 +129,7 @@ def _start_executor(session: Session, plan: Plan, stack: contextlib.ExitStack) -
                 size=plan.size,
                 warn=session.warn,
                 workspace=session.workspace.folder,
-                needs=Placement.of(load_model(session.config.model)).needs(
-                    session.config, plan.configs
-                ),
+                needs=needs,
             )
         )
 
@@ -136,8 +138,14 @@ class _Dispatcher:
     """Hands batches to an executor, and keeps the account of all rounds."""
 
     def __init__(
-        self, session: Session, executor: Executor, orchestrator: Orchestrator, delivery: Delivery
+        self,
+        session: Session,
+        executor: Executor,
+        orchestrator: Orchestrator,
+        delivery: Delivery,
+        needs: Needs,
     ) -> None:
+        self._needs = needs
         self._delivery, self._files = delivery, RunFiles(session.workspace.folder)
         self._session, self._executor, self._orchestrator = session, executor, orchestrator
         self._occupancy = Occupancy(operations=session.ledger.operations)
@@ -159,7 +167,9 @@ class _Dispatcher:
     ) -> None:
         """Execute the runs of one round. `steps_outside` are those of earlier and of later rounds."""
         session, executor = self._session, self._executor
-        waiting = Schedule(specs, _n_workers(executor.max_in_flight), checks_seed=checks_seed)
+        waiting = Schedule(
+            specs, _n_workers(executor.max_in_flight), checks_seed=checks_seed, needs=self._needs
+        )
         self._has_later_rounds = steps_outside[1] > 0
         segments = session.config.ledger.segments_at_once
         with (
@@ -181,7 +191,8 @@ class _Dispatcher:
         early_failure: EarlyFailure | None,
     ) -> None:
         executor, orchestrator = self._executor, self._orchestrator
-        running: list[Any] = []
+        running: dict[Any, RunKind] = {}
+        room = Room(self._needs, self._session.config.executor, executor.node_sizes)
         ended: queue.SimpleQueue[Any] = queue.SimpleQueue()
         adaptation = Adaptation(
             self._session.config.adaptation,
@@ -198,18 +209,21 @@ class _Dispatcher:
                     early_failure.review(waiting, {context.shared.finished[0].run_key: None})
                 adaptation.allow(executor.max_in_flight)
                 while waiting and len(running) < adaptation.in_flight:
+                    if (kind := room.next_kind(waiting.kinds(), running.values())) is None:
+                        break
                     batch = waiting.take(
                         _n_workers(adaptation.in_flight),
                         adaptation.batch_runs,
                         executor.max_batch_seconds,
+                        kind=kind,
                     )
                     future = orchestrator.submit(batch, context)
-                    running.append(future)
+                    running[future] = kind
                     future.add_done_callback(ended.put)
                 executor.show_demand(waiting.demand)
                 with contextlib.suppress(queue.Empty):
                     future = ended.get(timeout=POLL_SECONDS if running else SHARED_POLL_SECONDS)
-                    running.remove(future)
+                    del running[future]
                     done = future.result()
                     self._executions |= done
                     if self._has_unseen_metrics and done.keys() - context.errors.keys():
@@ -232,7 +246,7 @@ class _Dispatcher:
             context.unfinished.show(None)
             if running:
                 executor.close()
-                _await_stopped(running)
+                _await_stopped(list(running))
 
     def _show_activity(self, context: BatchContext) -> None:
         if time.monotonic() - self._shown_at >= POLL_SECONDS:

@@ -39,6 +39,10 @@ class Executor(ABC):
     def _workers(self) -> str:
         """Return the number and kind of the workers in words."""
 
+    def node_sizes(self) -> list[tuple[float, float]] | None:
+        """Return CPUs and MiB of each node of its cluster, or None if it has only this machine."""
+        return None
+
     def figures(self) -> dict[str, float]:
         """Return the executor's own resource metrics. This must be fast."""
         return {}

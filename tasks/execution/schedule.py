@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field, replace
 
 from quorumlab.sim_core.model_interface.capabilities import Sizing
+from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.batch import prefix_batches
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.runs.watch import SLOW_SECONDS
@@ -60,6 +61,7 @@ class _Point:
     """The waiting runs of a point."""
 
     index: int
+    kind: RunKind
     units: deque[Unit] = field(default_factory=deque)
     n_steps: int = 0
     n_taken: int = 0
@@ -80,13 +82,20 @@ class _Point:
 class Schedule:
     """The runs that wait for a worker."""
 
-    def __init__(self, specs: Sequence[RunSpec], n_workers: int, *, checks_seed: bool = False):
+    def __init__(
+        self,
+        specs: Sequence[RunSpec],
+        n_workers: int,
+        *,
+        checks_seed: bool = False,
+        needs: Needs | None = None,
+    ):
         """With `checks_seed`, one run is marked to be repeated; see `_with_check`."""
-        self.pace = Pace()
+        self.pace, self._needs = Pace(), needs or Needs()
         self._unit_runs = _unit_runs(specs, n_workers)
         self._points: dict[str, _Point] = {}
-        self._ranks: list[tuple[tuple[bool, int, int, int], str]] = []
-        """A heap, in which a point's earlier ranks stay."""
+        self._ranks = defaultdict[RunKind, list[tuple[tuple[bool, int, int, int], str]]](list)
+        """A heap for each kind of run, in which a point's earlier ranks stay."""
         self._n_runs = self._n_untried = self._n_batches = 0
         self._seconds = 0.0
         """What the waiting runs of measured points will take."""
@@ -104,7 +113,9 @@ class Schedule:
         for group in prefix_batches(list(specs)):
             label = group[0].point
             if label not in self._points:
-                self._points[label] = _Point(len(self._points))
+                self._points[label] = _Point(
+                    len(self._points), self._needs.kind_of(group[0].config)
+                )
             point = self._points[label]
             is_new = not point.units
             if is_new or len(point.units[-1]) + len(group) > self._unit_runs:
@@ -113,7 +124,7 @@ class Schedule:
             self._count(point, group, 1)
             if is_new:
                 self._n_untried += not point.n_taken
-                heapq.heappush(self._ranks, (point.rank, label))
+                heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
     def remove(self, is_removed: Callable[[RunSpec], bool]) -> list[RunSpec]:
         """Take some of the waiting runs away, and return them."""
@@ -136,16 +147,27 @@ class Schedule:
             )
         )
 
-    def take(
-        self, n_workers: int, max_runs: int = MAX_RUNS, max_seconds: float = math.inf
-    ) -> Batch:
-        """Return the next batch. Some runs must be waiting."""
+    def kinds(self) -> list[RunKind]:
+        """Return the kinds of the waiting runs, in the order in which they should get a batch."""
         self._learn()
+        return sorted(filter(self._first, self._ranks), key=lambda kind: self._ranks[kind][0])
+
+    def take(
+        self,
+        n_workers: int,
+        max_runs: int = MAX_RUNS,
+        max_seconds: float = math.inf,
+        *,
+        kind: RunKind | None = None,
+    ) -> Batch:
+        """Return the next batch, whose runs are of one kind. Some of that kind must be waiting."""
+        self._learn()
+        kind = kind or self.kinds()[0]
         target = min(MAX_SECONDS, max_seconds, max(MIN_SECONDS, self._seconds / (2 * n_workers)))
         untried = math.ceil(self._n_untried / (4 * n_workers))
-        specs, share = self._with_check(), 0.0
-        while self._n_runs and len(specs) < max_runs:
-            label, point = self._first()
+        specs, share = self._with_check(kind), 0.0
+        while len(specs) < max_runs and (first := self._first(kind)):
+            label, point = first
             n_runs = len(point.units[0])
             if point.step_seconds is not None:
                 share += n_runs * point.run_seconds / target
@@ -164,7 +186,7 @@ class Schedule:
         self._n_batches += 1
         return Batch(self._n_batches - 1, specs)
 
-    def _with_check(self) -> list[RunSpec]:
+    def _with_check(self, kind: RunKind) -> list[RunSpec]:
         """Return the run to be repeated, as soon as it is known to be short.
 
         It is the last run of the last point, because the first point often has less randomness.
@@ -173,7 +195,7 @@ class Schedule:
         point = self._points.get(self._unchecked or "")
         if not point or not point.units or point.step_seconds is None:
             return []
-        if point.run_seconds >= LONG_SECONDS:
+        if point.run_seconds >= LONG_SECONDS or point.kind != kind:
             return []
         unit, self._unchecked = point.units.pop(), None
         self._count(point, unit, -1)
@@ -185,14 +207,15 @@ class Schedule:
                 self._seconds += (seconds - (point.step_seconds or 0.0)) * point.n_steps
                 point.step_seconds = seconds
                 if point.units:
-                    heapq.heappush(self._ranks, (point.rank, label))
+                    heapq.heappush(self._ranks[point.kind], (point.rank, label))
 
-    def _first(self) -> tuple[str, _Point]:
-        while True:
-            rank, label = self._ranks[0]
+    def _first(self, kind: RunKind) -> tuple[str, _Point] | None:
+        while ranks := self._ranks[kind]:
+            rank, label = ranks[0]
             if (point := self._points[label]).units and point.rank == rank:
                 return label, point
-            heapq.heappop(self._ranks)
+            heapq.heappop(ranks)
+        return None
 
     def _pop(self, label: str, max_runs: int) -> Unit:
         point = self._points[label]
@@ -204,7 +227,7 @@ class Schedule:
         self._n_untried -= not point.n_taken
         point.n_taken += 1
         if point.units:
-            heapq.heapreplace(self._ranks, (point.rank, label))
+            heapq.heapreplace(self._ranks[point.kind], (point.rank, label))
         return unit
 
     def _count(self, point: _Point, unit: Unit, sign: int) -> None:

@@ -2,12 +2,14 @@
 
 import heapq
 from collections import Counter
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.tasks.execution.schedule import Schedule
@@ -101,3 +103,14 @@ def test_executor_can_ask_for_shorter_batches():
     waiting = Schedule(runs_of(1, 600), 1)
     waiting.pace.add("0", 0.5, 1)
     assert len(waiting.take(1, max_seconds=5).specs) == 10
+
+
+def test_batches_of_quick_runs_are_large_and_of_equal_resources():
+    large = ExternalSettings.model_validate(SETTINGS.model_dump() | {"resources": {"cpus": 2}})
+    specs = [replace(s, config=large) if int(s.point) % 2 else s for s in runs_of(4, 10)]
+    needs = Needs(by_point=lambda point: RunKind(point.resources.cpus))
+    waiting = Schedule(specs, 2, checks_seed=True, needs=needs)
+    for point in "0123":
+        waiting.pace.add(point, 0.001, 1)
+    batches = [[spec.config.resources.cpus for spec in waiting.take(2).specs] for _ in range(2)]
+    assert batches == [[1] * 20, [2] * 20]
