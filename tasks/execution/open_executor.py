@@ -108,7 +108,7 @@ def _min_nodes(config: ExecutorConfig) -> int:
 
 
 def _fitting(config: ExecutorConfig, needs: Needs) -> ExecutorConfig:
-    """Start as many workers as runs fit on this machine. A run that asks for too much is tried alone."""
+    """Start as many workers as the smallest runs fit on this machine; at least one."""
     if needs.cpus == 1 and needs.memory_mb is None:
         return config
     n_runs = needs.runs_at_once(config.num_cpus or usable_processors(), usable_memory_mb())
@@ -134,7 +134,7 @@ def _start(
     if shared:
         return shared_executor(shared, config, log, needs)
     if config.kind == "ray_local":
-        return ray_executor(_fitting(config, needs), log, warn=warn)
+        return ray_executor(_fitting(config, needs), log, Needs(variables=needs.variables), warn)
     return ray_executor(config, log, needs, warn)
 
 

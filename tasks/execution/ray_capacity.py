@@ -36,11 +36,15 @@ class Capacity:
 
     def runs_at_once(self, nodes: Nodes) -> int:
         """Return how many runs the cluster can hold. A run cannot span nodes."""
-        n_runs = sum(self._needs.runs_at_once(*size) for size in _sizes(nodes))
+        n_runs = sum(self._needs.runs_at_once(*size) for size in sizes_of(nodes))
         if n_runs:
-            with self._lock:
-                self._had_room, self._waiting_since = True, None
+            self.note_room()
         return n_runs
+
+    def note_room(self) -> None:
+        """Remember that a node is large enough. If it is lost, another is waited for."""
+        with self._lock:
+            self._had_room, self._waiting_since = True, None
 
     def check(self, nodes: Nodes) -> None:
         """Warn once if no node is large enough, busy or not.
@@ -66,16 +70,16 @@ class Capacity:
         if self._wait_seconds is not None:
             return self._wait_seconds
         has_autoscaler = any(node.get("Labels", {}).get(AUTOSCALED) for node in nodes)
-        return GROWTH_SECONDS if has_autoscaler or self._had_room or not _sizes(nodes) else 0.0
+        return GROWTH_SECONDS if has_autoscaler or self._had_room or not sizes_of(nodes) else 0.0
 
     def _describe(self, nodes: Nodes) -> str:
-        sizes = _sizes(nodes)
+        sizes = sizes_of(nodes)
         found = f"its largest node has {_amount(*max(sizes))}" if sizes else "no node has CPUs"
         asked = _amount(self._needs.cpus, self._needs.memory_mb)
         return f"a run needs {asked} on one node of the Ray cluster, but {found}"
 
 
-def _sizes(nodes: Nodes) -> list[tuple[float, float]]:
+def sizes_of(nodes: Nodes) -> list[tuple[float, float]]:
     """Return CPUs and MiB of each living node that has CPUs."""
     offers = [node["Resources"] for node in nodes if node["Alive"]]
     return [(each["CPU"], each.get("memory", 0) / MIB) for each in offers if each.get("CPU")]

@@ -25,7 +25,7 @@ from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.executor import CLOSED, Executor
 from quorumlab.tasks.execution.quiet_ray import messages_to
 from quorumlab.tasks.execution.ray_calls import RayCalls
-from quorumlab.tasks.execution.ray_capacity import Capacity
+from quorumlab.tasks.execution.ray_capacity import Capacity, sizes_of
 from quorumlab.tasks.execution.ray_link import RayLink
 from quorumlab.tasks.execution.ray_start import link_to_cluster, start_local
 from quorumlab.tasks.execution.ray_worker import LacksLibraries, program, simulate_on_node
@@ -74,6 +74,11 @@ def ray_executor(
         sys.modules["ray"].shutdown()
 
 
+def _resources(needs: Needs) -> dict[str, Any]:
+    """Return what a batch asks of Ray."""
+    return {"num_cpus": needs.cpus, "memory": (needs.memory_mb or 0) * MIB}
+
+
 class RayExecutor(Executor):
     """Executes batches through a link, or on the Ray that this process is connected to."""
 
@@ -93,11 +98,12 @@ class RayExecutor(Executor):
         self._is_local, self._is_closed = is_local, False
         needs = needs or Needs()
         self._needs = replace(needs, cpus=needs.cpus * config.partitions)
-        self._capacity, self._warn = Capacity(self._needs, config.wait_seconds, warn), warn
+        self._capacities: dict[tuple[int, int | None], Capacity] = {}
+        self._warn = warn
         self._installs = False
         """Whether a node has lacked a library. Installing takes minutes, so it is not done before."""
         self._seen = set[WorkerId]()
-        self._last_resources = self._resources()
+        self._last_resources = _resources(self._needs)
         self._next_demand = time.monotonic() + DEMAND_SECONDS
 
     @property
@@ -105,7 +111,7 @@ class RayExecutor(Executor):
         """One batch more than Ray has room for, so that no worker waits for the driver."""
         if self._config.max_in_flight:
             return self._config.max_in_flight
-        n_runs = self._capacity.runs_at_once(self._ray.nodes())
+        n_runs = self._capacity(self._needs).runs_at_once(self._ray.nodes())
         if self._config.num_cpus:
             n_runs = min(n_runs, self._config.num_cpus // self._needs.cpus)
         return max(1, n_runs) + 1
@@ -122,9 +128,13 @@ class RayExecutor(Executor):
             n_batches = min(n_batches, max(0, allowed - self.max_in_flight))
         self._ray.demand(min(n_batches, MAX_DEMAND), self._last_resources)
 
-    def _resources(self) -> dict[str, Any]:
-        """Return what a batch asks of Ray."""
-        return {"num_cpus": self._needs.cpus, "memory": (self._needs.memory_mb or 0) * MIB}
+    def node_sizes(self) -> list[tuple[float, float]]:
+        """Return CPUs and MiB of each living node."""
+        return sizes_of(self._ray.nodes())
+
+    def _capacity(self, needs: Needs) -> Capacity:
+        new = Capacity(needs, self._config.wait_seconds, self._warn)
+        return self._capacities.setdefault((needs.cpus, needs.memory_mb), new)
 
     def _workers(self) -> str:
         """Count the workers that have been given a batch."""
@@ -161,8 +171,16 @@ class RayExecutor(Executor):
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None], *, installs: bool
     ) -> Generator[Item, None, LacksLibraries | None]:
         planned_by = None if self._is_local else program(jobs[0][0].config)
-        work = partial(simulate_on_node, list(jobs), planned_by, self._log, is_installed=installs)
-        options = self._last_resources = self._resources()
+        needs = self._needs.of_point(jobs[0][0].config)
+        work = partial(
+            simulate_on_node,
+            list(jobs),
+            planned_by,
+            self._log,
+            is_installed=installs,
+            variables=needs.variables,
+        )
+        options = self._last_resources = _resources(needs)
         if installs:
             options = options | {"runtime_env": {"pip": list(self._needs.requirements)}}
         with closing(self._answers(work, options)) as answers:
@@ -183,14 +201,16 @@ class RayExecutor(Executor):
     ) -> Generator[Any, None, None]:
         """Yield what the work yields in a task. Until it starts, check that some node is large enough."""
         has_room = self._is_local
+        capacity = self._capacity(Needs(options["num_cpus"], options["memory"] // MIB or None))
         try:
             with closing(self._ray.stream(pickle.dumps(work), options)) as stream:
                 for answer in stream:
                     if answer:
                         has_room = True
+                        capacity.note_room()
                         yield pickle.loads(answer)  # noqa: S301  # nosec B301
                     elif not has_room:
-                        self._capacity.check(self._ray.nodes())
+                        capacity.check(self._ray.nodes())
         except (Interrupted, ServiceLost, WorkerDied) as error:
             if self._is_closed:
                 raise Interrupted(CLOSED) from error

@@ -5,9 +5,10 @@ Ray is imported late, because it reads its authentication settings on import.
 
 from __future__ import annotations
 
+import os
 import sys
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from importlib.metadata import version
@@ -62,6 +63,7 @@ def simulate_on_node(
     log: LogTarget | None = None,
     *,
     is_installed: bool = False,
+    variables: Mapping[str, str] | None = None,
 ) -> Iterator[WorkerId | LacksLibraries | list[Item]]:
     """Yield this worker's id, then lists of segments. Each object costs Ray milliseconds.
 
@@ -72,6 +74,7 @@ def simulate_on_node(
         ServiceUnavailable: this node would simulate something else than what was planned.
     """
     sys.path.sort(key=str(Path.cwd()).__eq__)  # not first, where any file could hide a library
+    os.environ.update(variables or {})  # a Ray worker serves only one command
     me = here()
     if planned_by is not None:
         import ray

@@ -107,9 +107,9 @@ class RayCluster:
         } | {name: value for name, value in self._settings.items() if "OSX" in name}
 
     def add_node(
-        self, hidden: Path | None = None, instead: Path | None = None
+        self, hidden: Path | None = None, instead: Path | None = None, cpus: int = 1
     ) -> subprocess.Popen[str]:
-        """Start and return a node with one CPU. In place of `hidden`, it sees `instead` or nothing."""
+        """Start and return a node. In place of `hidden`, it sees `instead` or nothing."""
         prefix: tuple[str, ...] = ()
         if hidden is not None:
             if subprocess.run([*PRIVATE_MOUNTS, "true"], check=False).returncode:
@@ -117,7 +117,9 @@ class RayCluster:
             source = str(instead or tempfile.mkdtemp(dir=self.folder))
             script = 'mount --bind "$0" "$1" && shift && exec "$@"'
             prefix = (*PRIVATE_MOUNTS, "sh", "-c", script, source, str(hidden))
-        return self._start(f"--address={self.address}", "--num-cpus=1", *ANY_PORTS, prefix=prefix)
+        return self._start(
+            f"--address={self.address}", f"--num-cpus={cpus}", *ANY_PORTS, prefix=prefix
+        )
 
     def kill(self, node: subprocess.Popen[str]) -> None:
         """Kill a node and all its processes."""
