@@ -25,6 +25,7 @@ from quorumlab.sim_core.ledger.deletion import (
     revoke_claims,
 )
 from quorumlab.sim_core.ledger.experiment_locks import is_at_work, remove_lock_files
+from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder
@@ -111,6 +112,7 @@ def _delete(
         _delete_from_mlflow(workspace, ledger, experiment, console)
     ResultFolder(workspace.experiment(name)).remove()
     checkpoints = CheckpointFolder(workspace.checkpoints)
+    remove_garbage(ledger, checkpoints, name)
     remove = partial(remove_files, workspace.folder, note=partial(print_note, console))
     for file in delete_experiment(ledger, name, remove):
         checkpoints.remove(file)

@@ -56,7 +56,7 @@ def _measure(ledger: Ledger, trial: Trial, enough_bytes: float) -> Stored:
     outputs = [each for s in trial.segments if s.outputs for each in s.outputs.entries]
     large = {name for segment in trial.segments for name in segment.large_files}
     files += sum(output.size for output in outputs if output.stored_name in large)
-    return Stored(grown / n_copies / trial.share, checkpoints + files)
+    return Stored(grown / n_copies / trial.share, checkpoints + trial.part_bytes + files)
 
 
 def _store(ledger: Ledger, trial: Trial, n_copies: int) -> None:

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import math
 import time
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from itertools import chain
 from typing import Any
 
 import numpy as np
@@ -20,6 +21,7 @@ from quorumlab.sim_core.model_interface.simulation import (
     Replicate,
     Simulation,
 )
+from quorumlab.sim_core.runs.checkpoint_parts import in_parts
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate_replicates
 
 STEPPING_SECONDS = 2.0
@@ -43,6 +45,8 @@ class Trial:
     """Values in the series of a run."""
     model_mb: float = 0.0
     """Memory of the model's own process, if it has one."""
+    part_bytes: int = 0
+    """Size of the parts of the large checkpoints that a run keeps. The segments lack them."""
 
 
 class _TimeIsOver(Exception):
@@ -144,10 +148,18 @@ def time_together(specs: Sequence[RunSpec], stepping_seconds: float) -> float:
 
 
 def _whole_run(spec: RunSpec, observer: _Observer) -> Trial:
-    segments = list(_simulate([spec], observer))
+    segments, part_bytes = [], Counter[int]()
+    for item in chain.from_iterable(map(in_parts, _simulate([spec], observer))):
+        if isinstance(item, Segment):
+            segments.append(item)
+        else:
+            part_bytes[item.step] += len(item.content)
+    kept = sum(list(part_bytes.values())[-KEPT_CHECKPOINTS:])
     seconds = observer.seconds()
     n_values = observer.n_values or spec.steps * len(spec.model.series)
-    return Trial(spec, segments, seconds, n_values=n_values, model_mb=observer.model_mb)
+    return Trial(
+        spec, segments, seconds, n_values=n_values, model_mb=observer.model_mb, part_bytes=kept
+    )
 
 
 def _simulate(specs: Sequence[RunSpec], observer: _Observer) -> Iterator[Segment]:

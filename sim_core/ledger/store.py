@@ -36,7 +36,7 @@ from quorumlab.sim_core.ledger.tables import (
 )
 from quorumlab.sim_core.ledger.transactions import execute_many
 from quorumlab.sim_core.machine.fault_points import fault_point
-from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, Stored
+from quorumlab.sim_core.runs.checkpoints import Begun, CheckpointFolder, Stored
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
 
@@ -123,7 +123,7 @@ class Ledger(ExperimentTables, Claims):
 
         self.write(write)
 
-    def commit(self, claim: Claim, segment: Segment) -> None:
+    def commit(self, claim: Claim, segment: Segment, begun: Begun | None = None) -> None:
         """Write a segment in one transaction, see `commit_all`.
 
         Raises:
@@ -131,15 +131,18 @@ class Ledger(ExperimentTables, Claims):
             LedgerFailed: the transaction fails.
             FileWriteError: the checkpoint cannot be written.
         """
-        (refused,) = self.commit_all([(claim, segment)])
+        (refused,) = self.commit_all([(claim, segment)], begun)
         if refused is not None:
             raise refused
 
-    def commit_all(self, segments: Sequence[tuple[Claim, Segment]]) -> list[QuorumlabError | None]:
+    def commit_all(
+        self, segments: Sequence[tuple[Claim, Segment]], begun: Begun | None = None
+    ) -> list[QuorumlabError | None]:
         """Write segments of several runs in one transaction: rows, heads, checkpoints, summaries.
 
         Only the last segment of a claim gets a checkpoint, whose file is written first. A segment
-        that is committed already adds nothing.
+        that is committed already adds nothing. A segment with a large checkpoint comes alone, and
+        `begun` has its parts.
 
         Returns:
             None for each segment that was written, the reason for each that was not.
@@ -150,7 +153,7 @@ class Ledger(ExperimentTables, Claims):
             FileWriteError: a checkpoint cannot be written.
         """
         newest = dict(segments)
-        files = self._write_checkpoints(newest)
+        files = self._write_checkpoints(newest, begun)
         first = next(iter(files), None)
 
         def write(connection: Connection) -> tuple[list[QuorumlabError | None], list[str]]:
@@ -190,7 +193,9 @@ class Ledger(ExperimentTables, Claims):
             self._checkpoints.remove(name)
         return refused
 
-    def _write_checkpoints(self, segments: Mapping[Claim, Segment]) -> dict[Claim, Stored]:
+    def _write_checkpoints(
+        self, segments: Mapping[Claim, Segment], begun: Begun | None
+    ) -> dict[Claim, Stored]:
         """Write the checkpoints of claims, all into one file."""
         contents = {
             claim: s.checkpoint for claim, s in segments.items() if s.checkpoint is not None
@@ -205,6 +210,7 @@ class Ledger(ExperimentTables, Claims):
                     run_key=first.run_key,
                     step=segments[first].next_step,
                     epoch=first.epoch,
+                    begun=begun,
                 )
         except FileWriteError as error:
             epochs = select(RUNS.c.id, RUNS.c.epoch).where(RUNS.c.id.in_({c.run for c in segments}))

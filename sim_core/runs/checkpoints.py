@@ -2,6 +2,7 @@
 
 A checkpoint is MessagePack with numbers, text and raw arrays, never code. It is compressed with
 Zstandard unless it is very large. The ledger keeps its SHA-256 and refuses a file that differs.
+For the large state of a user's model, see `large_states`.
 """
 
 from __future__ import annotations
@@ -10,12 +11,13 @@ import hashlib
 import math
 import os
 import re
+from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from itertools import accumulate
 from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
 import msgspec
 import numpy as np
@@ -27,6 +29,13 @@ from quorumlab.sim_core.machine.fault_points import fault_point
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import ALLOWED_DTYPES, Arrays
+from quorumlab.sim_core.runs.large_states import (
+    MAGIC,
+    LargeCheckpoint,
+    LargeState,
+    StoredParts,
+    read_parts,
+)
 from quorumlab.sim_core.text.messages import shortened, shown
 
 SCHEMA = 5
@@ -75,8 +84,9 @@ class Checkpoint:
 def encode(checkpoint: Checkpoint) -> bytes:
     """Return a checkpoint as bytes."""
     arrays = {name: _pack(array) for name, array in checkpoint.state.items()}
-    head = checkpoint.head
-    return _encoded(_Content(SCHEMA, checkpoint.run_key, checkpoint.step, head, arrays))
+    head, state = checkpoint.head, checkpoint.state
+    content = _encoded(_Content(SCHEMA, checkpoint.run_key, checkpoint.step, head, arrays))
+    return LargeCheckpoint.of(content, state.parts) if isinstance(state, LargeState) else content
 
 
 def _encoded(content: _Content) -> bytes:
@@ -108,6 +118,8 @@ def decode(
                 path=source, expected=f"run {run_key}", found=shortened(found.run_key)
             )
         state = {name: _unpack(part) for name, part in found.arrays.items()}
+        if isinstance(content, LargeCheckpoint):
+            state = LargeState(state, content.parts)
         Checkpointing.of(model).check_state(state, found.step)
         return Checkpoint(run_key, found.step, found.head, state)
     except UNREADABLE as error:
@@ -180,28 +192,49 @@ class Stored:
     sha256: str
 
 
+@dataclass
+class Begun:
+    """A temporary file that has the parts of a large checkpoint, with its hash and size so far."""
+
+    path: Path
+    digest: hashlib._Hash
+    n_bytes: int = 0
+
+
 @dataclass(frozen=True)
 class CheckpointFolder:
-    """Checkpoints in files: those that are written at the same time are in one."""
+    """Checkpoints in files: those that are written at the same time are in one, unless large."""
 
     folder: Path
 
+    def temporary(self, run_key: str, step: int, epoch: int) -> Path:
+        """Return where a file is written. If it stays there, it is garbage once its epoch is over."""
+        return self.folder / f".{_name(run_key, step, epoch)}.tmp"
+
     def write(
-        self, contents: Sequence[bytes], *, run_key: str, step: int, epoch: int
+        self,
+        contents: Sequence[bytes],
+        *,
+        run_key: str,
+        step: int,
+        epoch: int,
+        begun: Begun | None = None,
     ) -> list[Stored]:
         """Write checkpoints into a file, and return when they would survive a loss of power.
 
         A reader sees all of the file or nothing. It is named after the first run, its step and epoch: two
-        owners of a run never write the same file.
+        owners of a run never write the same file. With `begun`, the only checkpoint completes that file.
 
         Raises:
             FileWriteError: the disk is full or broken, or the folder cannot be created.
         """
-        path = self.folder / f"{run_key[:24]}-{step:08d}-{epoch}.ckpt"
-        temporary = self.folder / f".{path.name}.tmp"
+        path = self.folder / _name(run_key, step, epoch)
+        temporary = begun.path if begun else self.temporary(run_key, step, epoch)
         try:
             self.folder.mkdir(parents=True, exist_ok=True)
-            with temporary.open("wb") as file:
+            with temporary.open("r+b" if begun else "wb") as file:
+                if begun:
+                    file.seek(begun.n_bytes)
                 fault_point("checkpoint.write")
                 file.writelines(contents)
                 file.flush()
@@ -213,6 +246,10 @@ class CheckpointFolder:
             with suppress(OSError):
                 temporary.unlink()
             raise FileWriteError(place=path, reason=error.strerror) from error
+        if begun:
+            (content,) = contents
+            begun.digest.update(content)
+            return [Stored(path.name, 0, begun.n_bytes + len(content), begun.digest.hexdigest())]
         offsets = accumulate(map(len, contents), initial=0)
         return [
             Stored(path.name, offset, len(content), hashlib.sha256(content).hexdigest())
@@ -228,7 +265,7 @@ class CheckpointFolder:
             os.close(descriptor)
 
     def read(self, stored: Stored) -> bytes:
-        """Return a checkpoint's bytes.
+        """Return a checkpoint's bytes. The parts of a large one are checked, but stay in the file.
 
         Raises:
             CheckpointMismatch: the file is gone or is not what was written.
@@ -236,13 +273,16 @@ class CheckpointFolder:
         path = self._path(stored.name)
         try:
             with path.open("rb") as file:
-                file.seek(stored.first_byte)
-                content = file.read(stored.n_bytes)
+                if file.read(len(MAGIC)) == MAGIC:
+                    content, found = _read_large(file, path)
+                else:
+                    file.seek(stored.first_byte)
+                    content = file.read(stored.n_bytes)
+                    found = hashlib.sha256(content).hexdigest()
         except OSError as error:
             raise CheckpointMismatch(
                 path=path, expected=f"{stored.n_bytes} bytes", found=error.strerror
             ) from error
-        found = hashlib.sha256(content).hexdigest()
         if found != stored.sha256:
             raise CheckpointMismatch(path=path, expected=f"SHA-256 {stored.sha256}", found=found)
         return content
@@ -263,3 +303,17 @@ class CheckpointFolder:
                 path=shown(name), expected="the name of a checkpoint", found="none"
             )
         return self.folder / name
+
+
+def _name(run_key: str, step: int, epoch: int) -> str:
+    return f"{run_key[:24]}-{step:08d}-{epoch}.ckpt"
+
+
+def _read_large(file: IO[bytes], path: Path) -> tuple[bytes, str]:
+    """Return the checkpoint in a file with parts, and the hash of the whole file."""
+    digest = hashlib.sha256()
+    file.seek(0)
+    deque(read_parts(file, digest.update), maxlen=0)
+    parts, content = StoredParts(path.absolute(), digest.hexdigest()), file.read()
+    digest.update(content)
+    return LargeCheckpoint.of(content, parts, parts.sha256), digest.hexdigest()

@@ -17,18 +17,23 @@ from quorumlab.sim_core.errors import CheckpointMismatch, ConfigurationError
 from quorumlab.sim_core.folders.user_folders import is_writable, private_folder
 from quorumlab.sim_core.model_interface.capabilities import Checkpointing
 from quorumlab.sim_core.model_interface.model import Model
-from quorumlab.sim_core.runs.checkpoints import next_step
+from quorumlab.sim_core.runs.checkpoints import Begun, next_step
+from quorumlab.sim_core.runs.large_states import LargeCheckpoint
 from quorumlab.sim_core.runs.simulate import Segment
 
 KEY_FILE = "QUORUMLAB_CHECKPOINT_KEY_FILE"
 SIGNATURE_BYTES, MIN_KEY_BYTES = 32, 16
 
 
-def signed(segment: Segment, model: Model) -> Segment:
-    """Return a segment to commit: with a signature after its checkpoint, if its model needs one."""
+def signed(segment: Segment, model: Model, begun: Begun | None = None) -> Segment:
+    """Return a segment to commit: with a signature after its checkpoint, if its model needs one.
+
+    The signature also covers the parts in `begun`.
+    """
     if segment.checkpoint is None or not Checkpointing.of(model).state_is_code:
         return segment
-    signature = _signature(segment.checkpoint, segment.run_key, segment.next_step)
+    parts_sha256 = begun.digest.hexdigest() if begun else ""
+    signature = _signature(segment.checkpoint, segment.run_key, segment.next_step, parts_sha256)
     return replace(segment, checkpoint=segment.checkpoint + signature)
 
 
@@ -41,7 +46,11 @@ def verified(stored: bytes, run_key: str, model: Model, source: str) -> bytes:
     if not Checkpointing.of(model).state_is_code:
         return stored
     content, signature = stored[:-SIGNATURE_BYTES], stored[-SIGNATURE_BYTES:]
-    if not hmac.compare_digest(signature, _signature(content, run_key, next_step(content))):
+    parts_sha256 = ""
+    if isinstance(stored, LargeCheckpoint):
+        content, parts_sha256 = LargeCheckpoint.of(content, stored.parts), stored.parts_sha256
+    own = _signature(content, run_key, next_step(content), parts_sha256)
+    if not hmac.compare_digest(signature, own):
         expected = f"this run's signature with the key {_key_file()}"
         raise CheckpointMismatch(path=source, expected=expected, found="another")
     return content
@@ -66,8 +75,9 @@ def signing_key() -> bytes:
     return key
 
 
-def _signature(content: bytes, run_key: str, step: int) -> bytes:
-    signature = hmac.new(signing_key(), f"{run_key}:{step}:".encode(), "sha256")
+def _signature(content: bytes, run_key: str, step: int, parts_sha256: str) -> bytes:
+    subject = f"{run_key}+{parts_sha256}" if parts_sha256 else run_key
+    signature = hmac.new(signing_key(), f"{subject}:{step}:".encode(), "sha256")
     signature.update(content)
     return signature.digest()
 

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Callable
-from contextlib import closing
-from dataclasses import asdict, dataclass, field
+from collections.abc import Callable, Iterator
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -17,6 +18,7 @@ from quorumlab.sim_core.model_interface.simulation import Arrays
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.settings import ExternalSettings
 from quorumlab.sim_core.models.external.usage import usage_of
+from quorumlab.sim_core.runs.large_states import LargeState, Parts, TakenFile, expand
 from quorumlab.sim_core.versions.fingerprints import fingerprint
 from quorumlab.sim_core.versions.mentions import absolute
 
@@ -43,18 +45,53 @@ class Saved:
     """For the check of the seed, if that is still to come."""
     verdict: Values = field(default_factory=dict)
     """The result of that check."""
+    parts: Parts | None = None
+    """The rest of the model's part, if that is large."""
 
     @classmethod
     def of(cls, arrays: Arrays) -> Saved:
         """Read what `arrays` has returned."""
         state = base64.b64encode(arrays["state"].tobytes()).decode()
-        return cls(state=state, **json.loads(arrays["run"].tobytes()))
+        parts = arrays.parts if isinstance(arrays, LargeState) else None
+        return cls(state=state, parts=parts, **json.loads(arrays["run"].tobytes()))
 
     def arrays(self) -> Arrays:
         """Return the checkpoint as the engine stores it."""
-        values = asdict(self)
-        parts = {"state": base64.b64decode(values.pop("state")), "run": json.dumps(values).encode()}
-        return {name: np.frombuffer(part, dtype=np.uint8) for name, part in parts.items()}
+        values = {key: value for key, value in vars(self).items() if key not in ("state", "parts")}
+        contents = {"state": base64.b64decode(self.state), "run": json.dumps(values).encode()}
+        arrays = {name: np.frombuffer(each, dtype=np.uint8) for name, each in contents.items()}
+        return arrays if self.parts is None else LargeState(arrays, self.parts)
+
+
+def take_parts(response: Values) -> Parts | None:
+    """Take the file of a checkpoint's response, if it has one. The model waits for that."""
+    return TakenFile(Path(response["file"])) if "file" in response else None
+
+
+def resume_from(response: Values) -> Values:
+    """Return a request's `resume` for a checkpoint whose file has not been taken yet."""
+    file = {"file": response["file"]} if "file" in response else {}
+    return {"step": response["step"], "state": response["checkpoint"], **file}
+
+
+@contextmanager
+def unpacked(saved: Saved, host: Host) -> Iterator[Values]:
+    """Yield a request's `resume`. The model must read a large state before the block ends.
+
+    Raises:
+        CheckpointMismatch: its parts have changed since their signature was checked.
+        FileWriteError: the temporary folder is full.
+    """
+    resume = {"step": saved.step, "state": saved.state}
+    if saved.parts is None:
+        yield resume
+        return
+    path = host.checkout.own_folder / "resumed"
+    try:
+        expand(saved.parts, path)
+        yield resume | {"file": str(path)}
+    finally:
+        path.unlink(missing_ok=True)
 
 
 def has_same_inputs(saved: Saved, host: Host) -> bool:

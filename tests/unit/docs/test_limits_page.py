@@ -14,7 +14,13 @@ from quorumlab.sim_core.config.experiment import LimitsConfig
 from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS, MAX_TABLE_ROWS
 from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS, MAX_SUMMED
 from quorumlab.sim_core.model_interface import outputs
-from quorumlab.sim_core.models.external.worker import kept_tables, protocol, report, snapshots, text
+from quorumlab.sim_core.models.external.worker import (
+    kept_tables,
+    protocol,
+    report,
+    state_file,
+    text,
+)
 from quorumlab.sim_core.models.network import dry_run, model
 from quorumlab.sim_core.network.settings import SimulationConfig
 from quorumlab.sim_core.network.settings.traffic import TableTraffic
@@ -69,7 +75,7 @@ def test_page_has_the_limits_of_the_code() -> None:
         "Its outputs kept in the workspace": [outputs.MAX_SMALL_BYTES, delivery.MAX_LARGE_BYTES],
         "Each worker's copy of its project": [layout.MAX_ENTRIES, layout.MAX_BYTES],
         "Its tables": [kept_tables.MAX_TABLES, kept_tables.MAX_BYTES * 3 // 4],
-        "Its checkpoint": [snapshots.MAX_BYTES],
+        "Its checkpoint": [state_file.MAX_BYTES],
         "One answer of its process": [protocol.MAX_LINE_BYTES],
         "Its project": [fingerprints.MAX_FILES, freeze.MAX_PROJECT_BYTES],
         "Its files copied to the workspace": [

@@ -10,8 +10,9 @@ from typing import Any
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.commands import REQUEST_KEYS, command_of
+from quorumlab.sim_core.models.external.worker.commands import command_of
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
+from quorumlab.sim_core.models.external.worker.program_lines import REQUEST_KEYS
 from quorumlab.sim_core.models.external.worker.seeds import PLAIN
 
 Values = dict[str, Any]

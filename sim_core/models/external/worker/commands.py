@@ -22,16 +22,17 @@ from . import opened as files
 from .arguments import EMPTY, converted
 from .gathering import gathered
 from .libraries import library_versions
+from .program_lines import Line, read_line, request_line
 from .protocol import MAX_LINE_BYTES, Unusable, Values, doubt
 from .report import Report
 from .seeds import with_seeds
+from .state_file import discard, handed_over
 from .text import MAX_BYTES, ResultFile, parse_printed
 
 if TYPE_CHECKING:
     from io import BufferedReader
 
 CHUNK_BYTES = 2**13
-REQUEST_KEYS = ("parameters", "seed", "replicate", "steps", "checkpoint_every", "resume")
 APPENDS_TO = re.compile(r"""(?:>>|\btee -a) *(["']?)([\w./-]+)\1(?=[\s;&|)]|$)""")
 SHELL_SCRIPT = re.compile(r"[\w./-]+\.(?:ba)?sh\b")
 BRACES = (
@@ -187,9 +188,7 @@ class Program:
             return False
         assert process.stdout is not None
         os.set_blocking(writing, False)  # it may never read
-        size = os.write(
-            writing, json.dumps({key: request[key] for key in REQUEST_KEYS}).encode() + b"\n"
-        )
+        size = os.write(writing, b"".join(request_line(request)))
         os.close(writing)
 
         def has_read() -> bool:
@@ -218,8 +217,8 @@ class Program:
             self._stop()
         report, is_done = Report(), False
         try:
-            lines = self._ask({key: request[key] for key in REQUEST_KEYS})
-            responses = (r for line in lines for r in _responses(line, request["steps"], report))
+            lines = self._ask(request)
+            responses = (r for line in lines for r in _passed_on(line, request, report))
             for response in gathered(responses):
                 is_done = "done" in response
                 yield response
@@ -241,7 +240,7 @@ class Program:
         finally:
             os.set_blocking(output.fileno(), True)
 
-    def _ask(self, request: Values) -> Iterator[bytes]:
+    def _ask(self, request: Values) -> Iterator[Line]:
         is_new, has_answered = self.process is None, False
         if self.process is None:
             pipe = subprocess.PIPE
@@ -249,9 +248,9 @@ class Program:
         assert self.process.stdin is not None
         assert self.process.stdout is not None
         with suppress(BrokenPipeError):
-            self.process.stdin.write(json.dumps(request).encode() + b"\n")
+            self.process.stdin.writelines(request_line(request))
             self.process.stdin.flush()
-        while line := self.process.stdout.readline(MAX_LINE_BYTES):
+        while line := read_line(self.process.stdout):
             has_answered = True
             yield line
         if not is_new and not has_answered:  # it ended after its last run
@@ -272,6 +271,19 @@ def _answer_in(line: bytes) -> Values | None:
         return None
     keys = found.keys() if isinstance(found, dict) else set()
     return None if keys.isdisjoint(("metrics", "checkpoint", "error")) else found
+
+
+def _passed_on(line: Line, request: Values, report: Report) -> Iterator[Values]:
+    """Yield the responses for a line. A large checkpoint that nobody has asked for is dropped."""
+    if line.obstacle is not None:
+        report.warn(line.obstacle.warning([]))
+    for response in _responses(line.text, request["steps"], report):
+        if "checkpoint" not in response or not (line.has_file or line.obstacle):
+            yield response
+        elif line.has_file and request.get("saves"):
+            yield from handed_over(response)
+        else:
+            discard()
 
 
 def _responses(line: bytes, steps: int, report: Report) -> list[Values]:

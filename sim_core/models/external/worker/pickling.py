@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import gc
 import importlib
-import io
 import itertools
 import marshal
+import os
 import pickle  # noqa: TID251 # nosec B403
 import random
 import sys
@@ -19,7 +19,7 @@ import weakref
 from collections import OrderedDict
 from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 from . import idle_objects
@@ -28,22 +28,24 @@ from .obstacles import Obstacle, attributes_of, refused
 from .spatial_index import SavedIndexes
 
 FUNCTION_STATE = ("__defaults__", "__kwdefaults__", "__dict__", "__qualname__", "__module__")
+MIN_RAW_BYTES = 2**12
+"""Arrays from this size on are written after the pickle. Pickle would keep a copy of each."""
 Reducer = Callable[[Any], Any]
 
 
-def dumps(
+def dump(
     value: Any,
+    file: Any,
     own_modules: Collection[str],
     variables: Iterable[Any] = (),
     *,
     has_threads: bool = False,
-) -> bytes:
-    """Return a value as bytes. `variables` are the parts of it that the model's modules hold.
+) -> None:
+    """Write a value to a file. `variables` are the parts of it that the model's modules hold.
 
     Raises:
         Obstacle: a part cannot be saved, or its copy would behave differently.
     """
-    file = io.BytesIO()
     pickler = _Pickler(file, own_modules, has_threads=has_threads)
     try:
         pickler.dump_all(value)
@@ -53,19 +55,43 @@ def dumps(
         raise refused(pickler.latest, error) from error
     expect_restorable([*variables, *pickler.held], pickler.addresses)
     pickler.indexes.expect_no_addresses(pickler.addresses)
-    return file.getvalue()
+    for array in reversed(pickler.arrays):  # each is found by its distance from the end
+        file.write(_bytes_of(array))
 
 
-def loads(content: bytes) -> Any:
-    """Return the value that `dumps` was given. This executes code from the content."""
-    return pickle.loads(content)[0]  # noqa: S301  # nosec B301
+def load(file: Any) -> Any:
+    """Return the value that `dump` has written to a buffered file. This executes code from it."""
+    return _Unpickler(file).load()[0]
+
+
+class _Unpickler(pickle.Unpickler):  # nosec B301
+    def __init__(self, file: Any) -> None:
+        super().__init__(file)
+        self._file = file
+
+    def find_class(self, module: str, name: str) -> Any:
+        found = super().find_class(module, name)
+        return partial(found, self._file) if found is _read_array else found
+
+
+def _read_array(file: Any, from_end: int, shape: Any, dtype: Any, order: str) -> Any:
+    array, position = importlib.import_module("numpy").empty(shape, dtype, order), file.tell()
+    file.seek(-from_end, os.SEEK_END)
+    file.readinto(_bytes_of(array))
+    file.seek(position)
+    return array
+
+
+def _bytes_of(array: Any) -> Any:
+    return array.ravel("K").view("u1")
 
 
 class _Pickler(pickle.Pickler):
-    def __init__(
-        self, file: io.BytesIO, own_modules: Collection[str], *, has_threads: bool
-    ) -> None:
-        super().__init__(file, protocol=4)
+    def __init__(self, file: Any, own_modules: Collection[str], *, has_threads: bool) -> None:
+        super().__init__(file, protocol=5)
+        self.arrays: list[Any] = []
+        """Those whose content is not in the pickle."""
+        self._raw_bytes = 0
         self.latest: Any = None
         """The object whose turn it is, and so the one that an error is about."""
         self.addresses: set[int] = set()
@@ -102,8 +128,17 @@ class _Pickler(pickle.Pickler):
             self._unfilled.append(value)
             return _blank, (kind,)
         if kind.__name__ == "ndarray":
-            return _reduce_view(value)
+            return _reduce_view(value) or self._reduce_array(value)
         return REDUCERS[kind](value) if kind in REDUCERS else self._reduce_resource(value)
+
+    def _reduce_array(self, array: Any) -> Any:
+        is_raw = type(array).__module__ == "numpy" and array.nbytes >= MIN_RAW_BYTES
+        if not is_raw or array.dtype.hasobject or not array.flags.forc:
+            return array.__reduce_ex__(4)  # with protocol 5, it would not own its memory
+        self.arrays.append(array)
+        self._raw_bytes += array.nbytes
+        order = "C" if array.flags.c_contiguous else "F"
+        return _read_array, (self._raw_bytes, array.shape, array.dtype, order)
 
     def _reduce_resource(self, value: Any) -> Any:
         """Save an object that stands for something outside Python, if it is of a known kind."""
@@ -260,7 +295,7 @@ def _reduce_view(array: Any) -> Any:
     """Keep an array a view of another, so that writing to one still changes both."""
     base = array.base
     if type(base) is not type(array) or not base.flags.forc or array.size == 0:
-        return NotImplemented
+        return None
     offset = array.ctypes.data - base.ctypes.data
     return type(array), (array.shape, array.dtype, base, offset, array.strides)
 

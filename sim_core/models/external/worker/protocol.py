@@ -12,7 +12,7 @@ Values = dict[str, Any]
 STDLIB = str(Path(os.__file__).parent)
 WORKER = str(Path(__file__).parent)
 MAX_LINE_BYTES = 2**30
-"""Limit of one answer. Checkpoints are the longest."""
+"""Limit of one answer."""
 PRINTED = 2
 """Descriptor of the file that takes what the model prints."""
 MAX_ERROR = 2_000

@@ -7,26 +7,27 @@ A resumed run must repeat them exactly. So nothing is simulated beyond a checkpo
 from __future__ import annotations
 
 import base64
+import gc
 import hashlib
 import inspect
+import io
 import json
 import os
 import random
 import stat
+import sys
 import time
 import zlib
 from collections.abc import Callable, Iterator
 from functools import partial
-from pathlib import Path
-from typing import Any
+from typing import IO, Any
 
-from . import global_state, opened, pickling, written
+from . import global_state, opened, pickling, state_file, written
 from .collections_log import DATA
 from .collectors import collectors_of
 from .containers import sets_by_address
 from .generators import generator_states, set_generator_states, state_of
 from .idle_objects import other_threads_run
-from .libraries import copy
 from .loading import own_modules
 from .obstacles import SAVE_YOURSELF, STARTS_OVER, Named, Obstacle
 from .protocol import Unusable, Values, doubt
@@ -38,7 +39,8 @@ FIRST_SECONDS = 10.0
 """Unless the user sets an interval, the least time before a run's first checkpoint, and between two."""
 TIME_SHARE = 0.01
 """Share of a run's time that such checkpoints may take."""
-MAX_BYTES = 2**29
+IN_FILE = b""
+"""Stands for a snapshot that is too large for a response."""
 MAX_NAMED_SETS = 3
 SAVED, FAILED, WARNED = range(3)
 """Exit codes of the process that takes a snapshot."""
@@ -70,7 +72,7 @@ class Schedule:
 def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
     """Yield the metrics of each step until the model stops, and checkpoints."""
     if request["resume"] is not None:
-        _resume(driver, request["resume"]["state"], module)
+        _resume(driver, request["resume"], module)
         yield {"resumed": True}
     schedule = Schedule(request["checkpoint_every"], request["steps"], time.monotonic())
     saves, due, snapshot, evidence = request["saves"], None, b"", list[str]()
@@ -86,6 +88,7 @@ def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
             if isinstance(taken, bytes):
                 snapshot, evidence = taken, []
             else:
+                state_file.discard()
                 driver.report.warn(taken)
                 saves, due = False, None
             schedule.taken(now, time.monotonic())
@@ -94,10 +97,13 @@ def run_steps(driver: Driver, request: Values, module: str) -> Iterator[Values]:
         if due is not None:
             evidence.append(_evidence(driver.model, metrics))
         if due == driver.length:
-            header = json.dumps({"evidence": evidence, **_place()}).encode()
+            header = json.dumps({"evidence": evidence, **state_file.place()}).encode()
             state = base64.b64encode(header + b"\n" + snapshot).decode("ascii")
-            yield {"step": due, "checkpoint": state, "opened": opened.report()}
+            response = {"step": due, "checkpoint": state, "opened": opened.report()}
+            yield from state_file.handed_over(response) if snapshot == IN_FILE else [response]
             due = None
+    if due is not None:  # the model has stopped before
+        state_file.discard()
 
 
 def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
@@ -124,21 +130,19 @@ def _in_fork(take: Callable[[], bytes | Values]) -> bytes | Values:
 
 
 def _snapshot(driver: Driver, module: str, *, has_threads: bool) -> bytes | Values:
-    """Return the state of the run as bytes, or else the warning that says why there is none."""
+    """Return the state of the run or `IN_FILE`, or else the warning that says why there is none."""
     own, variables = set(own_modules(module)), {}
     try:
         state = _state(driver, own)
         variables = state.get("variables", {})
-        pickled = pickling.dumps(state, own, variables.values(), has_threads=has_threads)
-        content = zlib.compress(pickled, 1)
+        writer = state_file.StateWriter()
+        pickling.dump(state, writer, own, variables.values(), has_threads=has_threads)
+        small = writer.finish()
     except Obstacle as obstacle:
         return obstacle.warning(_roots(driver, variables))
     except Exception as error:  # noqa: BLE001 - the model's save() can fail in any way
         return _failure(f"{type(error).__name__}: {error!s:.200}")
-    if len(content) > MAX_BYTES:
-        remedy = f"Keep less in the model, or {SAVE_YOURSELF}."
-        return Obstacle(f"more than {MAX_BYTES >> 20} MiB", remedy).warning([])
-    return content
+    return IN_FILE if small is None else zlib.compress(small, 1)
 
 
 def _failure(reason: str) -> Values:
@@ -167,32 +171,43 @@ def _state(driver: Driver, own: set[str]) -> Values:
     else:
         state = {"driver": vars(driver), "variables": global_state.variables(own)}
     state["generators"], state["written"] = generator_states(), dict(opened.written)
-    state["changes"] = written.saved_changes(MAX_BYTES)
+    state["changes"] = written.saved_changes(state_file.MAX_BYTES)
     return state
 
 
-def _resume(driver: Driver, checkpoint: str, module: str) -> None:
+def _resume(driver: Driver, checkpoint: Values, module: str) -> None:
     """Put a new model into the state of a checkpoint.
 
     Raises:
         Unusable: it does not repeat the recorded steps.
     """
-    header, _, compressed = base64.b64decode(checkpoint).partition(b"\n")
-    then, now, content = json.loads(header), _place(), zlib.decompress(compressed)
-    if then["copy"].encode() in content and then["root"] != now["root"]:
-        raise Unusable("it holds paths, and the project has moved")
-    # The model may hold paths into its copy of the project. All copies have names of one length.
-    with refusing_emptied():
-        state = _loaded(content.replace(then["copy"].encode(), now["copy"].encode()))
+    header, _, snapshot = base64.b64decode(checkpoint["state"]).partition(b"\n")
+    then = json.loads(header)
+    if snapshot == IN_FILE:
+        if not _saves_itself(driver.model):
+            _release_model(driver)
+        file = state_file.open_unnoticed(checkpoint["file"], "rb")
+    else:
+        file = io.BytesIO(zlib.decompress(snapshot))
+    with file, refusing_emptied():
+        state = _loaded(io.BufferedReader(state_file.Relocated(file, then, state_file.place())))
         _restore(driver, state)
     for expected in then["evidence"]:
         if _evidence(driver.model, driver.step()) != expected:
             raise Unusable(f"a restored run takes other steps{_cause(driver, state, module)}")
 
 
-def _loaded(content: bytes) -> Values:
+def _release_model(driver: Driver) -> None:
+    """Free the new model's memory for the saved one, which replaces it and Mesa's counter for it."""
+    counters = getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})
+    counters.clear()
+    driver.model = driver.simulator = None
+    gc.collect()
+
+
+def _loaded(file: IO[bytes]) -> Values:
     try:
-        return dict(pickling.loads(content))
+        return dict(pickling.load(file))
     except Unusable:
         raise
     except Exception as error:
@@ -225,11 +240,6 @@ def _cause(driver: Driver, state: Values, module: str) -> str:
     if "saved" in state:
         return ", so some state is outside save() and load(). Add it to both"
     return ", so some state is outside the model and its modules. Keep it in an attribute"
-
-
-def _place() -> dict[str, str]:
-    top = Path(copy()["top"])
-    return {"copy": top.name, "root": f"{top.parent}{copy()['root']}"}
 
 
 def _saves_itself(model: Any) -> bool:

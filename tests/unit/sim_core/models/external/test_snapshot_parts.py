@@ -15,8 +15,8 @@ import numpy as np
 import pytest
 
 from quorumlab.sim_core.models.external.worker.obstacles import Obstacle
-from quorumlab.sim_core.models.external.worker.pickling import dumps, loads
 from quorumlab.sim_core.models.external.worker.snapshots import Schedule
+from tests.support.own_models.pickles import dumps, loads
 
 
 class Link:

@@ -10,8 +10,8 @@ from rtree.index import Index, Property, RtreeContainer
 
 from quorumlab.sim_core.models.external.worker import spatial_index
 from quorumlab.sim_core.models.external.worker.obstacles import Obstacle
-from quorumlab.sim_core.models.external.worker.pickling import dumps, loads
 from quorumlab.sim_core.models.external.worker.protocol import Unusable
+from tests.support.own_models.pickles import dumps, loads
 
 POINTS = np.random.default_rng(0).random((300, 2))
 EVERYWHERE = (-1, 2, -1, 2), (-1, -1, 2, 2)

@@ -1,0 +1,77 @@
+"""Bring large checkpoints from a worker into the workspace, part by part."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+
+from quorumlab.sim_core.errors import FileWriteError
+from quorumlab.sim_core.machine.fault_points import fault_point
+from quorumlab.sim_core.runs.checkpoints import Begun, CheckpointFolder
+from quorumlab.sim_core.runs.large_states import LENGTH, MAGIC, LargeCheckpoint
+from quorumlab.sim_core.runs.run_files import FilePart
+from quorumlab.sim_core.runs.simulate import Segment
+
+
+@dataclass(frozen=True)
+class CheckpointPart(FilePart):
+    """A part of a large checkpoint. All come in order before their segment, and the last is empty."""
+
+    step: int
+
+
+def in_parts(segment: Segment) -> Iterator[CheckpointPart | Segment]:
+    """Yield the parts of a segment's checkpoint, if it has any, and the segment without them."""
+    if isinstance(segment.checkpoint, LargeCheckpoint):
+        key, step, position = segment.run_key, segment.next_step, 0
+        for part in segment.checkpoint.parts:
+            yield CheckpointPart(key, "checkpoint", position, part, step)
+            position += len(part)
+        yield CheckpointPart(key, "checkpoint", position, b"", step)
+        segment = replace(segment, checkpoint=bytes(segment.checkpoint))
+    yield segment
+
+
+class Arrivals:
+    """The large checkpoints that a batch is receiving. Their files become the checkpoints' own."""
+
+    def __init__(self, folder: CheckpointFolder) -> None:
+        self._folder = folder
+        self.begun: dict[str, Begun] = {}
+        """By run key."""
+
+    def receive(self, part: CheckpointPart, epoch: int) -> None:
+        """Add a part to its run's temporary file.
+
+        Raises:
+            FileWriteError: it cannot be written.
+        """
+        pieces, is_first = [LENGTH.pack(len(part.content)), part.content], part.position == 0
+        if is_first:
+            path = self._folder.temporary(part.run_key, part.step, epoch)
+            self.begun[part.run_key] = Begun(path, hashlib.sha256())
+            pieces.insert(0, MAGIC)
+        begun = self.begun[part.run_key]
+        try:
+            if is_first:
+                self._folder.folder.mkdir(parents=True, exist_ok=True)
+            with begun.path.open("wb" if is_first else "r+b") as file:  # a new owner may remove it
+                fault_point("checkpoint.write")
+                begin = file.seek(begun.n_bytes)
+                for piece in pieces:
+                    begun.n_bytes += file.write(piece)
+                    begun.digest.update(piece)
+                if not part.content:  # now, or the ledger would be reported as slow
+                    os.fsync(file.fileno())
+                elif sys.platform == "linux":  # the disk writes while further parts arrive
+                    os.posix_fadvise(file.fileno(), 0, begin, os.POSIX_FADV_DONTNEED)
+        except OSError as error:
+            raise FileWriteError(place=begun.path, reason=error.strerror) from error
+
+    def close(self) -> None:
+        """Remove the files whose segments have not come."""
+        while self.begun:
+            self._folder.remove(self.begun.popitem()[1].path.name)

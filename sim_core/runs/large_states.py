@@ -1,0 +1,127 @@
+"""States that are never in memory as a whole. They travel and are stored as compressed parts.
+
+The file of such a checkpoint has `MAGIC`, each part after its length, a length of zero, and then an
+ordinary checkpoint with the rest of the run.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import struct
+import weakref
+from collections.abc import Callable, Iterable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+from typing import IO, Any
+
+import zstandard
+from numpy.typing import NDArray
+
+from quorumlab.sim_core.errors import CheckpointMismatch, FileWriteError
+from quorumlab.sim_core.model_interface.simulation import Arrays
+
+MAGIC = b"quorumlab parts 1\n"
+LENGTH = struct.Struct("<I")
+PART_BYTES, SAMPLE_BYTES = 2**20, 2**14
+LEVEL, QUICK_LEVEL = 1, -20
+NOISE = 0.75
+"""A part whose sample keeps this share of its size is only searched for long repetitions."""
+Parts = Iterable[bytes]
+"""Zstandard frames, each of `PART_BYTES` at most when it is expanded."""
+
+
+class LargeState(dict[str, NDArray[Any]]):
+    """The small arrays of a state, and the parts with all the rest."""
+
+    def __init__(self, arrays: Arrays, parts: Parts) -> None:
+        super().__init__(arrays)
+        self.parts = parts
+
+
+class LargeCheckpoint(bytes):
+    """The checkpoint of a `LargeState`. Its bytes do not include the parts."""
+
+    parts: Parts
+    parts_sha256: str
+    """Hash of its file up to the end of the parts, if it was read from one."""
+
+    @classmethod
+    def of(cls, content: bytes, parts: Parts, parts_sha256: str = "") -> LargeCheckpoint:
+        """Return a checkpoint with its parts."""
+        made = cls(content)
+        made.parts, made.parts_sha256 = parts, parts_sha256
+        return made
+
+
+class TakenFile:
+    """The parts of a plain file. It loses its name, so it ends with this object or this process."""
+
+    def __init__(self, path: Path) -> None:
+        self._descriptor = os.open(path, os.O_RDONLY)
+        weakref.finalize(self, os.close, self._descriptor)
+        path.unlink()
+
+    def __iter__(self) -> Iterator[bytes]:
+        """Yield the parts."""
+        usual, quick = (zstandard.ZstdCompressor(level=each) for each in (LEVEL, QUICK_LEVEL))
+        buffer, position = memoryview(bytearray(PART_BYTES)), 0
+        while size := os.preadv(self._descriptor, [buffer], position):
+            piece, position = buffer[:size], position + size
+            is_noise = len(usual.compress(piece[:SAMPLE_BYTES])) > NOISE * SAMPLE_BYTES
+            yield (quick if is_noise else usual).compress(piece)
+
+
+@dataclass(frozen=True)
+class StoredParts:
+    """The parts in a checkpoint's file, for any process of the driver's machine."""
+
+    path: Path
+    sha256: str
+
+    def __iter__(self) -> Iterator[bytes]:
+        """Yield the parts. Use none before the last has come.
+
+        Raises:
+            CheckpointMismatch: the file is no longer the one whose signature was checked.
+        """
+        digest, expected = hashlib.sha256(), f"parts with SHA-256 {self.sha256}"
+        try:
+            with self.path.open("rb") as file:
+                yield from read_parts(file, digest.update)
+        except OSError as error:
+            found = error.strerror
+            raise CheckpointMismatch(path=self.path, expected=expected, found=found) from error
+        if digest.hexdigest() != self.sha256:
+            raise CheckpointMismatch(path=self.path, expected=expected, found=digest.hexdigest())
+
+
+def read_parts(file: IO[bytes], add_to_hash: Callable[[bytes], None]) -> Iterator[bytes]:
+    """Yield the parts at the start of a file. They may end early if it is damaged, as the hash shows."""
+    add_to_hash(file.read(len(MAGIC)))
+    while len(header := file.read(LENGTH.size)) == LENGTH.size:
+        add_to_hash(header)
+        (length,) = LENGTH.unpack(header)
+        if not 0 < length <= 2 * PART_BYTES:
+            return
+        part = file.read(length)
+        add_to_hash(part)
+        yield part
+
+
+def expand(parts: Parts, path: Path) -> None:
+    """Write the plain file that parts were made of. The caller removes it, also after an error.
+
+    Raises:
+        CheckpointMismatch: the parts are damaged.
+        FileWriteError: the disk is full.
+    """
+    decompressor = zstandard.ZstdDecompressor()
+    try:
+        with path.open("wb") as file:
+            for part in parts:
+                file.write(decompressor.stream_reader(part).read(PART_BYTES))
+    except zstandard.ZstdError as error:
+        raise CheckpointMismatch(path="in parts", expected="Zstandard", found=error) from error
+    except OSError as error:
+        raise FileWriteError(place=path, reason=error.strerror) from error

@@ -1,0 +1,152 @@
+"""Bring the large checkpoints from which runs resume to a node that cannot see the workspace.
+
+A task cannot call the driver. So it starts a small actor on its node, through which a thread of
+the driver passes the parts of the run that is about to begin. Only a few are under way at a time.
+"""
+
+from __future__ import annotations
+
+import logging
+import queue
+import secrets
+import threading
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from quorumlab.sim_core.errors import CheckpointMismatch
+from quorumlab.sim_core.runs.large_states import LargeCheckpoint, Parts
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.runs.batch import Job
+
+LOG = logging.getLogger("quorumlab.runs")
+PARTS_AHEAD = 4
+POLL_SECONDS = 0.5
+END = b""
+Message = tuple[str, bytes | None]
+"""A run's key with a part, with `END` after the last, or with None if its file has changed."""
+
+
+@contextmanager
+def relayed(jobs: Sequence[Job]) -> Iterator[Sequence[Job]]:
+    """Yield jobs whose large checkpoints any node can read while the block lasts."""
+    large = {spec.run_key: each.parts for spec, each in jobs if isinstance(each, LargeCheckpoint)}
+    if not large:
+        yield jobs
+        return
+    receiver, ended = (
+        _Receiver(f"checkpoints-{secrets.token_hex(8)}", set(large)),
+        threading.Event(),
+    )
+    sender = threading.Thread(target=_send, args=(receiver.name, large, ended), daemon=True)
+    sender.start()
+    try:
+        yield [
+            (spec, LargeCheckpoint.of(each, _RelayedParts(receiver, spec.run_key)))
+            if isinstance(each, LargeCheckpoint)
+            else (spec, each)
+            for spec, each in jobs
+        ]
+    finally:
+        ended.set()
+        sender.join(4 * POLL_SECONDS)
+
+
+class _Relay:
+    """The actor."""
+
+    def __init__(self) -> None:
+        self._wanted = queue.Queue[str]()
+        self._messages = queue.Queue[Message](PARTS_AHEAD)
+
+    def want(self, run_key: str) -> None:
+        self._wanted.put(run_key)
+
+    def wanted(self) -> str:
+        return self._wanted.get()
+
+    def put(self, message: Message) -> None:
+        self._messages.put(message)
+
+    def get(self) -> Message:
+        return self._messages.get()
+
+
+@dataclass
+class _Receiver:
+    """The worker's end, which the jobs of a batch share."""
+
+    name: str
+    unread: set[str]
+    relay: Any = None
+
+    def parts(self, run_key: str) -> Iterator[bytes]:
+        import ray
+        from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
+
+        if self.relay is None:
+            here = NodeAffinitySchedulingStrategy(ray.get_runtime_context().get_node_id(), False)
+            kind: Any = ray.remote(_Relay)
+            self.relay = kind.options(
+                name=self.name, num_cpus=0, max_concurrency=2, scheduling_strategy=here
+            ).remote()
+        ray.get(self.relay.want.remote(run_key))
+        while (message := ray.get(self.relay.get.remote())) != (run_key, END):
+            if message == (run_key, None):
+                path = f"of run {run_key[:12]}"
+                raise CheckpointMismatch(path=path, expected="the signed file", found="a change")
+            if message[0] == run_key:  # and not the rest of a run that has given up
+                yield message[1]
+        self.unread.discard(run_key)
+        if not self.unread:
+            ray.kill(self.relay)
+
+
+@dataclass(frozen=True)
+class _RelayedParts:
+    receiver: _Receiver
+    run_key: str
+
+    def __iter__(self) -> Iterator[bytes]:
+        return self.receiver.parts(self.run_key)
+
+
+def _send(name: str, large: Mapping[str, Parts], ended: threading.Event) -> None:
+    """Send what the worker wants, until the relay or the batch has ended."""
+    import ray
+
+    relay: Any = None
+    while relay is None:
+        if ended.wait(POLL_SECONDS):
+            return
+        with suppress(ValueError, ray.exceptions.RayError):  # the worker has not started it yet
+            relay = ray.get_actor(name)
+
+    def result(call: Any) -> Any:
+        while not ended.is_set():
+            with suppress(ray.exceptions.GetTimeoutError):
+                return ray.get(call, timeout=POLL_SECONDS)
+        raise ray.exceptions.TaskCancelledError
+
+    try:
+        while True:
+            run_key = result(relay.wanted.remote())
+            for part in _ended(large[run_key]):
+                result(relay.put.remote((run_key, part)))
+    except ray.exceptions.RayError as error:  # a worker that still waits gets an error of its own
+        LOG.debug("the relay of checkpoints has ended: %s", type(error).__name__)
+    finally:
+        ray.kill(relay)
+
+
+def _ended(parts: Parts) -> Iterator[bytes | None]:
+    """Yield parts, and then whether they were the signed ones."""
+    try:
+        yield from filter(None, parts)  # an empty one, of a file that was cut, is not the end
+    except CheckpointMismatch as error:
+        LOG.warning("%s", error)
+        yield None
+    else:
+        yield END
