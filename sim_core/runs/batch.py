@@ -22,6 +22,7 @@ from quorumlab.sim_core.model_interface.capabilities import Branching, LookAhead
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.model_interface.simulation import RemoteObject, Replicate
+from quorumlab.sim_core.runs.checkpoint_parts import in_parts
 from quorumlab.sim_core.runs.checkpoints import next_step, rebind_to_run
 from quorumlab.sim_core.runs.hash_chain import Block, chain_blocks, first_hash
 from quorumlab.sim_core.runs.run_files import FilePart, parts_of
@@ -131,7 +132,7 @@ def _advance(
             if len(batch) > 1:
                 newest[segment.run_key] = segment.checkpoint
             yield from parts_of(segment)
-            yield segment
+            yield from in_parts(segment)
             if segment.is_last:
                 del newest[segment.run_key]
             del segment  # its checkpoint may be large

@@ -29,6 +29,7 @@ from quorumlab.sim_core.ledger.writer import LedgerWriter
 from quorumlab.sim_core.model_interface.evidence import Evidence
 from quorumlab.sim_core.model_interface.model import Model
 from quorumlab.sim_core.runs.batch import Attachment, Job, RunError, run_error
+from quorumlab.sim_core.runs.checkpoint_parts import Arrivals, CheckpointPart
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.run_files import FilePart, RunFiles, Sender
 from quorumlab.sim_core.runs.signatures import signed, verified
@@ -124,6 +125,7 @@ class _Work:
         self._session, self._ledger = context.session, context.session.ledger
         self._claims: dict[str, Claim] = {}
         self._senders: dict[str, Sender] = {}
+        self._arrivals = Arrivals(context.session.checkpoints)
         self._left: set[str] = set()
         """The runs that other commands or batches take care of."""
         self._ends: dict[str, tuple[int, bytes]] = {}
@@ -155,6 +157,7 @@ class _Work:
         with (
             self._session.telemetry.batch(self._index, len(specs)) as trace,
             self._context.occupancy.batch(self._index, len(specs)) as placed,
+            closing(self._arrivals),
             closing(self._context.executor.execute(jobs, partial(self._placed, placed))) as items,  # type: ignore[type-var]
         ):
             try:
@@ -214,6 +217,8 @@ class _Work:
     def _take(self, item: Segment | RunError | Attachment | FilePart, trace: object) -> None:
         if isinstance(item, Attachment):
             self._keep(item)
+        elif isinstance(item, CheckpointPart):
+            self._arrivals.receive(item, self._claims[item.run_key].epoch)
         elif isinstance(item, FilePart):
             RunFiles(self._session.workspace.folder).receive(item, self._senders[item.run_key])
         elif isinstance(item, RunError):
@@ -230,10 +235,21 @@ class _Work:
                 self._context.pace.add(spec.point, used.wall_seconds - used.start_seconds, n_steps)
             if item.is_last:
                 self._context.workload.end(spec, self._index, is_finished=True)
-            item = signed(item, spec.model)
-            written = self._context.writer.submit(self._claims[item.run_key], item)
-            self._pending.append((written, item))
-            self._count_written()
+            self._commit(item, spec)
+
+    def _commit(self, segment: Segment, spec: RunSpec) -> None:
+        """Hand a segment to the writer. One with a large checkpoint has its own transaction."""
+        claim, begun = self._claims[spec.run_key], self._arrivals.begun.get(spec.run_key)
+        segment = signed(segment, spec.model, begun)
+        if begun is None:
+            written = self._context.writer.submit(claim, segment)
+        else:
+            self._await_written()
+            self._ledger.commit(claim, segment, self._arrivals.begun.pop(spec.run_key))
+            written = Future()
+            written.set_result(None)
+        self._pending.append((written, segment))
+        self._count_written()
 
     def _count_written(self) -> None:
         while self._pending and self._pending[0][0].done():

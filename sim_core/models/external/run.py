@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from quorumlab.sim_core.errors import ModelFailed
+from quorumlab.sim_core.errors import CheckpointMismatch, ModelFailed
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.model_interface.evidence import (
     MAX_PRINTED_BYTES,
@@ -25,7 +25,14 @@ from quorumlab.sim_core.models.external.detection.detect import with_binding
 from quorumlab.sim_core.models.external.outputs import NOT_KEPT, Collected, RunFolder
 from quorumlab.sim_core.models.external.pool import host_of
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
-from quorumlab.sim_core.models.external.resuming import Saved, has_same_inputs, prove
+from quorumlab.sim_core.models.external.resuming import (
+    Saved,
+    has_same_inputs,
+    prove,
+    resume_from,
+    take_parts,
+    unpacked,
+)
 from quorumlab.sim_core.models.external.settings import (
     ExternalSettings,
     isolation_of,
@@ -125,11 +132,9 @@ class ExternalRun(SeparateProcess):
                 done = response if "done" in response else done
                 if "length" not in done:  # otherwise a driver has sent its steps
                     tables.append(Steps.of(response, self._step))
-            elif (
-                self._first < self._step
-                and (saved := self._save(response))
-                and saved.step < horizon
-            ):
+            elif self._step <= self._first:
+                take_parts(response)
+            elif (saved := self._save(response)) and saved.step < horizon:
                 progress = Progress(
                     results={},
                     state=saved.arrays(),
@@ -197,15 +202,20 @@ class ExternalRun(SeparateProcess):
         saved = self._saved
         saves = self._saves and self._host.cannot_resume is None
         if saved.step and self._settings.checkpoints is not False:
-            responses = self._ask(self._request(self._isolation, saved, saves=saves))
+            is_program = self._binding.kind == "program"
             try:
-                if self._binding.kind != "program":
-                    next(responses)  # comes when the recorded steps have been repeated
-            except ModelFailed as error:
+                with unpacked(saved, self._host) as resume:
+                    responses = self._ask(self._request(self._isolation, resume, saves=saves))
+                    first = next(responses)  # a class has repeated the recorded steps by then
+            except (ModelFailed, CheckpointMismatch) as error:
+                if is_program and isinstance(error, ModelFailed):
+                    raise
                 reason = str(error).partition("\n")[0]
                 text = "Some runs started over, as their checkpoint failed: {subjects}."
                 self._warnings.append(Doubt("started-over", text, (reason,)))
             else:
+                if is_program:
+                    yield first
                 yield from responses
                 return
         self._folder.start_over()
@@ -220,13 +230,15 @@ class ExternalRun(SeparateProcess):
         is_cheap = self._host.start_seconds <= PROOF_SHARE * (time.monotonic() - self._began)
         is_due = is_cheap or not self._options.times_checkpoints
         if is_due and self._binding.kind != "program":
-            request = self._request(self._isolation, saved) | {"steps": saved.step}
+            request = self._request(self._isolation, resume_from(response)) | {"steps": saved.step}
             prove(self._host, self._settings, request, lambda: self._after_step(self._step))
+        parts = take_parts(response)
         if self._host.cannot_resume is not None:
             return None
         self._folder.at_checkpoint(Opened(**response.get("opened", {})))
         return replace(
             saved,
+            parts=parts,
             inputs=dict(self._folder.manifest),
             used=dict(self._folder.used),
             appended=dict(self._folder.delivered),
@@ -284,7 +296,7 @@ class ExternalRun(SeparateProcess):
         return details | {"warnings": stored} if stored else details, collected
 
     def _request(
-        self, isolation: str, saved: Saved | None = None, *, saves: bool = False
+        self, isolation: str, resume: Values | None = None, *, saves: bool = False
     ) -> Values:
         options = self._options
         by_default = PROGRAM_EVERY if self._binding.kind == "program" else None
@@ -292,7 +304,7 @@ class ExternalRun(SeparateProcess):
         return prepared_request(self._settings, self._replicate, self._host, isolation) | {
             "checkpoint_every": every if saves else None,
             "saves": saves,
-            "resume": None if saved is None else {"step": saved.step, "state": saved.state},
+            "resume": resume,
         }
 
     def _ask(self, request: Values) -> Generator[Values]:
