@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Generator, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, nullcontext
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -27,6 +27,7 @@ from quorumlab.tasks.execution.quiet_ray import messages_to
 from quorumlab.tasks.execution.ray_calls import RayCalls
 from quorumlab.tasks.execution.ray_capacity import Capacity, sizes_of
 from quorumlab.tasks.execution.ray_link import RayLink
+from quorumlab.tasks.execution.ray_relay import relayed
 from quorumlab.tasks.execution.ray_start import link_to_cluster, start_local
 from quorumlab.tasks.execution.ray_worker import LacksLibraries, program, simulate_on_node
 from quorumlab.tasks.monitoring.logs import LogTarget
@@ -157,6 +158,14 @@ class RayExecutor(Executor):
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
         """Yield the segments of the jobs as they are produced. Call `placed` when the worker starts."""
+        with (
+            nullcontext(jobs)
+            if self._is_local
+            else self._ray.within(partial(relayed, jobs)) as reachable
+        ):
+            yield from self._execute(reachable, placed)
+
+    def _execute(self, jobs: Sequence[Job], placed: Callable[[WorkerId], None]) -> Iterator[Item]:
         installs = self._installs
         lacking = yield from self._attempt(jobs, placed, installs=installs)
         if lacking and self._needs.requirements and not installs:
