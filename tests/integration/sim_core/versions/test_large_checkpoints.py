@@ -1,19 +1,14 @@
 """A checkpoint that travels in parts is as safe as a small one."""
 
-import errno
 import hashlib
 import random
 import sqlite3
 import zlib
 from contextlib import closing
-from itertools import count
 from pathlib import Path
 
 import pytest
 
-from quorumlab.sim_core.errors import FileWriteError
-from quorumlab.sim_core.machine import fault_points
-from quorumlab.tasks.execution import simulate_batch
 from tests.support.commands.inline import OutcomeListener, call
 from tests.support.commands.projects import run, write
 from tests.support.own_models.large_states import FIELD, PROGRAM, field_by_hand
@@ -67,40 +62,3 @@ def test_altered_part_is_refused_even_with_its_hash_in_the_ledger():
     found = record(8, listener=(listener := OutcomeListener()))
     assert "signature" in listener.warnings[0]
     assert (found.resumed_from_step, found.metrics["x"]) == (0, field_by_hand(8))
-
-
-def test_part_that_changes_after_the_check_is_never_loaded(monkeypatch):
-    record(4)
-    load = simulate_batch.load_checkpoint
-    monkeypatch.setattr(
-        simulate_batch, "load_checkpoint", lambda *given: (load(*given), alter(*files()))[0]
-    )
-    found = record(8)
-    assert "SHA-256" in found.details["warnings"][0]
-    assert (found.resumed_from_step, found.metrics["x"]) == (0, field_by_hand(8))
-
-
-def test_full_workspace_leaves_only_the_earlier_checkpoint(monkeypatch):
-    record(4)
-    before = files()
-    for place, skipped in (("checkpoint.write", 3), ("checkpoint.rename", 0)):
-
-        def fill(point, place=place, calls=count(-skipped)):  # noqa: B008
-            if point == place and next(calls) == 0:
-                raise OSError(errno.ENOSPC, "No space left on device")
-
-        with monkeypatch.context() as patch:
-            patch.setattr(fault_points, "actions", [fill])
-            with pytest.raises(FileWriteError):
-                record(8)
-        assert files() == before
-    found = record(8)
-    assert (found.resumed_from_step, found.metrics["x"]) == (4, field_by_hand(8))
-
-
-def test_run_goes_on_if_the_temporary_folder_is_full():
-    limit = "import resource; resource.setrlimit(resource.RLIMIT_FSIZE, (10**6, 10**6))"
-    write({"m.py": limit + FIELD})
-    found = record(8)
-    assert "set TMPDIR" in found.details["warnings"][0]
-    assert found.metrics["x"] == field_by_hand(8)

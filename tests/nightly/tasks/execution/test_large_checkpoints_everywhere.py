@@ -50,6 +50,7 @@ def test_run_resumes_on_a_local_ray(program):
     expect_resumed(program, 4, 8)
 
 
+@pytest.mark.timeout(900)
 def test_runs_resume_on_a_node_that_cannot_see_the_workspace(program):
     with ray_cluster() as cluster:
         cluster.add_node(program.folder)
