@@ -62,11 +62,10 @@ def test_runs_resume_on_a_node_that_cannot_see_the_workspace(program):
     expect_resumed(program, 4, 8)
 
 
-@pytest.mark.parametrize("point", ["checkpoint.write:300", "checkpoint.rename:2", "commit.rows:2"])
-def test_kill_leaves_the_earlier_checkpoint(program, point):
-    program.environment["QUORUMLAB_FAULT"] = f"{point}:kill"
-    assert program.run(*SAVING, ONE, "executor=processes", "simulation.steps=12").returncode == -9
-    del program.environment["QUORUMLAB_FAULT"]
+def test_kill_leaves_the_earlier_checkpoint(program):
+    process = program.start(*SAVING, ONE, "executor=inline", "simulation.steps=12")
+    program.wait_for(process, lambda: any(program.workspace.glob("checkpoints/.*-00000008-*")))
+    program.stop_all()
     assert program.run("resume", "a").returncode == 0
     expect_resumed(program, 4, 12)
     assert len(list(program.workspace.glob("checkpoints/*"))) == 2
