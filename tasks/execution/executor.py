@@ -5,8 +5,10 @@ from __future__ import annotations
 import math
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import closing
 
 from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.runs.watch import Heartbeat
 from quorumlab.tasks.monitoring.utilisation import WorkerId
 
 CLOSED = "the executor is closed"
@@ -63,6 +65,30 @@ class Executor(ABC):
             ServiceUnavailable: a worker cannot be started, or would simulate something else.
         """
 
+    def follow(
+        self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
+    ) -> Iterator[Item]:
+        """Do as `execute`, and also yield the worker's heartbeats, if it has any. They may return runs."""
+        return self.execute(jobs, placed)
+
     @abstractmethod
     def close(self) -> None:
         """Stop all jobs at once, wherever they are; they can be resumed from their last checkpoint."""
+
+
+class WatchedExecutor(Executor):
+    """An executor whose workers send heartbeats. It defines `follow`."""
+
+    def execute(
+        self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
+    ) -> Iterator[Item]:
+        """Yield the segments of all jobs, also of those that a worker has returned."""
+        while jobs:
+            returned = set[str]()
+            with closing(self.follow(jobs, placed)) as items:  # type: ignore[type-var]
+                for item in items:
+                    if isinstance(item, Heartbeat):
+                        returned.update(item.returned)
+                    else:
+                        yield item
+            jobs = [job for job in jobs if job[0].run_key in returned]

@@ -8,12 +8,12 @@ from collections.abc import Callable, Iterator, Sequence
 from quorumlab.sim_core.errors import Interrupted
 from quorumlab.sim_core.runs.batch import Item, Job
 from quorumlab.sim_core.runs.watch import Watch
-from quorumlab.tasks.execution.executor import CLOSED, Executor
+from quorumlab.tasks.execution.executor import CLOSED, WatchedExecutor
 from quorumlab.tasks.execution.heartbeats import simulate_with_heartbeats
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 
-class InlineExecutor(Executor):
+class InlineExecutor(WatchedExecutor):
     """Executes each batch in this process."""
 
     dies_with_driver = True
@@ -22,7 +22,7 @@ class InlineExecutor(Executor):
     def _workers(self) -> str:
         return "the main process"
 
-    def execute(
+    def follow(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
         """Yield the segments of the jobs as they are simulated."""

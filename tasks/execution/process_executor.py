@@ -26,7 +26,7 @@ from quorumlab.sim_core.errors import (
     WorkerDied,
 )
 from quorumlab.sim_core.runs.batch import Item, Job
-from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, Executor
+from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, WatchedExecutor
 from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
@@ -105,7 +105,7 @@ class Worker:
         return ": ".join([cause, *lines[-1:]])
 
 
-class ProcessExecutor(Executor):
+class ProcessExecutor(WatchedExecutor):
     """Executes each batch in one of its worker processes, which are reused."""
 
     def __init__(
@@ -133,7 +133,7 @@ class ProcessExecutor(Executor):
     def _workers(self) -> str:
         return "1 worker process" if self._n_workers == 1 else f"{self._n_workers} worker processes"
 
-    def execute(
+    def follow(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
         """Yield the results of the jobs as a worker makes them.

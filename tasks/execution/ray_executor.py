@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Generator, Iterator, Sequence
-from contextlib import closing, contextmanager, nullcontext
+from contextlib import closing, contextmanager
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -19,10 +19,11 @@ from quorumlab.sim_core.errors import Interrupted, RayNodeDiffers, ServiceLost, 
 from quorumlab.sim_core.machine.operating_system import MIB
 from quorumlab.sim_core.model_interface.needs import Needs
 from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.sim_core.runs.large_states import LargeCheckpoint
 from quorumlab.sim_core.runs.simulate import Segment
 from quorumlab.sim_core.runs.watch import Heartbeat
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.tasks.execution.executor import CLOSED, Executor
+from quorumlab.tasks.execution.executor import CLOSED, WatchedExecutor
 from quorumlab.tasks.execution.quiet_ray import messages_to
 from quorumlab.tasks.execution.ray_calls import RayCalls
 from quorumlab.tasks.execution.ray_capacity import Capacity, sizes_of
@@ -80,7 +81,7 @@ def _resources(needs: Needs) -> dict[str, Any]:
     return {"num_cpus": needs.cpus, "memory": (needs.memory_mb or 0) * MIB}
 
 
-class RayExecutor(Executor):
+class RayExecutor(WatchedExecutor):
     """Executes batches through a link, or on the Ray that this process is connected to."""
 
     def __init__(
@@ -154,15 +155,21 @@ class RayExecutor(Executor):
         except ServiceLost as error:
             raise OSError(str(error)) from error
 
-    def execute(
+    def follow(
         self, jobs: Sequence[Job], placed: Callable[[WorkerId], None] = lambda _: None
     ) -> Iterator[Item]:
         """Yield the segments of the jobs as they are produced. Call `placed` when the worker starts."""
-        with (
-            nullcontext(jobs)
-            if self._is_local
-            else self._ray.within(partial(relayed, jobs)) as reachable
-        ):
+        large = {s.run_key: each.parts for s, each in jobs if isinstance(each, LargeCheckpoint)}
+        if self._is_local or not large:
+            yield from self._execute(jobs, placed)
+            return
+        with self._ray.within(partial(relayed, large)) as parts:
+            reachable = [
+                (spec, LargeCheckpoint.of(each, parts[spec.run_key]))
+                if isinstance(each, LargeCheckpoint)
+                else (spec, each)
+                for spec, each in jobs
+            ]
             yield from self._execute(reachable, placed)
 
     def _execute(self, jobs: Sequence[Job], placed: Callable[[WorkerId], None]) -> Iterator[Item]:

@@ -10,16 +10,13 @@ import logging
 import queue
 import secrets
 import threading
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from quorumlab.sim_core.errors import CheckpointMismatch
-from quorumlab.sim_core.runs.large_states import LargeCheckpoint, Parts
-
-if TYPE_CHECKING:
-    from quorumlab.sim_core.runs.batch import Job
+from quorumlab.sim_core.runs.large_states import Parts
 
 LOG = logging.getLogger("quorumlab.runs")
 PARTS_AHEAD = 4
@@ -30,12 +27,8 @@ Message = tuple[str, bytes | None]
 
 
 @contextmanager
-def relayed(jobs: Sequence[Job]) -> Iterator[Sequence[Job]]:
-    """Yield jobs whose large checkpoints any node can read while the block lasts."""
-    large = {spec.run_key: each.parts for spec, each in jobs if isinstance(each, LargeCheckpoint)}
-    if not large:
-        yield jobs
-        return
+def relayed(large: Mapping[str, Parts]) -> Iterator[dict[str, Parts]]:
+    """Yield the parts of each run's checkpoint in a form that any node can read while the block lasts."""
     receiver, ended = (
         _Receiver(f"checkpoints-{secrets.token_hex(8)}", set(large)),
         threading.Event(),
@@ -43,12 +36,7 @@ def relayed(jobs: Sequence[Job]) -> Iterator[Sequence[Job]]:
     sender = threading.Thread(target=_send, args=(receiver.name, large, ended), daemon=True)
     sender.start()
     try:
-        yield [
-            (spec, LargeCheckpoint.of(each, _RelayedParts(receiver, spec.run_key)))
-            if isinstance(each, LargeCheckpoint)
-            else (spec, each)
-            for spec, each in jobs
-        ]
+        yield {run_key: _RelayedParts(receiver, run_key) for run_key in large}
     finally:
         ended.set()
         sender.join(4 * POLL_SECONDS)

@@ -158,7 +158,7 @@ class _Work:
             self._session.telemetry.batch(self._index, len(specs)) as trace,
             self._context.occupancy.batch(self._index, len(specs)) as placed,
             closing(self._arrivals),
-            closing(self._context.executor.execute(jobs, partial(self._placed, placed))) as items,  # type: ignore[type-var]
+            closing(self._context.executor.follow(jobs, partial(self._placed, placed))) as items,  # type: ignore[type-var]
         ):
             try:
                 for item in items:

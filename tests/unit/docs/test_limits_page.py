@@ -12,8 +12,10 @@ from quorumlab.sim_core.analysis.tables import cells, formats, sizes
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import LimitsConfig
 from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS, MAX_TABLE_ROWS
-from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS, MAX_SUMMED
+from quorumlab.sim_core.methods.calibration.data import MAX_OBSERVATIONS
 from quorumlab.sim_core.model_interface import outputs
+from quorumlab.sim_core.model_interface.evidence import MAX_PRINTED_BYTES
+from quorumlab.sim_core.models.external.outputs import MAX_ENDS
 from quorumlab.sim_core.models.external.worker import (
     kept_tables,
     protocol,
@@ -29,7 +31,7 @@ from quorumlab.sim_core.text import yaml_limits
 from quorumlab.sim_core.versions import delivery, fingerprints, freeze, layout
 from tests.support.docs.pages import ROOT
 
-UNITS = {"": 1, " MiB": 2**20, " GiB": 2**30}
+UNITS = {"": 1, " KiB": 2**10, " MiB": 2**20, " GiB": 2**30}
 
 
 def bound(schema: Any, key: str) -> int:
@@ -41,7 +43,7 @@ def test_page_has_the_limits_of_the_code() -> None:
     stated = {
         what: [
             int(number.replace(",", "")) * UNITS[unit]
-            for number, unit in re.findall(r"(\d[\d,]*)( [MG]iB)?", rest)
+            for number, unit in re.findall(r"(\d[\d,]*)( [KMG]iB)?", rest)
         ]
         for what, rest in re.findall(r"(?m)^\| (.+?) \|(.+)$", page)[1:]
     }
@@ -53,7 +55,6 @@ def test_page_has_the_limits_of_the_code() -> None:
         "Calibration": [
             CalibrateConfig.model_json_schema()["properties"]["factors"]["maxProperties"],
             MAX_OBSERVATIONS,
-            MAX_SUMMED,
         ],
         "Table of observations (`calibrate.data`)": [MAX_TABLE_ROWS, sizes.MAX_UNPACKED_BYTES],
         "Table of scenarios (`design.path`)": [LimitsConfig().max_runs, sizes.MAX_UNPACKED_BYTES],
@@ -69,7 +70,12 @@ def test_page_has_the_limits_of_the_code() -> None:
         "Its time per run": [LimitsConfig().max_seconds, model.MAX_FLOWS_PER_SECOND],
         "Its memory": [dry_run.MAX_SMALL_NODES],
         "Its traffic table": [TableTraffic().max_mb],
-        "Your model's printed output": [text.MAX_BYTES],
+        "Your model's printed output": [text.MAX_BYTES, MAX_PRINTED_BYTES],
+        "Files that a failed run has written": [
+            outputs.MAX_SMALL_BYTES,
+            MAX_PRINTED_BYTES,
+            MAX_ENDS,
+        ],
         "Its `collect.file`": [text.MAX_BYTES],
         "Its result": [report.MAX_DEPTH, report.MAX_NESTED, report.MAX_SERIES],
         "Its outputs kept in the workspace": [outputs.MAX_SMALL_BYTES, delivery.MAX_LARGE_BYTES],
