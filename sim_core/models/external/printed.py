@@ -46,6 +46,11 @@ class PrintedOutput:
             seen, self._n_seen = self._n_seen, self.size()
             begin = min(self._n_seen, max(seen, self._n_seen - MAX_PRINTED_BYTES))
             content = self._read(self._n_seen - begin, begin)
+            if content and begin:
+                first = max(0, self._n_seen - MAX_PRINTED_BYTES)
+                whole = self._read(self._n_seen - first, first)
+                if not whole.endswith(content):  # a secret was cut in two
+                    return NewOutput(whole, is_first=True)
         return NewOutput(content, is_first=not seen or begin != seen)
 
     def _read(self, size: int, begin: int) -> bytes:

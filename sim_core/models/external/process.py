@@ -157,7 +157,7 @@ class ModelProcess:
                 self._is_answering = not finished
                 if "error" in response:
                     raise ModelFailed(self._with_output(self._without_secrets(response["error"])))
-                yield response
+                yield self._without_printed_secrets(response) if finished else response
                 if finished and request.get("isolation") == "none":
                     self._first_mb = self._first_mb or response["rss_mb"]
                     self._growth_mb = response["rss_mb"] - self._first_mb
@@ -175,6 +175,18 @@ class ModelProcess:
         finally:
             if not finished:
                 self.close()
+
+    def _without_printed_secrets(self, last: dict[str, Any]) -> dict[str, Any]:
+        """Return a last response. The words before a printed number have become the name of a metric."""
+        if not self._output.size():
+            return last
+        hide = self._without_secrets
+        for key in last.keys() & {"metrics", "series", "units"}:
+            last[key] = {hide(name) if " " in name else name: v for name, v in last[key].items()}
+        for warning in last.get("warnings", ()):
+            if isinstance(warning, dict):
+                warning["subjects"] = list(map(hide, warning["subjects"]))
+        return last
 
     def _lines(self, poll: Callable[[], None], max_mb: float | None) -> Iterator[bytes]:
         assert self._process.stdout is not None

@@ -100,7 +100,8 @@ class ExternalRun(SeparateProcess):
         self._seed = model_seed(settings, replicate)
         self._after_step: Callable[[int], None] = lambda _: None
         self._call = self._host.call(settings)
-        self._folder = RunFolder(self._host, settings.parameters, self._saved, is_dry=is_dry)
+        naming = [settings.parameters, settings.hydra.job.named_files(self._host.checkout.start)]
+        self._folder = RunFolder(self._host, naming, self._saved, is_dry=is_dry)
         self._isolation = isolation_of(settings, self._host.description)
         self._warnings: list[Doubt | str] = [*self._call.warnings]
         self._warnings += self._binding.doubts or self._binding.warnings

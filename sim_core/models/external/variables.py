@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+from pathlib import Path
 from typing import Annotated
 
 from pydantic import AfterValidator, BeforeValidator, Field
@@ -58,6 +59,10 @@ class JobSection(Frozen):
         """
         threads = self.env_set.get(THREAD_COUNTS[0], "1")
         return dict.fromkeys(THREAD_COUNTS, threads) | {HASH_SEED: "0"} | self.env_set
+
+    def named_files(self, start: Path) -> list[str]:
+        """Return the set values that name a file. A folder, such as that of `TMPDIR`, is rarely an input."""
+        return [value for value in self.env_set.values() if os.path.isfile(start / value)]  # noqa: PTH113 - it may be too long for a path
 
     def copied(self) -> dict[str, str]:
         """Return the values that this process has for `env_copy`.

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import difflib
 import os
+import re
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
@@ -17,6 +19,7 @@ from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_o
 
 Values = dict[str, Any]
 Lines = Iterator[str]
+TEXT = re.compile(r"""(['"])(?:\\.|(?!\1)[^\\])*\1""")
 SEARCH_PATHS = ("PATH", "PYTHONPATH")
 HEADING = '''"""Repeat one run without quorumlab. The last line that it prints has the run's numbers, as JSON.
 
@@ -53,7 +56,17 @@ def script_of(
     constants = [f"METRICS = {found.metrics!r}"]
     if request.get("notebook"):
         constants.append(f"NOTEBOOK = {_long_text(request['notebook'])}")
-    return assembled(HEADING, constants, [*body, *writer.lines()])
+    calls = (TEXT.sub(partial(_from_environment, settings), line) for line in writer.lines())
+    return assembled(HEADING, constants, [*body, *calls])
+
+
+def _from_environment(settings: ExternalSettings, text: re.Match[str]) -> str:
+    """Spell a text without the copied values in it, which a parameter's default may hold."""
+    job = settings.hydra.job
+    if (hidden := job.without_secrets(text[0])) == text[0]:
+        return hidden
+    names = (name for name in sorted(job.env_copy, key=len, reverse=True) if f"${name}" in hidden)
+    return hidden + "".join(f".replace({f'${name}'!r}, os.environ[{name!r}])" for name in names)
 
 
 def _variables(settings: ExternalSettings, *, is_inherited: bool) -> Lines:

@@ -1,6 +1,7 @@
 """`hydra.job.env_set` and `env_copy` reach a user's model. Copied values are stored nowhere."""
 
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -8,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import quorumlab
+from quorumlab.sim_core.models.external.printed import PrintedOutput
 from tests.support.commands.inline import call
 from tests.support.commands.projects import attempt, first_run, ran, write
 
@@ -66,3 +68,38 @@ def test_only_set_values_change_a_key():
         for more in ([], [COPY, "resources.cpus=2"], [f"{RATE}=2"])
     )
     assert [key == plain for key in others] == [True, False]
+
+
+def test_outside_file_that_a_variable_names_is_an_input(tmp_path_factory):
+    data = tmp_path_factory.mktemp("outside") / "in.txt"
+    write({"go.sh": 'cat "$DATA"'})
+    for y in (1, 22):
+        data.write_text(f"y: {y}")
+        done = ran(
+            "--model", "sh go.sh {seed}", *ONCE[2:], f"hydra.job.env_set.DATA={data}", name=f"e{y}"
+        )
+        assert done.values("y") == [y]
+
+
+def test_copied_value_is_in_no_name_of_a_metric_and_in_no_script():
+    source = (
+        "import os\n"
+        "def f(seed, db={'url': 'db://' + os.environ['TOKEN'], 'n': 1}):\n"
+        "    print('connected with', os.environ['TOKEN'], 'rows: 5')\n"
+        "    print('y:', db['n'] * len(db['url']))\n"
+    )
+    write({"m.py": source})
+    done = ran(*ONCE, COPY, "parameters.db.n=2")
+    write({"again.py": call("replay", done.keys[0], "--script").out})
+    printed = subprocess.check_output([sys.executable, "again.py"], text=True)
+    assert json.loads(printed.splitlines()[-1])["y"] == 2 * len(f"db://{COPIED}")
+    files = filter(Path.is_file, Path().rglob("*"))
+    assert [file for file in files if COPIED.encode() in file.read_bytes()] == []
+
+
+def test_copied_value_that_is_printed_in_two_pieces_is_hidden_in_live_output():
+    output = PrintedOutput(lambda text: text.replace(COPIED, "$TOKEN"))
+    for piece in (f"with {COPIED[:7]}", f"{COPIED[7:]}!"):
+        os.write(output.descriptor, piece.encode())
+        news = output.news()
+    assert news == (b"with $TOKEN!", True)
