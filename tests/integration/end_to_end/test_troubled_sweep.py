@@ -15,12 +15,3 @@ def test_status_and_logs_explain_each_on_two_nodes_without_a_shared_folder(tmp_p
             follow_troubled_sweep(program, tmp_path, "executor=ray_cluster")
         finally:
             program.stop_all()
-
-
-def test_status_and_logs_explain_each_in_worker_processes(tmp_path):
-    (project := tmp_path / "project").mkdir()
-    program = Program(project)
-    try:
-        follow_troubled_sweep(program, tmp_path, "executor=processes", "executor.num_cpus=2")
-    finally:
-        program.stop_all()

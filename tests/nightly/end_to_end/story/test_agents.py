@@ -11,6 +11,7 @@ from tests.integration.end_to_end.story.conftest import services
 from tests.integration.end_to_end.story.test_story import ended, next_night, run
 from tests.support.commands.installed import install, wheel
 from tests.support.commands.program import kill_everything
+from tests.support.commands.projects import ran
 from tests.support.docs.pages import ROOT, assert_output_is_shown, blocks_of, commands_of, execute
 
 __all__ = ["services", "wheel"]
@@ -100,3 +101,17 @@ def test_app_of_the_tutorial_steps_the_model():
     for button in ("Step", "Reset", "Step"):  # the last steps a new model
         shown.find(Btn, children=[button]).widget.click()
     assert names["page"].args[0].steps == 1
+
+
+def test_model_of_the_library_resumes_from_its_checkpoint(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    settings = ("--model", "quorumlab.mesa:AnomalyModel", "parameters.nodes=9", "check_seed=false")
+    for steps in (4, 12):
+        done = ran(
+            *settings,
+            "experiment.replicates=1",
+            "checkpoint.every=4",
+            f"simulation.steps={steps}",
+            name="e",
+        )
+    assert (done.runs[0]["resumed_from_step"], done.warnings) == (4, [])

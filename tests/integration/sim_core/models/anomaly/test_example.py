@@ -8,7 +8,6 @@ from rich.console import Console
 
 import quorumlab
 from quorumlab.flows.commands.init import init_project
-from tests.support.commands.projects import ran
 from tests.support.docs.pages import ROOT, blocks_of
 
 QUICK = ("orchestrator=none", "tracking=off", "output.plots=false", "executor=inline")
@@ -33,19 +32,6 @@ def test_study_gives_what_the_model_gives_by_hand():
             model.step()
         assert run.recall == model.datacollector.model_vars["recall"][-1]
         assert list(votes.ballot) == model.datacollector.tables["votes"]["ballot"]
-
-
-def test_model_of_the_library_resumes_from_its_checkpoint():
-    settings = (
-        "--model",
-        "quorumlab.mesa:AnomalyModel",
-        *SMALL[:2],
-        "checkpoint.every=4",
-        "check_seed=false",
-    )
-    for steps in (4, 12):
-        done = ran(*settings, f"simulation.steps={steps}", name="e")
-    assert (done.runs[0]["resumed_from_step"], done.warnings) == (4, [])
 
 
 def test_agent_that_votes_twice_is_quarantined():
