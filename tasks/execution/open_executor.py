@@ -36,7 +36,7 @@ def open_executor(
     """Yield the executor for simulations of up to `size` agents, and stop it afterwards.
 
     Without a size, they count as large enough for Ray. Its workers log to `log`. `executor=auto` prefers
-    the Ray that `up` keeps for `workspace`. If it chooses a Ray that does not work, `warn` is told and
+    the Ray that `up` keeps for `workspace`. If it chooses a Ray that does not work, it calls `warn` and
     worker processes take over.
 
     Raises:

@@ -53,7 +53,7 @@ class JobSection(Frozen):
     """Variables of the command that other machines get too. Their values are not stored, and are no part of the key."""
 
     def fixed(self) -> dict[str, str]:
-        """Return the variables that are the same whoever executes the run, and wherever.
+        """Return the variables that are the same for every command and on every machine.
 
         A sum depends on the number of threads, and the order of a set on the hash seed.
         """

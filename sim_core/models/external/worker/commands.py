@@ -274,7 +274,7 @@ def _answer_in(line: bytes) -> Values | None:
 
 
 def _passed_on(line: Line, request: Values, report: Report) -> Iterator[Values]:
-    """Yield the responses for a line. A large checkpoint that nobody has asked for is dropped."""
+    """Yield the responses for a line. A large checkpoint that was not requested is dropped."""
     if line.obstacle is not None:
         report.warn(line.obstacle.warning([]))
     for response in _responses(line.text, request["steps"], report):
