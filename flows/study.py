@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from prefect import flow, get_run_logger
@@ -11,6 +13,7 @@ from prefect.artifacts import create_markdown_artifact
 from quorumlab.flows.config.overrides import quoted
 from quorumlab.flows.deployed import compose_for_worker, run_composed
 from quorumlab.flows.services.heartbeats import heartbeats
+from quorumlab.flows.speed.watch import with_speed
 from quorumlab.flows.sweep import Study
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, ServiceUnavailable
@@ -21,6 +24,7 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import without_logins
 from quorumlab.tasks.history.generated_names import with_name
 from quorumlab.tasks.history.nights import (
+    SPEED_FOLDER,
     Night,
     Status,
     accept_night,
@@ -28,6 +32,7 @@ from quorumlab.tasks.history.nights import (
     judge_night,
     name_for_tonight,
     publish_night,
+    write_night,
 )
 from quorumlab.tasks.monitoring.issues import Alerts, Issue
 from quorumlab.tasks.plan import plan_experiment
@@ -36,6 +41,8 @@ from quorumlab.tasks.plan import plan_experiment
 @flow(name="study", flow_run_name="{study}", persist_result=False)
 def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) -> None:
     """Run a study, and compare it with the last time that it passed or was accepted.
+
+    If the model's files have changed, both versions are also timed, and a slowdown is reported.
 
     Args:
         study: A file in conf/study.
@@ -55,6 +62,9 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
         )
         alerts.report([issue], time.time())
         raise
+    if night is not None and night.slower:
+        advice = f"Its benchmark and its profile are in experiments/{night.name}/{SPEED_FOLDER}"
+        alerts.report([Issue("slowdown", "high", night.headline, advice)], time.time())
     if night is not None and night.status == Status.WORSE:
         alerts.report([Issue("regression", "high", night.headline, night.advice)], time.time())
         if fail_on_worse:
@@ -63,7 +73,11 @@ def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) ->
 
 def _run_night(study: str, *, accept: bool) -> Night | None:
     """Return the verdict; None for a search or a calibration, whose runs follow from results."""
-    config, points = compose_for_worker([f"+study={quoted(study)}"])
+
+    def compose(more: Sequence[str]) -> tuple[ExperimentConfig, list[Point]]:
+        return compose_for_worker([f"+study={quoted(study)}", *more])
+
+    config, points = compose(())
     if method_of(config).explores:
         run_composed(config, points)
         return None
@@ -71,6 +85,9 @@ def _run_night(study: str, *, accept: bool) -> Night | None:
     run_composed(config, points)
     with opened(config.workspace) as (workspace, ledger):
         night = judge_night(workspace, ledger, study, config)
+    night = with_speed(night, config, points, compose, partial(get_run_logger().info, "%s"))
+    with opened(config.workspace) as (workspace, ledger):
+        write_night(workspace, night)
         if accept:
             night = accept_night(workspace, ledger, night.name)
         get_run_logger().info("%s", night.headline)

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 import pandas as pd
 import streamlit as st
 
@@ -9,7 +12,10 @@ from quorumlab.dashboard import components as ui
 from quorumlab.flows.benchmarks.measuring import PROGRAM_FIGURES
 from quorumlab.flows.benchmarks.reports import FOLDER, history, trend
 from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.speed.flame_graph import FLAME_GRAPH
 from quorumlab.sim_core.text.escaping import for_markdown
+
+FURTHER_COLUMNS = (*PROGRAM_FIGURES, "import_seconds", "warm_up_seconds", "verdict")
 
 
 def show() -> None:
@@ -28,6 +34,7 @@ def show() -> None:
         return
     table = pd.DataFrame(
         {"time": report["at"], "commit": (report["commit"] or "")[:10], **row}
+        | {"profile": report.get("profile"), "verdict": _verdict(row)}
         for report in reports
         for row in report["results"]
     )
@@ -39,5 +46,20 @@ def show() -> None:
     medians = case[["time", "median"]].rename(columns={"median": unit})
     ui.show_lines(medians, "time", unit, caption, key="trend")
     columns = ["time", "commit", "median", "p95", "p99", "peak_rss_mb", "n"]
-    columns += [name for name in PROGRAM_FIGURES if name in case and case[name].count()]
+    columns += [name for name in FURTHER_COLUMNS if name in case and case[name].count()]
     ui.show_table(case[columns].iloc[::-1], caption, key="trend_table")
+    if "import_seconds" in columns:
+        st.caption(
+            "A machine's speed changes from day to day. A verdict comes only from two versions "
+            "that were timed in turns, by `benchmark --against` or by a night."
+        )
+    for profile in case["profile"].dropna().tail(1):
+        if (graph := ui.workspace().folder / profile / FLAME_GRAPH).is_file():
+            st.subheader("Latest profile")
+            st.image(graph.read_text("utf-8"), caption=for_markdown(profile), width="stretch")
+
+
+def _verdict(row: Mapping[str, Any]) -> str | None:
+    if (old := row.get("against")) is None:
+        return None
+    return f"{old['verdict']}: {old['time_ratio']:.2f} times as long as in {old['name']}"

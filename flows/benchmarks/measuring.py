@@ -45,7 +45,11 @@ def measure(cases: Sequence[Case], *, repeat: int, console: Console) -> dict[str
     Raises:
         QuorumlabError: a measured program fails at its warm-up, or each time.
     """
-    results = [row for case in cases for row in _measure_case(case, repeat, console)]
+    return new_report([row for case in cases for row in _measure_case(case, repeat, console)])
+
+
+def new_report(results: Sequence[dict[str, Any]]) -> dict[str, Any]:
+    """Return a report of these results, with the time and the machine."""
     at, machine = datetime.now(UTC).isoformat(timespec="seconds"), describe_environment()
     return {"at": at, "commit": machine.pop("git_commit"), "machine": machine, "results": results}
 

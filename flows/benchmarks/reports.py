@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -11,12 +12,13 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.flows.benchmarks.measuring import Case
-from quorumlab.sim_core.errors import DataError
+from quorumlab.sim_core.errors import DataError, UserError
 from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.speed.change import ALPHA, THRESHOLD, Change, Verdict, change_of
+from quorumlab.sim_core.text.escaping import csv_text, for_json
 
-REGRESSION = 0.2
-"""Minimum slowdown that counts as a regression."""
-ALPHA = 0.05
+REGRESSION = THRESHOLD
+AGAINST = "Use --against REVISION or --against EXPERIMENT, which times both versions in turns"
 FOLDER = "benchmarks"
 MIN_REPORTS = 5
 """Minimum number of reports for a trend."""
@@ -68,32 +70,55 @@ def write_report(report: Mapping[str, Any], path: Path) -> None:
     """Write a report as JSON, or as CSV with a row per case."""
     if path.suffix == ".csv":
         table = pd.json_normalize(report["results"])
-        write_whole(path, table.drop(columns=table.filter(like="samples")).to_csv(index=False))
+        table = table.drop(columns=table.filter(like="samples"))
+        write_whole(path, csv_text(for_json(table.to_dict("records"))))
     else:
-        write_whole(path, json.dumps(report, indent=1) + "\n")
+        write_whole(path, json.dumps(for_json(report), indent=1) + "\n")
+
+
+def expect_writable(output: Path | None) -> None:
+    """Refuse a place for a report before anything is measured.
+
+    Raises:
+        UserError: it is a folder, or cannot be written.
+    """
+    if output is None:
+        return
+    folder = next(each for each in output.absolute().parents if each.exists())
+    if output.is_dir() or not folder.is_dir() or not os.access(folder, os.W_OK):
+        raise UserError(f"--output {output} cannot be written. Name a .json or .csv file")
+
+
+def compare_reports(
+    before: Mapping[str, Any], report: Mapping[str, Any], threshold: float = REGRESSION
+) -> dict[str, Change]:
+    """Return the change of each case. Ratios are compared where both have them: they do not depend on the machine.
+
+    Raises:
+        UserError: a report is of a user's model.
+    """
+    if "model" in before or "model" in report:
+        raise UserError(
+            "times of your model from two reports cannot be compared, because the machine's speed "
+            f"changes between them. {AGAINST}"
+        )
+    old = {row["name"]: row for row in before["results"]}
+    references = {row["ratio"].get("to") for row in report["results"] if "ratio" in row}
+    found = {}
+    for row in report["results"]:
+        if (name := row["name"]) in old and name not in references:
+            has_ratios = "ratio" in row and "ratio" in old[name]
+            now, then = ((x["ratio"] if has_ratios else x)["samples"] for x in (row, old[name]))
+            found[name] = change_of(now, then, is_paired=False, threshold=threshold)
+    return found
 
 
 def changes(
     before: Mapping[str, Any], report: Mapping[str, Any], threshold: float = REGRESSION
 ) -> dict[str, tuple[float, bool]]:
-    """Return each case's slowdown (0.1 for 10 %) and whether it is a regression.
-
-    Ratios are compared where there are any, since they do not depend on the machine. A regression is
-    worse by more than the threshold, and significant (Mann-Whitney).
-    """
-    from scipy import stats
-
-    old, new = (
-        {row["name"]: row.get("ratio", row)["samples"] for row in each["results"]}
-        for each in (before, report)
-    )
-    references = {row["ratio"].get("to") for row in report["results"] if "ratio" in row}
-    found = {}
-    for name in [name for name in new if name in old and name not in references]:
-        p = stats.mannwhitneyu(new[name], old[name], alternative="greater").pvalue
-        change = float(np.median(new[name]) / np.median(old[name])) - 1
-        found[name] = (change, bool(change > threshold and p < ALPHA))
-    return found
+    """Return each case's slowdown (0.1 for 10 %) and whether it is a regression."""
+    found = compare_reports(before, report, threshold).items()
+    return {name: (each.ratio - 1, each.verdict == Verdict.SLOWER) for name, each in found}
 
 
 def trend(medians: Sequence[float]) -> str:

@@ -14,18 +14,21 @@ from rich.table import Column, Table
 from rich.text import Text
 
 from quorumlab.flows.benchmarks.cases import ALONE, CASES, DEFAULT_CASES, choose_cases
-from quorumlab.flows.benchmarks.measuring import PROGRAM_FIGURES, Case, measure
+from quorumlab.flows.benchmarks.measuring import Case, measure
 from quorumlab.flows.benchmarks.parts import (
     draw,
     draw_on_all_processors,
     simulate_replicates,
     use_ledger,
 )
+from quorumlab.flows.benchmarks.publishing import keep_report, publish_report
 from quorumlab.flows.benchmarks.reports import (
     FOLDER,
     REGRESSION,
     cases_of,
     changes,
+    compare_reports,
+    expect_writable,
     history,
     newest_report,
     read_baseline,
@@ -36,9 +39,7 @@ from quorumlab.flows.benchmarks.reports import (
 from quorumlab.flows.benchmarks.samples import Sample, measure_here, run_program, seconds_of
 from quorumlab.flows.environment import prepare_environment
 from quorumlab.sim_core.config import TrackingConfig
-from quorumlab.sim_core.errors import ServiceUnavailable
-from quorumlab.sim_core.text.escaping import for_mlflow
-from quorumlab.tasks.mlflow.client import find_experiment, mlflow_client
+from quorumlab.sim_core.speed.change import Verdict
 
 __all__ = [
     "ALONE",
@@ -92,15 +93,16 @@ def benchmark(
         QuorumlabError: a measured program fails each time.
     """
     prepare_environment(workspace)
+    expect_writable(output)
     before = None if baseline is None else read_baseline(baseline, [case.name for case in cases])
     earlier = history(workspace)
     report = measure(cases, repeat=repeat, console=console)
-    file = workspace / FOLDER / f"{report['at'].replace(':', '')}.json"
-    for path in filter(None, (file, output)):
-        write_report(report, path)
+    file = keep_report(report, workspace, output)
     regressed = show_report(report, console, before=before, earlier=earlier, threshold=threshold)
-    if tracking != "off":
-        _publish(report, file, workspace.absolute(), console, tracking)
+    kind = tracking or (
+        "mlflow_server" if os.environ.get("MLFLOW_TRACKING_URI") else "mlflow_local"
+    )
+    publish_report(report, [file], workspace.absolute(), TrackingConfig(kind=kind), console.print)
     failed = [row["name"] for row in report["results"] if row["success_rate"] < 1]
     return failed + regressed
 
@@ -117,19 +119,22 @@ def show_report(
     medians = defaultdict(list)
     for row in (row for each in earlier for row in each["results"]):
         medians[row["name"]].append(row["median"])
-    found = {} if before is None else changes(before, report, threshold)
+    found = {} if before is None else compare_reports(before, report, threshold)
+    slower = [name for name, change in found.items() if change.verdict == Verdict.SLOWER]
     table = _table("median", "p95", "unit", "ratio", "change", "trend")
     for row in report["results"]:
         name, ratio = row["name"], row.get("ratio", {"median": None})["median"]
         figures = (_figure(row["median"]), _figure(row["p95"]), row["unit"])
-        change, regressed = found.get(name, (None, False))
-        note = " regression" if regressed else " (not significant)"
-        shown = "" if change is None else f"{change:+.0%}{note * (change > threshold)}"
+        shown = f"{found[name].ratio - 1:+.0%}" if name in found else ""
+        shown += " regression" * (name in slower)
         direction = trend([*medians[name], row["median"]])
         table.add_row(Text(name), *figures, f"{ratio:.2f}" if ratio else "", shown, direction)
     console.print(table)
     _show_programs([row for row in report["results"] if "driver_seconds" in row], console)
-    return [name for name, (_, is_regression) in found.items() if is_regression]
+    for name, change in found.items():
+        advice = " To decide, measure both with a higher --repeat."
+        console.print(Text(f"{name}: {change}.{advice * (change.verdict == Verdict.UNDECIDED)}"))
+    return slower
 
 
 def _show_programs(rows: Sequence[Mapping[str, Any]], console: Console) -> None:
@@ -164,29 +169,3 @@ def show_trends(workspace: Path, names: Sequence[str], console: Console) -> None
         return
     earlier = [row for row in rows if row is not latest.get(row["name"])]
     show_report({"results": latest.values()}, console, earlier=[{"results": earlier}])
-
-
-def _metrics(row: Mapping[str, Any]) -> dict[str, float]:
-    """Return the median of a result under its name, and its other figures as NAME.FIGURE."""
-    more = {key: row[key] for key in ("peak_rss_mb", *PROGRAM_FIGURES) if key in row}
-    if "ratio" in row:
-        more["ratio"] = row["ratio"]["median"]
-    return {row["name"]: row["median"]} | {f"{row['name']}.{k}": v for k, v in more.items()}
-
-
-def _publish(
-    report: Mapping[str, Any], file: Path, workspace: Path, console: Console, tracking: str | None
-) -> None:
-    """Log the report to the MLflow experiment `benchmarks`, if MLflow is available."""
-    kind = "mlflow_server" if os.environ.get("MLFLOW_TRACKING_URI") else "mlflow_local"
-    try:
-        with mlflow_client(TrackingConfig(kind=tracking or kind), workspace) as client:
-            number = find_experiment(client, FOLDER, workspace)
-            run = client.create_run(number, run_name=report["at"]).info.run_id
-            for row in report["results"]:
-                for name, value in _metrics(row).items():
-                    client.log_metric(run, for_mlflow(name), value)
-            client.log_artifact(run, str(file))
-            client.set_terminated(run)
-    except ServiceUnavailable as error:
-        console.print(f"the report is in {file} only: {error}", markup=False)

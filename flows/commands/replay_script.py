@@ -17,11 +17,9 @@ from quorumlab.sim_core.metrics.names import own_name
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.detection.detect import with_binding
 from quorumlab.sim_core.models.external.pool import Host, described, host_of
-from quorumlab.sim_core.models.external.request import binding_of, model_seed
 from quorumlab.sim_core.models.external.script.main_function import Found
-from quorumlab.sim_core.models.external.script.writer import script_of
+from quorumlab.sim_core.models.external.script.writer import likely_mesa_seed, script_of
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.models.external.worker.generators import derived_seed
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.delivery import is_delivered
@@ -63,7 +61,7 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
     settings = with_binding(settings, host)
     names = [own_name(name) for name in example.summary or ()]
     if has_no_binding(experiment.config) or not row.has_result:
-        found = Found(names, "any", _likely_mesa_seed(settings, replicate, host))
+        found = Found(names, "any", likely_mesa_seed(settings, replicate, host))
     else:
         found = Found(names, row.details.get("source"), row.details.get("mesa_seed"))
     _say_what_has_changed(host, row, console)
@@ -76,15 +74,6 @@ def script_of_run(folder: Path, start: str, console: Console) -> str:
         steps=spec.steps,
         is_for_user=True,
     )
-
-
-def _likely_mesa_seed(settings: ExternalSettings, replicate: Replicate, host: Host) -> int | None:
-    """Return the seed for a Mesa model without one, if the run has not recorded it."""
-    if "mesa" not in host.description["libraries"]:
-        return None
-    seed = model_seed(settings, replicate)
-    is_taken = binding_of(settings).seed_parameter and settings.seeding != "shared"
-    return derived_seed(seed, "mesa") if is_taken else seed
 
 
 def _is_same(path: Path, file: File) -> bool:

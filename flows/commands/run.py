@@ -5,10 +5,8 @@ from __future__ import annotations
 import os
 import tempfile
 from collections.abc import Sequence
-from dataclasses import replace
-from datetime import datetime
-from functools import partial
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from rich.console import Console
 
@@ -28,38 +26,33 @@ from quorumlab.flows.failed_extension import ExtensionFailed, take_back
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.warm_up import warm_up
-from quorumlab.sim_core.config import ExperimentConfig, LoggingConfig
+from quorumlab.sim_core.compat.modules import moved_member
+from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed
 from quorumlab.sim_core.folders.workspace import (
     Workspace,
     open_workspace,
     read_ledger_settings,
-    write_whole,
 )
 from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.row_checks import readable_config, stored_points
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.methods.choice import first_plan, method_of
+from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.model_interface.provenance import Provenance
 from quorumlab.sim_core.model_registry import load_model, stored_model
 from quorumlab.sim_core.project_versions import ProjectVersions
-from quorumlab.sim_core.runs.batch import Attachment, RunError
 from quorumlab.sim_core.runs.plan import Plan, Point
 from quorumlab.sim_core.runs.run_row import ENDED, RunRow, State
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.sim_core.versions.sharing import shared_in_words
 from quorumlab.sim_core.versions.store import version_of
-from quorumlab.tasks.execution.capacity import refuse_what_does_not_fit
 from quorumlab.tasks.execution.deliver_outputs import deliver_pending, delivering
 from quorumlab.tasks.history.generated_names import generated_names, named_apart, with_name
 from quorumlab.tasks.history.growth import Growth, experiment_to_continue, has_results
 from quorumlab.tasks.mlflow.client import tracking_address
-from quorumlab.tasks.monitoring.logs import LogTarget, open_log
-from quorumlab.tasks.monitoring.profilers import PROFILERS, simulate_with_profilers, with_profiler
-from quorumlab.tasks.monitoring.sampling import append_entry, resource_samples
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.session import LISTENER
@@ -279,38 +272,6 @@ def say_what_is_shared(settings: ModelSettings, who: str, console: Console) -> N
         console.print(shared_in_words(version, who), style="dim", markup=False, soft_wrap=True)
 
 
-def profile_run(config: ExperimentConfig, points: Sequence[Point], console: Console) -> None:
-    """Execute the first replicate of the first point once per profiler, and keep the reports.
-
-    A warm-up run keeps imports out of the reports. Nothing is written to the ledger.
-
-    Raises:
-        UserError: the configuration, a data file or the workspace cannot be used, or a profiler is missing.
-        RunFailed: the run failed.
-    """
-    plan = first_plan(config, points)
-    refuse_what_does_not_fit(plan.configs[:1], 1, config.executor, config.limits.max_estimated_mb)
-    workspace = open_workspace(config.workspace)
-    folder = workspace.folder / "profiles" / f"{plan.name}-{datetime.now():%Y%m%d-%H%M%S}"  # noqa: DTZ005
-    spec = replace(plan.runs[0].spec.resolved(), partitions=1)
-    passes = {"warming up": spec}
-    passes |= {f"profiling {kind}": with_profiler(spec, kind) for kind in PROFILERS}
-    say_what_is_shared(spec.config, "the profiled run", console)
-    log = LogTarget(settings=LoggingConfig(level="DEBUG"), folder=folder, experiment=plan.name)
-    keep = partial(append_entry, folder)
-    with open_log(log), resource_samples(config.monitoring.every_seconds, keep=keep):
-        for title, profiled in passes.items():
-            console.print(f"[dim]{title}[/]")
-            for item in simulate_with_profilers([(profiled, None)]):
-                if isinstance(item, RunError):
-                    raise RunFailed(f"the run failed: {item.message}")
-                if isinstance(item, Attachment):
-                    write_whole(folder / item.name, item.content)
-                    if item.name.endswith(".txt"):
-                        console.print(item.content.decode(), markup=False, soft_wrap=True)
-    console.print(f"reports  {folder}", highlight=False, soft_wrap=True)
-
-
 def stored_experiment(workspace: Path, name: str) -> tuple[ExperimentConfig, list[Point]]:
     """Return configuration and points of an experiment in the ledger.
 
@@ -336,3 +297,9 @@ def stored_config(workspace: Path, name: str) -> ExperimentConfig:
     if "postgresql" in (settings.kind, config.ledger.kind):  # the server may have moved since
         changes["ledger"] = settings.model_copy(update={"detail": config.ledger.detail})
     return config.model_copy(update=changes)
+
+
+if not TYPE_CHECKING:  # today's code must not rely on this
+
+    def __getattr__(name: str) -> object:
+        return moved_member(__name__, name)

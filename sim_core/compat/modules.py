@@ -139,6 +139,9 @@ MOVED = {
 """Each old module, and the modules below `quorumlab` that have its names now."""
 MOVED_MEMBERS = {
     "quorumlab.sim_core.model_interface.provenance.ProjectVersions": "sim_core.project_versions",
+    "quorumlab.flows.commands.run.profile_run": "flows.commands.profile",
+    "quorumlab.flows.cli.services.benchmark": "flows.cli.speed",
+    "quorumlab.flows.cli.services.profile": "flows.cli.speed",
 }
 """Each name that has left a module which still exists, and the module that has it now."""
 RENAMED = {

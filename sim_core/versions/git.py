@@ -10,6 +10,8 @@ from pathlib import Path
 
 from pathspec import GitIgnoreSpec
 
+from quorumlab.sim_core.errors import ConfigurationError
+
 
 def commit_of(folder: Path, needed: Collection[str] = ()) -> tuple[str | None, bool]:
     """Return the commit of a folder, if any, and whether its tracked files, or `needed` ones, differ."""
@@ -47,6 +49,47 @@ def ignored_among(folder: Path, names: Collection[str]) -> set[str]:
             inside = (name for name in names if Path(name).is_relative_to(parent))
             ignored |= {name for name in inside if spec.match_file(Path(name).relative_to(parent))}
     return ignored
+
+
+def commit_named(folder: Path, revision: str) -> str | None:
+    """Return the commit that a branch, a tag or an expression such as `HEAD~2` names, if any."""
+    if not _is_in_repository(folder):
+        return None
+    found = _git(
+        folder, "rev-parse", "--verify", "--quiet", "--end-of-options", f"{revision}^{{commit}}"
+    )
+    return (found or "").strip() or None
+
+
+def files_at_commit(folder: Path, commit: str) -> dict[str, str]:
+    """Return git's mode of each file that a commit has below a folder."""
+    entries = (line.partition("\t") for line in _lines(folder, "ls-tree", "-rz", commit))
+    return {name: about.partition(" ")[0] for about, _, name in entries}
+
+
+def changed_since(folder: Path, commit: str) -> set[str]:
+    """Return the tracked files below a folder that may differ from a commit, or that only one has."""
+    return set(_lines(folder, "diff-index", "-z", "--name-only", "--relative", commit, "--"))
+
+
+def content_at_commit(folder: Path, commit: str, name: str) -> bytes:
+    """Return a file of a commit as a checkout would write it, such as with its line ends.
+
+    Raises:
+        ConfigurationError: git cannot give it.
+    """
+    return os.fsencode(_answer(folder, "cat-file", "--filters", f"{commit}:./{name}"))
+
+
+def _lines(folder: Path, *arguments: str) -> list[str]:
+    return list(filter(None, _answer(folder, *arguments).split("\0")))
+
+
+def _answer(folder: Path, *arguments: str) -> str:
+    if (output := _git(folder, *arguments)) is None:
+        command = " ".join(["git", *arguments])
+        raise ConfigurationError(f"`{command}` fails in {folder}", advice="Run it there to see why")
+    return output
 
 
 def _is_in_repository(folder: Path) -> bool:

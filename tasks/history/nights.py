@@ -33,6 +33,8 @@ from quorumlab.tasks.mlflow.client import mlflow_client
 from quorumlab.tasks.mlflow.owner import owner_of
 
 FILE = "regression.json"
+SPEED_FOLDER = "speed"
+"""In a night's folder and in its MLflow run: its benchmark, and the profile of a slowdown."""
 MAX_SENTENCES = 200
 MAX_TAG = 4_000
 
@@ -59,6 +61,10 @@ class Night(BaseModel, frozen=True):
     others: tuple[str, ...] = ()
     """The remaining verdicts, significant ones first."""
     notes: tuple[str, ...] = ()
+    slower: tuple[str, ...] = ()
+    """The points whose runs take longer than in the reference's version. They leave `status` alone."""
+    speed: tuple[str, ...] = ()
+    """The remaining sentences about speed."""
     decided_at: float = Field(default_factory=time.time)
 
     @property
@@ -74,7 +80,13 @@ class Night(BaseModel, frozen=True):
             if self.others
             else "No result could be compared"
         )
-        return f"Since {self.reference}: {listed(self.changes)}. {self.worse[0] + more if self.worse else result}."
+        text = f"Since {self.reference}: {listed(self.changes)}. {self.worse[0] + more if self.worse else result}."
+        n_more = len(self.slower) - 1
+        return (
+            f"{text} {self.slower[0]}{f', and {n_more} more' * bool(n_more)}."
+            if self.slower
+            else text
+        )
 
     @property
     def advice(self) -> str:
@@ -83,11 +95,13 @@ class Night(BaseModel, frozen=True):
 
     def to_markdown(self) -> str:
         """Return the verdict as a page."""
-        parts = [f"# {self.name}: {self.status}", for_markdown(self.headline)]
+        title = f"# {self.name}: {self.status}{', and slower' * bool(self.slower)}"
+        parts = [title, for_markdown(self.headline)]
         if self.status == Status.WORSE:
             parts.append(for_markdown(self.advice))
         for title, lines in {
             "Worse": self.worse,
+            "Speed": (*self.slower, *self.speed),
             "Notes": self.notes,
             "Other results": self.others,
         }.items():
@@ -144,7 +158,7 @@ def judge_night(
                 "notes": tuple(dict.fromkeys([*night.notes, *units.warnings(), *regression.notes])),
             }
         night = night.model_copy(update=found)
-    _write(workspace, night)
+    write_night(workspace, night)
     return night
 
 
@@ -160,7 +174,7 @@ def accept_night(workspace: Workspace, ledger: Ledger, name: str) -> Night:
             f"{name} is no finished night of a study. The deployment `study` runs these"
         )
     night = night.model_copy(update={"status": Status.ACCEPTED, "decided_at": time.time()})
-    _write(workspace, night)
+    write_night(workspace, night)
     return night
 
 
@@ -204,9 +218,15 @@ def publish_night(ledger: Ledger, night: Night) -> None:
                     run.info.run_id, "regression.summary", shortened(night.headline, MAX_TAG)
                 )
                 client.log_text(run.info.run_id, night.to_markdown(), "regression.md")
+                if night.slower or night.speed:
+                    client.set_tag(run.info.run_id, "regression.slower", bool(night.slower))
+                    folder = Workspace(ledger.workspace).experiment(night.name) / SPEED_FOLDER
+                    for file in sorted(folder.glob("*")):
+                        client.log_artifact(run.info.run_id, str(file), SPEED_FOLDER)
 
 
-def _write(workspace: Workspace, night: Night) -> None:
+def write_night(workspace: Workspace, night: Night) -> None:
+    """Store a verdict in its experiment's folder."""
     folder = workspace.experiment(night.name)
     with ResultFolder(folder).recording():
         write_whole(folder / FILE, night.model_dump_json(indent=2).encode())

@@ -11,6 +11,7 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.model_interface.planning_cache import current_planning_cache
+from quorumlab.sim_core.models.external.earlier import EARLIER
 from quorumlab.sim_core.models.external.pool import Host, adopt, described
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.models.external.worker.loading import is_script, may_be_started, parts_of
@@ -68,6 +69,8 @@ def _freeze(source: ExternalSettings, store: VersionStore, experiment: str | Non
     histories = WrittenFiles(store.workspace, name_of(source.program)).histories()
     draft, contents = freeze(project, mentions, histories)
     hold(draft, contents)
+    if (earlier := EARLIER.get()) is not None:
+        draft = earlier.version(source, draft)
     host = Host(source, draft, store)
     libraries = described(host)["libraries"] | executable_of(source)
     version = identified(draft, libraries, name_of(source.program), experiment, fresh=source.fresh)

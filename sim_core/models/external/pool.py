@@ -273,6 +273,15 @@ def host_of(settings: ExternalSettings) -> Host:
     return host
 
 
+def take_host(settings: ExternalSettings) -> Host:
+    """Return a host that no other version of the model will replace. The caller closes it.
+
+    Raises:
+        WorkspaceError: the stored version is incomplete.
+    """
+    return _hosts.pop(host_of(settings).key)
+
+
 def described(host: Host) -> dict[str, Any]:
     """Return a model's parameters, capabilities and libraries.
 

@@ -23,7 +23,7 @@ from quorumlab.sim_core.models.external.ahead import note_time, take_answer
 from quorumlab.sim_core.models.external.check import Check
 from quorumlab.sim_core.models.external.detection.detect import with_binding
 from quorumlab.sim_core.models.external.outputs import NOT_KEPT, Collected, RunFolder
-from quorumlab.sim_core.models.external.pool import host_of
+from quorumlab.sim_core.models.external.pool import Host, host_of
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
 from quorumlab.sim_core.models.external.resuming import (
     Saved,
@@ -80,13 +80,14 @@ class ExternalRun(SeparateProcess):
         options: ExecutionOptions,
         *,
         is_dry: bool = False,
+        host: Host | None = None,
     ) -> None:
         """Find or start the model's process. A dry run takes no checkpoints and records nothing.
 
         Raises:
             ModelFailed: the model cannot be loaded.
         """
-        self._host = host_of(settings)
+        self._host = host or host_of(settings)
         self._process = self._host.process()
         settings = with_binding(settings, self._host)
         self._settings, self._replicate, self._options = settings, replicate, options

@@ -25,6 +25,7 @@ NOT_IMPORTED = {
     "fastapi": "pinned for Prefect's server",
     "pip": "Ray runs it",
     "psycopg": "SQLAlchemy loads it",
+    "py-spy": "`profile` runs it",
 }
 PRIVATE_USE = {
     "hydra-core": "its file source, override parser and error texts in flows/config",

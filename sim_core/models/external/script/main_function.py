@@ -18,6 +18,7 @@ from quorumlab.sim_core.models.external.worker.seeds import PLAIN
 Values = dict[str, Any]
 Lines = Iterator[str]
 MAX_REPORTED_STEPS = 200
+NOTE_PROGRESS = "earlier = progress(model)"
 SEEDING = {
     "random": "random.seed({seed})",
     "numpy.random": "numpy.random.seed({seed})",
@@ -51,14 +52,20 @@ class MainFunction:
 
     def lines(self) -> Lines:
         """Yield the lines, without indentation."""
-        binding, file = binding_of(self.settings), self.settings.collect.file
-        if binding.kind in ("command", "program"):
+        yield from self._preparation()
+        yield from self._run()
+
+    def _preparation(self) -> Lines:
+        if binding_of(self.settings).kind in ("command", "program"):
             yield from ["use_this_python()"] if self.settings.python else []
         else:
             yield from self._load_and_seed()
-        if file:
+        if file := self.settings.collect.file:
             yield f"pattern = os.path.join(glob.escape(os.getcwd()), {file!r})"
             yield "before = files_like(pattern)"
+
+    def _run(self) -> Lines:
+        binding = binding_of(self.settings)
         by_kind = {
             "command": self._command,
             "program": self._program,
@@ -73,7 +80,10 @@ class MainFunction:
             yield "flush_files()"
             yield "((path, _),) = files_like(pattern) - before"
             places = [f"*in_file(path, {self.settings.collect.names!r}{self._patterns()})", *places]
-        yield f"report({', '.join(['METRICS', *places, *[f'length={length}'] * bool(length)])})"
+        yield self._last_line(places, length)
+
+    def _last_line(self, places: list[str], length: str) -> str:
+        return f"report({', '.join(['METRICS', *places, *[f'length={length}'] * bool(length)])})"
 
     def _load_and_seed(self) -> Lines:
         spelled, seed, libraries = (
@@ -229,7 +239,7 @@ class MainFunction:
         places += ["*recorded(model)"] * (has_mesa and binding.source in (None, "recorder"))
         places += ["count_of(model)", "model"]
         yield "result, earlier = None, {}"
-        lines = ["earlier = progress(model)", f"result = {step}", *filter(None, [named])]
+        lines = [NOTE_PROGRESS, f"result = {step}", *filter(None, [named])]
         yield from self._loop(_going_on(binding.stop_when), lines, places)
         yield from ("if step == 0:", f"    {named}") if named else ()
         again = "True" if "*" in binding.read_again else f"name in {list(binding.read_again)!r}"

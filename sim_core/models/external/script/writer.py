@@ -5,17 +5,23 @@ from __future__ import annotations
 import difflib
 import os
 import re
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
 from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.process import DEFAULTS
-from quorumlab.sim_core.models.external.request import binding_of, edited_files, prepared_request
+from quorumlab.sim_core.models.external.request import (
+    binding_of,
+    edited_files,
+    model_seed,
+    prepared_request,
+)
 from quorumlab.sim_core.models.external.script.assembly import assembled, taken_names
 from quorumlab.sim_core.models.external.script.main_function import Found, MainFunction
 from quorumlab.sim_core.models.external.settings import ExternalSettings, fork_or_process
+from quorumlab.sim_core.models.external.worker.generators import derived_seed
 
 Values = dict[str, Any]
 Lines = Iterator[str]
@@ -47,17 +53,36 @@ def script_of(
     request = prepared_request(
         settings, replicate, host, fork_or_process(settings, host.description)
     )
-    spelled: Values = {}
-    if binding_of(settings).kind not in ("script", "command", "program"):
-        (spelled,) = ask(request | {"task": "spell", "taken": taken_names()})
-    writer = MainFunction(settings, host, request, spelled, found, steps)
-    body = list(_variables(settings, is_inherited=not is_for_user))
-    body += _edits(settings, replicate, host)
-    constants = [f"METRICS = {found.metrics!r}"]
-    if request.get("notebook"):
-        constants.append(f"NOTEBOOK = {_long_text(request['notebook'])}")
-    calls = (TEXT.sub(partial(_from_environment, settings), line) for line in writer.lines())
-    return assembled(HEADING, constants, [*body, *calls])
+    writer = MainFunction(settings, host, request, spelling(request, ask), found, steps)
+    variables = _variables(settings, is_inherited=not is_for_user)
+    return written(writer, [*variables, *_edits(settings, replicate, host)])
+
+
+def spelling(request: Values, ask: Callable[[Values], Iterable[Values]]) -> Values:
+    """Return the imports and arguments of a run as code, if its model is called from Python."""
+    if request["binding"]["kind"] in ("script", "command", "program"):
+        return {}
+    (spelled,) = ask(request | {"task": "spell", "taken": taken_names()})
+    return spelled
+
+
+def written(writer: MainFunction, first_lines: Sequence[str] = ()) -> str:
+    """Return the whole script around a main function."""
+    constants = [f"METRICS = {writer.found.metrics!r}"]
+    if notebook := writer.request.get("notebook"):
+        constants.append(f"NOTEBOOK = {_long_text(notebook)}")
+    hide = partial(_from_environment, writer.settings)
+    calls = (TEXT.sub(hide, line) for line in writer.lines())
+    return assembled(HEADING, constants, [*first_lines, *calls])
+
+
+def likely_mesa_seed(settings: ExternalSettings, replicate: Replicate, host: Host) -> int | None:
+    """Return the seed for a Mesa model without one, if the run has not recorded it."""
+    if "mesa" not in host.description["libraries"]:
+        return None
+    seed = model_seed(settings, replicate)
+    is_taken = binding_of(settings).seed_parameter and settings.seeding != "shared"
+    return derived_seed(seed, "mesa") if is_taken else seed
 
 
 def _from_environment(settings: ExternalSettings, text: re.Match[str]) -> str:

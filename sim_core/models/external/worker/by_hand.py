@@ -38,7 +38,7 @@ def run_script(text: str, folder: Path) -> Iterator[Values]:
     command, pipe = [sys.executable, str(file)], subprocess.PIPE
     last: Values = {}
     extras: Values = {}
-    with subprocess.Popen(command, stdout=pipe, cwd=folder, env=_environment(top)) as process:  # noqa: S603
+    with subprocess.Popen(command, stdout=pipe, cwd=folder, env=plain_environment(top)) as process:  # noqa: S603
         for line in _lines_of(process):
             if (found := LINE.match(line)) and found[1]:
                 yield {"step": int(found[1]), "metrics": json.loads(found[3])}
@@ -66,7 +66,7 @@ def _lines_of(process: Popen[bytes]) -> Iterator[bytes]:
             return
 
 
-def _environment(top: str) -> dict[str, str]:
+def plain_environment(top: str) -> dict[str, str]:
     """Return the variables without the worker's own. Ways into the project still lead into its copy."""
     given = os.environ.get("PYTHONPATH", "").split(os.pathsep)
     root = f"{copy()['root']}/"

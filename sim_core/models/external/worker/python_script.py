@@ -55,7 +55,7 @@ class PythonScript:
             )
         if may_import:
             self._put_on_path()
-            for name in _first_libraries(tree):
+            for name in first_libraries(tree):
                 importlib.import_module(name)
         return {
             "form": "script",
@@ -165,7 +165,7 @@ def _calls_anything(tree: ast.Module) -> bool:
     return has_work or not any(isinstance(node, definitions[:2]) for node in tree.body)
 
 
-def _first_libraries(tree: ast.Module) -> Iterator[str]:
+def first_libraries(tree: ast.Module) -> Iterator[str]:
     """Yield what a script imports before any code of its own can set up those libraries."""
     for node in tree.body[ast.get_docstring(tree) is not None :]:
         if isinstance(node, ast.Pass):  # a notebook's magic

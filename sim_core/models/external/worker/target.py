@@ -62,6 +62,10 @@ class Target:
         """Yield the responses to a request, as its binding says."""
         if request["task"] == "script":
             return run_script(request["script"], self.folder)
+        if request["task"] == "measure":
+            from .probe.launch import measure  # it imports `threading`, which slows every fork
+
+            return measure(request, self.folder)
         if self.python is not None and self.is_python(request):
             return self.python.execute(request)
         command, program = self._commands

@@ -47,11 +47,17 @@ def seed_mesa(first: int, seed: int, before_first: Any = None) -> None:
             return old_new(cls, *arguments, **dict(keywords, seed=next_seed()))
         return model
 
-    old_init, old_new = mesa.Model.__init__, mesa.Model.__new__
+    def original(function: Any) -> Any:  # a benchmark executes many runs in one process
+        return getattr(function, "without_seeds", function)
+
+    old_init, old_new = original(mesa.Model.__init__), original(mesa.Model.__new__)
+    vars(init)["without_seeds"], vars(new)["without_seeds"] = old_init, old_new
     parameters = inspect.signature(old_init).parameters
     if "rng" in parameters:
         mesa.Model.__init__ = init
     else:
         mesa.Model.__new__ = staticmethod(new)
     if "scenario" in parameters and "seed" not in parameters:
-        old_init_scenario, mesa.Scenario.__init__ = mesa.Scenario.__init__, init_scenario
+        old_init_scenario = original(mesa.Scenario.__init__)
+        vars(init_scenario)["without_seeds"] = old_init_scenario
+        mesa.Scenario.__init__ = init_scenario

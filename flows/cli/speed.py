@@ -1,0 +1,204 @@
+"""Commands that measure speed."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Literal
+
+import typer
+from rich.console import Console
+from typer import Argument, Option
+
+from quorumlab.flows.cli.application import DEFAULT_WORKSPACE, WorkspaceOption, app
+from quorumlab.flows.cli.experiments import ConfigNameOption, ModelOption, PythonOption
+from quorumlab.sim_core.errors import UserError
+
+if TYPE_CHECKING:
+    from quorumlab.flows.speed.subjects import Compose, Composed
+
+MEASURING = "Performance"
+NOT_FOR_MODELS = {
+    "--baseline": "Use --against REVISION or --against EXPERIMENT, which times both versions in turns",
+    "--scale": "Set the size with parameters.NAME=VALUE",
+    "--agents": "Set the size with parameters.NAME=VALUE",
+    "--steps": "Set simulation.steps=N",
+}
+
+
+def _share(text: str) -> float:
+    share = float(text.removesuffix("%")) / (100 if text.endswith("%") else 1)
+    if not 0 <= share <= 5:
+        raise typer.BadParameter("expected a share such as 20% or 0.2")
+    return share
+
+
+def _sizes(text: str) -> list[int]:
+    if not all(part.strip().isdecimal() and int(part) >= 2 for part in text.split(",")):
+        raise UserError(
+            f"--agents {text}: expected numbers of nodes from 2 on, such as 50 or 10,20"
+        )
+    return [int(part) for part in text.split(",")]
+
+
+def _expect_none_for_quorumlab(words: Sequence[str]) -> None:
+    """Refuse the cases and options that measure quorumlab itself."""
+    for word in words:
+        advice = NOT_FOR_MODELS.get(word, "Leave it out, or write a setting as KEY=VALUE")
+        raise UserError(f"{word} does not apply to a benchmark of your model", advice=advice)
+
+
+def _composer(
+    model: str | None, python: Path | None, overrides: Sequence[str], config_name: str
+) -> Compose:
+    from quorumlab.flows.config.compose import compose_experiment
+    from quorumlab.flows.config.overrides import choose_model
+
+    def compose(more: Sequence[str]) -> Composed:
+        every = [*choose_model(model, python), *overrides, *more]
+        return compose_experiment(every, config_name=config_name, multirun=True)
+
+    return compose
+
+
+@app.command(rich_help_panel=MEASURING)
+def benchmark(
+    context: typer.Context,
+    names: Annotated[
+        list[str] | None,
+        Argument(
+            metavar="CASE|KEY=VALUE",
+            help="Settings of your model, or quorumlab's own cases (default: the standard set).",
+        ),
+    ] = None,
+    model: ModelOption = None,
+    python: PythonOption = None,
+    against: Annotated[
+        str | None,
+        Option(metavar="REF", help="Git revision or experiment to compare your model with."),
+    ] = None,
+    output: Annotated[
+        Path | None, Option(help="Write the results to a .json or .csv file.")
+    ] = None,
+    baseline: Annotated[Path | None, Option(help="Earlier .json file to compare with.")] = None,
+    repeat: Annotated[
+        int | None,
+        Option(min=1, help="Samples of each case. Default: 5; with --against, until it is clear."),
+    ] = None,
+    scale: Annotated[
+        float,
+        Option(min=0.001, max=1000, metavar="FACTOR", help="Multiply the runs, points or steps."),
+    ] = 1,
+    agents: Annotated[
+        str | None, Option(metavar="N,...", help="Measure runs of N nodes instead.")
+    ] = None,
+    steps: Annotated[int | None, Option(min=1, help="Number of steps in those runs.")] = None,
+    threshold: Annotated[
+        float | None,
+        Option(parser=_share, metavar="SHARE", help="Smallest slowdown that counts. Default: 20%."),
+    ] = None,
+    compare: Annotated[
+        tuple[Path, Path] | None, Option(metavar="OLD NEW", help="Only compare two .json files.")
+    ] = None,
+    trend: Annotated[bool, Option("--trend", help="Only show earlier results.")] = False,
+    tracking: Annotated[
+        Literal["mlflow_local", "mlflow_server", "off"] | None,
+        Option(metavar="KIND", help="mlflow_local, mlflow_server or off."),
+    ] = None,
+    workspace: WorkspaceOption = DEFAULT_WORKSPACE,
+    config_name: ConfigNameOption = "config",
+    _multirun: Annotated[bool, Option("--multirun", "-m", hidden=True)] = False,
+) -> None:
+    """Measure the speed of your model, or of quorumlab.
+
+    quorumlab benchmark --model model.py:simulate parameters.n=100,200,400
+    quorumlab benchmark --model model.py:simulate --against HEAD
+
+    Exits with code 1 if it is slower than --against or --baseline.
+    """
+    from quorumlab.flows.commands import benchmark as benchmarks
+
+    if trend:
+        benchmarks.show_trends(workspace, names or [], Console())
+        return
+    threshold = benchmarks.REGRESSION if threshold is None else threshold
+    overrides = [word for word in names or [] if "=" in word]
+    chosen = [word for word in names or [] if "=" not in word]
+    is_of_a_model = model or python or against is not None or (overrides and not chosen)
+    if compare:
+        report = benchmarks.read_report(compare[1])
+        before = benchmarks.read_baseline(compare[0], benchmarks.cases_of(report))
+        regressed = benchmarks.show_report(report, Console(), before=before, threshold=threshold)
+    elif is_of_a_model:
+        from quorumlab.flows.commands.benchmark_model import benchmark_model
+        from quorumlab.flows.speed.versions import Rule
+
+        given = {
+            "--baseline": baseline,
+            "--scale": scale != 1,
+            "--agents": agents,
+            "--steps": steps,
+        }
+        _expect_none_for_quorumlab([*chosen, *(name for name in given if given[name])])
+        overrides += [f"tracking={tracking}"] if tracking else []
+        source = context.get_parameter_source("workspace")
+        overrides += [f"workspace={workspace}"] if source and source.name == "COMMANDLINE" else []
+        regressed = benchmark_model(
+            _composer(model, python, overrides, config_name),
+            Console(highlight=False),
+            against=against,
+            rule=Rule(threshold=threshold, repeat=repeat),
+            output=output,
+        )
+    else:
+        sizes = _sizes(agents) if agents else [None]
+        cases = [
+            case
+            for n in sizes
+            for case in benchmarks.choose_cases(chosen, n, steps, scale=scale, overrides=overrides)
+        ]
+        regressed = benchmarks.benchmark(
+            cases,
+            workspace,
+            Console(),
+            repeat=repeat or 5,
+            output=output,
+            baseline=baseline,
+            threshold=threshold,
+            tracking=tracking,
+        )
+    if regressed:
+        raise typer.Exit(1)
+
+
+@app.command(
+    rich_help_panel=MEASURING,
+    context_settings={"allow_extra_args": True, "ignore_unknown_options": True},
+    options_metavar="[OPTIONS] [KEY=VALUE]...",
+)
+def profile(
+    context: typer.Context,
+    config_name: Annotated[
+        str, Option("--config-name", "-cn", help="Hydra config to use.")
+    ] = "config",
+    workspace: Annotated[Path | None, Option(help="Folder for all results.")] = None,
+    model: ModelOption = None,
+    python: PythonOption = None,
+    timed: Annotated[
+        list[str] | None,
+        Option("--time", metavar="NAME", help="Time each call of a function, such as Wolf.step."),
+    ] = None,
+) -> None:
+    """Find where the time and the memory of one run go.
+
+    Takes [bold]KEY=VALUE[/] like run, and runs the first replicate of the first point.
+    Nothing is written to the ledger.
+    """
+    from quorumlab.flows.commands.profile import profile_run
+    from quorumlab.flows.config.compose import compose_experiment
+    from quorumlab.flows.config.overrides import choose_model
+
+    overrides = [*choose_model(model, python), *context.args]
+    overrides += [f"workspace={workspace}"] if workspace else []
+    config, points = compose_experiment(overrides, config_name=config_name)
+    profile_run(config, points, Console(highlight=False), timed or ())

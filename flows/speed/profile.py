@@ -1,0 +1,217 @@
+"""A profile of one run of a user's model, as tables and advice. Every output shows these."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
+from statistics import median
+
+from quorumlab.flows.speed.remarks import on_warm_up
+from quorumlab.flows.speed.turns import Show, take_turns
+from quorumlab.flows.speed.words import bytes_in_words, percent, seconds_in_words
+from quorumlab.sim_core.models.external.measuring.memory_profile import (
+    MemoryProfile,
+)
+from quorumlab.sim_core.models.external.measuring.subject import Subject
+from quorumlab.sim_core.models.external.measuring.time_profile import TimeProfile, profile_time
+from quorumlab.sim_core.models.external.measuring.timers import Timer, time_functions
+from quorumlab.sim_core.speed import stacks
+from quorumlab.sim_core.speed.stacks import Share
+from quorumlab.sim_core.speed.timings import Timing, Turns
+
+SAMPLES, SAMPLING_SECONDS = 3, 30.0
+"""Plain runs give the times. Of long ones, there are fewer."""
+SHOWN = 8
+SMALLEST_SHARE, SMALLEST_BYTES = 0.005, 10 * 2**10
+NOTABLE_SHARE, NOTABLE_BYTES = 0.2, 2**20
+FEW_SAMPLES = 100
+COLLECT = "DataCollector.collect"
+
+
+@dataclass(frozen=True)
+class Section:
+    """A table with a title. Its first `n_figures` columns are numbers."""
+
+    title: str
+    columns: Sequence[str]
+    rows: Sequence[Sequence[str]]
+    n_figures: int
+
+
+@dataclass(frozen=True)
+class Profile:
+    """All that was measured. A program in another language has only its `timing`."""
+
+    subject: Subject
+    timing: Timing
+    seconds: Sequence[float]
+    """Of each sample, without warm-up."""
+    time: TimeProfile | None = None
+    memory: MemoryProfile | None = None
+    timers: Sequence[Timer] = ()
+
+    @property
+    def summary(self) -> str:
+        """The time and memory of a run without a profiler."""
+        timing, run = self.timing, seconds_in_words(median(self.seconds))
+        text = f"{self.subject.name}: a run takes {run}, and {timing.peak_mb:,.0f} MiB at its peak."
+        if not self.subject.is_python:
+            return text
+        load = f"{seconds_in_words(timing.import_seconds)} and {timing.import_mb:,.0f} MiB"
+        text += f" Before it, the import takes {load}."
+        if timing.steps is not None:
+            early, late = map(seconds_in_words, timing.steps)
+            text += (
+                f" Steps {'get slower' if timing.has_slower_steps else 'show no clear slowdown'}: "
+                f"one takes {early} in the first quarter of a run, and {late} in the last."
+            )
+        return text
+
+    def time_sections(self) -> list[Section]:
+        """Return the tables of functions and lines by time, and of the named functions."""
+        sections = []
+        if self.time is not None:
+            found = self.time.stacks
+            sections = [
+                _of_functions("Your functions", stacks.functions(found)),
+                _of_lines("Your lines", "time", stacks.lines(found), percent, SMALLEST_SHARE),
+                _of_functions("Libraries that your code calls", stacks.library_calls(found)),
+            ]
+        columns = ("calls", "mean", "p95", "function", "file")
+        rows = [
+            [f"{each.calls:,}", *_times(each), each.function, each.place] for each in self.timers
+        ]
+        return [each for each in (*sections, Section("Timed", columns, rows, 3)) if each.rows]
+
+    def memory_sections(self) -> list[Section]:
+        """Return the tables of lines by memory."""
+        if (memory := self.memory) is None:
+            return []
+        tables = {
+            "Lines that hold memory at the peak": stacks.holders(memory.peak),
+            "Lines that hold more at the end of the run than in its middle": self.growing,
+            "Lines whose memory stays after the run": stacks.holders(memory.after),
+        }
+        sections = (
+            _of_lines(title, "memory", shares, bytes_in_words, SMALLEST_BYTES)
+            for title, shares in tables.items()
+        )
+        return [each for each in sections if each.rows]
+
+    def advice(self) -> list[str]:
+        """Return what follows from the measurements."""
+        if self.time is None:
+            return ["Only time and memory are measured of a program that is started as a command."]
+        return [
+            *self._on_time(self.time),
+            *self._on_processors(),
+            *self._on_memory(),
+            *on_warm_up(self.subject, self.timing),
+            *_on_method(self.time),
+        ]
+
+    @property
+    def growing(self) -> list[Share]:
+        """The lines that hold more at the end of the run than in its middle."""
+        if self.memory is None or self.memory.middle is None:
+            return []
+        return stacks.increase(self.memory.middle, self.memory.end)
+
+    def _on_time(self, time: TimeProfile) -> Iterator[str]:
+        if top := next(iter(stacks.functions(time.stacks)), None):
+            lines = (each for each in stacks.lines(time.stacks) if each.frame.whole == top.frame)
+            text = f"{percent(top.own)} of the time is in {top.frame.function} ({top.frame.file})"
+            if line := next(lines, None):
+                text += f", and {percent(line.own)} in its line {line.frame.line}"
+            yield f"{text}. If it were twice as fast, a run would take {percent(top.own / 2)} less time."
+        for frame, own, total in stacks.library_calls(time.stacks):
+            if frame.function == COLLECT and total >= NOTABLE_SHARE:
+                yield (
+                    f"{percent(total)} of the time is in {COLLECT}, with your reporters. "
+                    "Collect fewer values, or less often."
+                )
+            elif own >= NOTABLE_SHARE:
+                yield (
+                    f"{percent(own)} of the time is in {frame.function} ({frame.file}), "
+                    "which your code calls. Call it less often, or with less data."
+                )
+
+    def _on_processors(self) -> Iterator[str]:
+        run = self.timing.samples[0].first
+        if run.other_cpu > NOTABLE_SHARE * run.wall:
+            yield (
+                f"Other threads or processes computed for {seconds_in_words(run.other_cpu)}. "
+                "The profile shows only where the main thread worked or waited for them."
+            )
+        elif run.cpu < run.undisturbed / 2 and run.undisturbed > 0.05:
+            share = percent(1 - run.cpu / run.undisturbed)
+            yield f"For {share} of its time, the run does not compute. It sleeps, or waits for a file or a program."
+
+    def _on_memory(self) -> Iterator[str]:
+        if self.memory is None:
+            return
+        staying = [each for each in stacks.holders(self.memory.after) if each.own >= NOTABLE_BYTES]
+        for frame, size, _ in (each for each in self.growing[:1] if each.own >= NOTABLE_BYTES):
+            yield f"Memory grows by {bytes_in_words(size)} in the second half of the run, at {frame.place}."
+        for frame, size, _ in staying[:1]:
+            yield (
+                f"{bytes_in_words(size)} from {frame.place} stay in use after the run. "
+                "That is a leak, unless it is a cache or an import."
+            )
+
+
+def profile_of(subject: Subject, names: Sequence[str], show: Show) -> Profile:
+    """Time plain runs, and profile the time of further ones. The memory is left out: it takes longest.
+
+    Raises:
+        UserError: one of the `names` of functions is unknown.
+        RunFailed: a run has failed.
+    """
+
+    def is_enough(turns: Turns) -> bool:
+        return turns.n >= SAMPLES or sum(turns.cold[0]) > SAMPLING_SECONDS
+
+    timers: list[Timer] = []
+    if names:
+        show(f"timing {', '.join(names)}")
+        timers = time_functions(subject, names)
+    turns = take_turns([subject], is_enough, show)
+    (timing,), (seconds,) = turns.timings, turns.warm or turns.cold
+    if not subject.is_python:
+        return Profile(subject, timing, seconds)
+    show("profiling time")
+    return Profile(subject, timing, seconds, profile_time(subject, timing), timers=timers)
+
+
+def _on_method(time: TimeProfile) -> Iterator[str]:
+    if time.n_samples is None:
+        yield (
+            "py-spy could not look at the model's process, so cProfile was used. "
+            "It knows no lines, and overstates small functions that are called often."
+        )
+    elif time.n_samples < FEW_SAMPLES:
+        yield f"The run is so short that the shares rest on {time.n_samples} samples. Profile a larger one."
+
+
+def _of_functions(title: str, shares: Sequence[Share]) -> Section:
+    rows = [
+        [percent(own), percent(total), frame.function, frame.file]
+        for frame, own, total in shares[:SHOWN]
+        if total >= SMALLEST_SHARE
+    ]
+    return Section(title, ("time", "with all it calls", "function", "file"), rows, 2)
+
+
+def _of_lines(
+    title: str, what: str, shares: Sequence[Share], in_words: Callable[[float], str], least: float
+) -> Section:
+    rows = [
+        [in_words(own), frame.place, frame.source]
+        for frame, own, _ in shares[:SHOWN]
+        if own >= least
+    ]
+    return Section(title, (what, "line", "code"), rows, 1)
+
+
+def _times(timer: Timer) -> list[str]:
+    return [seconds_in_words(x) if x else "-" for x in (timer.mean_seconds, timer.p95_seconds)]

@@ -1,0 +1,32 @@
+"""What a user must know to read a model's times. Each sentence follows from a measurement."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from quorumlab.flows.speed.words import seconds_in_words
+from quorumlab.sim_core.models.external.measuring.subject import Subject
+from quorumlab.sim_core.speed.timings import Timing
+from quorumlab.sim_core.text.messages import listed
+
+
+def on_warm_up(subject: Subject, timing: Timing) -> Iterator[str]:
+    """Yield who pays for the warm-up, or why it is not known."""
+    if timing.warm_up and not subject.shares_process:
+        yield (
+            f"The first run of a process takes {seconds_in_words(timing.warm_up)} longer than the "
+            "next. In an experiment, every run is such a first run. With isolation=none, each "
+            "worker warms up only once; that is safe if runs change no global state."
+        )
+    was_tried = len(timing.samples) > 1 and any(each.has_tried_second for each in timing.samples)
+    if timing.warm_up is None and was_tried:
+        yield (
+            "The warm-up is part of the run's time, because a second run in the same process "
+            "failed or gave other results."
+        )
+
+
+def on_outside_files(subjects: Sequence[Subject]) -> Iterator[str]:
+    """Yield a warning if runs have changed files that are in no copy."""
+    if names := sorted({name for each in subjects for name in each.written_outside}):
+        yield f"warning: the measured runs have written {listed(names)}, outside their copy of your folder."

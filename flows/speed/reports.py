@@ -1,0 +1,52 @@
+"""The benchmark report of a user's model. It has the form of quorumlab's own, so both share trends."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from quorumlab.flows.benchmarks.measuring import new_report, statistics
+from quorumlab.flows.benchmarks.samples import Sample
+from quorumlab.flows.speed.versions import Speed
+from quorumlab.sim_core.models.external.measuring.subject import Subject
+from quorumlab.sim_core.models.external.settings import name_of
+from quorumlab.sim_core.speed.timings import Timing
+
+Row = dict[str, Any]
+
+
+def model_report(subject: Subject, rows: Sequence[Row]) -> dict[str, Any]:
+    """Return a report with the project's commit, and the libraries that the model has run with."""
+    version = subject.host.checkout.version
+    about = {"model": name_of(subject.settings.program), "libraries": version.libraries}
+    return new_report(rows) | about | {"commit": version.commit, "is_dirty": version.is_dirty}
+
+
+def timing_row(subject: Subject, timing: Timing, seconds: Sequence[float]) -> Row:
+    """Return the figures of one point. `seconds` are the times of its runs without warm-up."""
+    figures = statistics([Sample(each, timing.peak_mb) for each in seconds])
+    apart = {
+        "import_seconds": timing.import_seconds,
+        "import_rss_mb": timing.import_mb,
+        "warm_up_seconds": timing.warm_up,
+    }
+    return {"name": subject.name, "unit": "s", "success_rate": 1.0, **figures, **apart}
+
+
+def comparison_row(subject: Subject, speed: Speed, reference: str) -> Row:
+    """Return today's figures at one point, with those of the reference under `against`."""
+    turns, change = speed.turns, speed.change
+    new, old = (
+        timing_row(subject, timing, seconds)
+        for timing, seconds in zip(turns.timings, turns.warm or turns.cold, strict=True)
+    )
+    against = {
+        "name": reference,
+        "verdict": str(change.verdict),
+        "time_ratio": change.ratio,
+        "time_ratio_low": change.low,
+        "time_ratio_high": change.high,
+        "threshold": change.threshold,
+        "counts_warm_up": speed.counts_warm_up,
+    }
+    return new | {"against": old | against}

@@ -1,0 +1,164 @@
+"""From a configuration to what is measured: each point of today's version, and of an earlier one."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Hashable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from quorumlab.flows.config.overrides import quoted
+from quorumlab.sim_core.config import ExperimentConfig
+from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.folders.workspace import Workspace
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.tables import Experiment
+from quorumlab.sim_core.methods.choice import first_plan
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
+from quorumlab.sim_core.models.external.earlier import Commit, Earlier, Stored, composing_with
+from quorumlab.sim_core.models.external.frozen import moved_program
+from quorumlab.sim_core.models.external.measuring.subject import Subject
+from quorumlab.sim_core.models.external.model import EXTERNAL
+from quorumlab.sim_core.models.external.pool import Host, host_of, take_host
+from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
+from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.simulate import RunSpec
+from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
+from quorumlab.sim_core.versions.git import commit_named
+
+Composed = tuple[ExperimentConfig, list[Point]]
+Compose = Callable[[Sequence[str]], Composed]
+"""Composes the command's configuration anew, with further overrides."""
+N_SEEDS = 200
+"""More samples than this take the same seeds again."""
+
+
+@dataclass(frozen=True)
+class Reference:
+    """The version that today's is compared with."""
+
+    name: str
+    """Such as `the experiment shop`, or `HEAD~1 (commit 0a1b2c3d)`."""
+    earlier: Earlier
+    overrides: Sequence[str] = ()
+
+    def compose(self, compose: Compose) -> Composed:
+        """Return the command's configuration with this version's files and defaults.
+
+        Raises:
+            UserError: it cannot be loaded, or does not take the settings.
+        """
+        with self.naming_errors(), composing_with(self.earlier):
+            return compose(self.overrides)
+
+    @contextmanager
+    def naming_errors(self) -> Iterator[None]:
+        """Say that an error of the block is about this version."""
+        try:
+            yield
+        except UserError as error:
+            raise ConfigurationError(f"in {self.name}: {error}") from error
+
+
+def plan_of(config: ExperimentConfig, points: Sequence[Point]) -> Plan:
+    """Return the runs with which a study of a user's model begins.
+
+    Raises:
+        UserError: it is of another model, or cannot be planned.
+    """
+    if config.model != EXTERNAL.name:
+        raise UserError(
+            f"there is no model of your own to measure: these settings choose the model {config.model}",
+            advice="Add --model FILE.py:NAME, or +study=NAME for a study of your project. "
+            "To measure quorumlab with other settings, name one of its cases, such as tiny",
+        )
+    return first_plan(config, points)
+
+
+@contextmanager
+def subjects_of(
+    plan: Plan, points: Sequence[int], workspace: Path, version_name: str = ""
+) -> Iterator[list[Subject]]:
+    """Yield a subject for each of these points. Their processes and copies last as long as the block.
+
+    Raises:
+        UserError: a parameter is missing, or the version cannot be run any more.
+    """
+    runs = [_runs_of(plan, point) for point in points]
+    hosts, subjects = dict[Hashable, Host](), list[Subject]()
+    try:
+        with planning_cache(workspace):
+            for own in runs:
+                EXTERNAL.check(_settings(own[0].resolved()))
+        for own in runs:
+            settings = _settings(own[0])
+            job = settings.hydra.job.model_dump_json()
+            if (key := (settings.frozen, settings.python, settings.program, job)) not in hosts:
+                hosts[key] = take_host(settings)
+            hosts[key].process()
+            subjects.append(Subject(hosts[key], own, version_name))
+        yield subjects
+    finally:
+        for host in hosts.values():
+            host.close()
+
+
+def _settings(spec: RunSpec) -> ExternalSettings:
+    assert isinstance(spec.config, ExternalSettings)
+    return spec.config
+
+
+def _runs_of(plan: Plan, point: int) -> list[RunSpec]:
+    """Return a point's runs, and further replicates unless the user has chosen its seeds or draws."""
+    runs = [run.spec for run in plan.runs if run.point == point][:N_SEEDS]
+    if runs[0].drawn or _settings(runs[0]).seed_is_given:
+        return runs
+    return [replace(runs[0], replicate=number) for number in range(N_SEEDS)]
+
+
+def find_reference(name: str, plan: Plan, workspace: Path) -> Reference:
+    """Return the experiment of this name, or else the git revision.
+
+    Raises:
+        UserError: it is neither, or the experiment has no stored version.
+    """
+    experiments: list[Experiment] = []
+    if Workspace(workspace.expanduser().absolute()).has_ledger:
+        with opened(workspace) as (_, ledger):
+            experiments = list(ledger.experiments())
+    if found := next((each for each in experiments if each.name == name), None):
+        return stored_reference(found, plan, workspace)
+    project = host_of(_settings(plan.runs[0].spec)).checkout.project
+    if commit := commit_named(project, name):
+        title = f"commit {commit[:8]}" if commit.startswith(name) else f"{name} ({commit[:8]})"
+        return Reference(title, Commit(commit))
+    similar = did_you_mean(similar_names(name, [each.name for each in experiments]), "; ")
+    raise UserError(
+        f"--against {shown(name)} is no experiment in {workspace}, and no git revision of {project}{similar}",
+        advice="Name a commit, a branch or a tag, such as HEAD, or an experiment of quorumlab status",
+    )
+
+
+def stored_reference(experiment: Experiment, plan: Plan, workspace: Path) -> Reference:
+    """Return the version that an experiment has run. Its model may be in another file than today's.
+
+    Raises:
+        UserError: it has no stored version, or several models of which none is today's.
+    """
+    points = [experiment.config | point["settings"] for point in experiment.points]
+    if not all(point.get("frozen") for point in points):
+        raise UserError(
+            f"the experiment {experiment.name} has no stored version of a model of your own",
+            advice="Compare with a git revision, or with an experiment of your model",
+        )
+    place, name = workspace.expanduser().absolute(), f"the experiment {experiment.name}"
+    programs = {moved_program(point["program"], place) for point in points}
+    stored = Stored({name_of(point["program"]): point["frozen"] for point in points})
+    if {_settings(run.spec).program for run in plan.runs} <= programs:
+        return Reference(name, stored)
+    if len(programs) > 1:
+        raise UserError(
+            f"{name} has run other models: {listed(sorted(programs))}",
+            advice="Name one of them in --model",
+        )
+    return Reference(name, stored, [f"program={quoted(programs.pop())}"])

@@ -1,0 +1,29 @@
+"""Take samples of several subjects in turns, so that a busy machine slows them all alike."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+
+from quorumlab.sim_core.models.external.measuring.subject import Subject
+from quorumlab.sim_core.speed.timings import Turns
+
+Show = Callable[[str], object]
+"""Tells the user what is being done."""
+
+
+def take_turns(
+    subjects: Sequence[Subject], is_enough: Callable[[Turns], bool], show: Show
+) -> Turns:
+    """Give each subject the same seeds. Every other turn goes backwards, so that none is always first.
+
+    Raises:
+        RunFailed: a run has failed.
+    """
+    turns = Turns(len(subjects))
+    while not (turns.n and is_enough(turns)):
+        number, with_second = turns.n, turns.wants_second
+        order = list(zip(subjects, turns.samples, strict=True))
+        for subject, samples in reversed(order) if number % 2 else order:
+            show(f"sample {number + 1} of {subject.name} {subject.version_name}".rstrip())
+            samples.append(subject.sample(number, with_second=with_second))
+    return turns

@@ -1,0 +1,145 @@
+"""Compare today's version of a model with an earlier one: in speed, and in results."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass, field
+
+from quorumlab.flows.speed.turns import Show, take_turns
+from quorumlab.sim_core.models.external.measuring.subject import Subject
+from quorumlab.sim_core.speed.change import ALPHA, THRESHOLD, Change, Verdict, change_of
+from quorumlab.sim_core.speed.same_results import Mismatch, mismatches
+from quorumlab.sim_core.speed.timings import Turns
+from quorumlab.sim_core.text.messages import listed
+
+MIN_PAIRS, USUAL_PAIRS, MAX_PAIRS = 6, 10, 40
+NARROW = 1.12
+"""An interval whose ends are within this factor needs no more samples."""
+MAX_SECONDS = 600.0
+"""After this time, a point gets no more pairs than `MIN_PAIRS`."""
+
+
+@dataclass(frozen=True)
+class Rule:
+    """How two versions are compared."""
+
+    threshold: float = THRESHOLD
+    alpha: float = ALPHA
+    repeat: int | None = None
+    """The number of pairs. By default, they are taken until the answer is clear."""
+
+
+@dataclass(frozen=True)
+class Speed:
+    """The samples of two versions at one point. Today's comes first."""
+
+    turns: Turns
+    rule: Rule
+    shares_process: bool
+
+    @property
+    def counts_warm_up(self) -> bool:
+        """Whether there is a warm-up that each run of an experiment has to repeat."""
+        return not self.shares_process and any(each.warm_up for each in self.turns.timings)
+
+    @property
+    def times(self) -> list[list[float]]:
+        """The seconds that decide."""
+        return self.turns.cold if self.counts_warm_up else self.turns.warm or self.turns.cold
+
+    @property
+    def change(self) -> Change:
+        """Today's time divided by the earlier one."""
+        return self._change(self.times)
+
+    @property
+    def without_warm_up(self) -> Change | None:
+        """The same in a warm process, where that is another question."""
+        return self._change(warm) if self.counts_warm_up and (warm := self.turns.warm) else None
+
+    def _change(self, times: Sequence[Sequence[float]]) -> Change:
+        rule = self.rule
+        return change_of(*times, is_paired=True, threshold=rule.threshold, alpha=rule.alpha)
+
+
+def compare_speed(new: Subject, old: Subject, rule: Rule, show: Show) -> Speed:
+    """Time two versions in turns.
+
+    Raises:
+        RunFailed: a run has failed.
+    """
+    shares_process, end = new.shares_process and old.shares_process, time.monotonic() + MAX_SECONDS
+
+    def is_enough(turns: Turns) -> bool:
+        if rule.repeat is not None:
+            return turns.n >= rule.repeat
+        if turns.n < MIN_PAIRS or turns.n % 2:
+            return False
+        change = Speed(turns, rule, shares_process).change
+        is_clear = not change.low <= 1 + rule.threshold <= change.high
+        is_narrow = change.high < NARROW * change.low and change.verdict != Verdict.UNDECIDED
+        is_over = turns.n >= MAX_PAIRS or time.monotonic() > end
+        return is_over or is_narrow or (is_clear and turns.n >= USUAL_PAIRS)
+
+    return Speed(take_turns([new, old], is_enough, show), rule, shares_process)
+
+
+@dataclass
+class Sameness:
+    """Whether two versions give the same results at one point."""
+
+    n_seeds: int = 0
+    """The seeds that were compared. The first that shows a difference is the last."""
+    found: Sequence[Mismatch] = ()
+    seed: int | None = None
+    """The model's seed in the run that differs."""
+    unsteady: set[str] = field(default_factory=set)
+    """What differs between two runs of one version with one seed, and so cannot be compared."""
+
+    @property
+    def is_identical(self) -> bool:
+        """Whether everything was compared, and nothing differs."""
+        return not (self.found or self.unsteady)
+
+    def sentences(self) -> list[str]:
+        """Return what differs, and what could not be compared."""
+        parts = []
+        if self.found:
+            first, *others = self.found
+            text = f"The results differ. With the seed {self.seed}, {first}."
+            text += f" Also different: {listed([each.name for each in others])}." * bool(others)
+            if all(each.is_rounding for each in self.found):
+                text += " All values agree to nine digits, so the cause may be rounding."
+            parts.append(text)
+        if self.unsteady:
+            parts.append(
+                f"Not compared, because it differs between two runs of one version with one seed: "
+                f"{listed(sorted(self.unsteady))}.{'' if self.found else ' Nothing else differs.'}"
+            )
+        return parts
+
+
+def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sameness:
+    """Execute both versions as experiments do, and compare every step's metrics and all tables.
+
+    Raises:
+        RunFailed: a run has failed.
+    """
+    sameness, n_seeds = Sameness(), min(n_seeds, len(new.runs))
+    while sameness.n_seeds < n_seeds and not sameness.found:
+        number, sameness.n_seeds = sameness.n_seeds, sameness.n_seeds + 1
+        show(f"results of seed {number + 1} of {n_seeds}, {new.name}")
+        then, now = (each.results(number) if number else each.first_results for each in (old, new))
+        found = [each for each in mismatches(now, then) if each.name not in sameness.unsteady]
+        for subject, first in ((old, then), (new, now)) if found else ():
+            sameness.unsteady |= {each.name for each in mismatches(subject.results(number), first)}
+        sameness.found = [each for each in found if each.name not in sameness.unsteady]
+        sameness.seed = now.details["seed"] if sameness.found else None
+    return sameness
+
+
+def changed_defaults(new: Subject, old: Subject) -> list[str]:
+    """Return the parameters whose values differ, because each version has its own defaults."""
+    now, then = new.parameters, old.parameters
+    return [f"{k} {then[k]} -> {now[k]}" for k in now if k in then and now[k] != then[k]]

@@ -1,0 +1,38 @@
+"""Times and sizes for people to read."""
+
+from __future__ import annotations
+
+UNITS = (("s", 1.0), ("ms", 1e-3), ("µs", 1e-6))
+
+
+def seconds_in_words(seconds: float) -> str:
+    """Return a time with three digits.
+
+    >>> [seconds_in_words(each) for each in (1234.5, 1.5, 0.04567, 2e-7)]
+    ['1,234 s', '1.50 s', '45.7 ms', '0.20 µs']
+    """
+    unit, size = next((each for each in UNITS if seconds >= each[1]), UNITS[-1])
+    return f"{_three_digits(seconds / size)} {unit}"
+
+
+def bytes_in_words(size: float) -> str:
+    """Return a size with three digits.
+
+    >>> bytes_in_words(12_345_678), bytes_in_words(2_048)
+    ('11.8 MiB', '2.00 KiB')
+    """
+    unit, factor = ("MiB", 2**20) if size >= 2**20 else ("KiB", 2**10)
+    return f"{_three_digits(size / factor)} {unit}"
+
+
+def percent(share: float) -> str:
+    """Return a share in whole percent.
+
+    >>> percent(0.934), percent(0.002)
+    ('93 %', '0 %')
+    """
+    return f"{100 * share:.0f} %"
+
+
+def _three_digits(value: float) -> str:
+    return f"{value:,.{0 if value >= 100 else 1 if value >= 10 else 2}f}"

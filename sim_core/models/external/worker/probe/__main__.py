@@ -1,0 +1,12 @@
+"""Start the probe: `python __main__.py ORDER.json`."""
+
+import sys
+
+PACKAGE = "quorumlab_worker"
+
+if __name__ == "__main__":
+    if not getattr(sys.flags, "safe_path", False):
+        del sys.path[0]  # our modules must not hide the user's
+    sys.modules[PACKAGE] = type(sys)(PACKAGE)
+    sys.modules[PACKAGE].__path__ = [__file__.rsplit("/", 2)[0]]
+    __import__(f"{PACKAGE}.probe.runs").probe.runs.main(sys.argv[1])

@@ -1,0 +1,99 @@
+"""Whether something has become slower. Benchmarks of users' models and of quorumlab ask this alike."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.differences import difference_of
+
+THRESHOLD = 0.2
+"""The smallest slowdown that counts."""
+ALPHA = 0.05
+
+
+class Verdict(StrEnum):
+    """What the interval of a change says."""
+
+    FASTER = "faster"
+    SLOWER = "slower"
+    """Significantly, and by more than the threshold."""
+    WITHIN = "within the threshold"
+    UNDECIDED = "undecided"
+    """A slowdown beyond the threshold is neither shown nor ruled out."""
+
+
+@dataclass(frozen=True)
+class Change:
+    """The new time divided by the old one, as a geometric mean with its confidence interval."""
+
+    ratio: float
+    low: float
+    high: float
+    """Infinite if the samples are too few for an interval."""
+    n: int
+    threshold: float
+
+    @property
+    def verdict(self) -> Verdict:
+        """What the interval says."""
+        if self.low > 1 and self.ratio > 1 + self.threshold:
+            return Verdict.SLOWER
+        if self.high < 1:
+            return Verdict.FASTER
+        return Verdict.WITHIN if self.high <= 1 + self.threshold else Verdict.UNDECIDED
+
+    @property
+    def figures(self) -> str:
+        """The ratio and its interval in words."""
+        is_faster = self.verdict == Verdict.FASTER
+        ratio, low, high = (1 / x if is_faster else x for x in (self.ratio, self.low, self.high))
+        digits = 2 if ratio < 2 else 1 if ratio < 20 else 0
+        text = f"{ratio:,.{digits}f} times as {'fast' if is_faster else 'long'}"
+        if math.isinf(self.high):
+            return text
+        return f"{text} ({min(low, high):,.{digits}f} to {max(low, high):,.{digits}f})"
+
+    def __str__(self) -> str:
+        share, samples = (
+            f"{100 * self.threshold:g} %",
+            "sample is" if self.n == 1 else "samples are",
+        )
+        return {
+            Verdict.FASTER: self.figures,
+            Verdict.SLOWER: f"slower: it takes {self.figures}",
+            Verdict.WITHIN: f"within the threshold of {share}: it takes {self.figures}",
+            Verdict.UNDECIDED: f"undecided: it takes {self.figures}, and {self.n} {samples} too "
+            f"few to show or rule out a slowdown of {share}",
+        }[self.verdict]
+
+
+def change_of(
+    new: Sequence[float],
+    old: Sequence[float],
+    *,
+    is_paired: bool,
+    threshold: float = THRESHOLD,
+    alpha: float = ALPHA,
+) -> Change:
+    """Compare times by a t test of their logarithms: a paired one, or else Welch's.
+
+    >>> print(change_of([1.0, 2.1, 2.9], [3.0, 6.0, 9.0], is_paired=True))
+    3.0 times as fast (2.7 to 3.3)
+    """
+    n = min(len(new), len(old))
+    if min(*new, *old) <= 0:  # a difference of two noisy times
+        ratio = float(np.median(new) / np.median(old)) if np.median(old) > 0 else math.nan
+        return Change(ratio, 0.0, math.inf, n, threshold)
+    found = difference_of(
+        np.log(new), np.log(old), is_paired=is_paired, alpha=alpha, is_binary=False
+    )
+    middle = found.difference or 0.0
+    if found.sd is None:
+        return Change(math.exp(middle), 0.0, math.inf, n, threshold)
+    low, high = (middle if end is None else end for end in (found.ci_low, found.ci_high))
+    return Change(math.exp(middle), math.exp(low), math.exp(high), n, threshold)
