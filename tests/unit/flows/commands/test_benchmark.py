@@ -21,6 +21,7 @@ from quorumlab.flows.commands.benchmark import (
     write_report,
 )
 from quorumlab.sim_core.errors import DataError, QuorumlabError, UserError
+from tests.support.commands.inline import call
 
 
 def samples(values: Iterable[float | None]) -> Callable[[], tuple[float, float]]:
@@ -93,3 +94,14 @@ def test_scale_and_overrides_are_in_the_names_and_only_for_whole_programs() -> N
     assert case.reference.name == "pool_series x10"
     with pytest.raises(UserError, match="do not apply to insert"):
         choose_cases(["shape_tiny", "insert"], None, None, scale=10)
+
+
+@pytest.mark.parametrize(
+    ("n", "code", "words"), [(3, 1, "slower: it takes 100 times"), (1, 0, "1 sample is too few")]
+)
+def test_few_samples_show_a_large_slowdown_or_are_called_too_few(tmp_path, n, code, words):
+    values = (1.0, 1.3, 0.9)[:n]
+    write_report(report(*values), tmp_path / "old.json")
+    write_report(report(*(100 * value for value in values)), tmp_path / "new.json")
+    done = call("benchmark", "--compare", str(tmp_path / "old.json"), str(tmp_path / "new.json"))
+    assert (done.code, words in done.out) == (code, True)
