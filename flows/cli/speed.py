@@ -83,7 +83,7 @@ def benchmark(
     baseline: Annotated[Path | None, Option(help="Earlier .json file to compare with.")] = None,
     repeat: Annotated[
         int | None,
-        Option(min=1, help="Samples of each case. Default: 5; with --against, until it is clear."),
+        Option(min=1, help="Samples of each case. Default: 5, or until an answer is clear."),
     ] = None,
     scale: Annotated[
         float,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator, Sequence
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
@@ -35,12 +36,15 @@ from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.sim_core.speed.change import Verdict
 from quorumlab.sim_core.speed.growth import growth_of
+from quorumlab.sim_core.speed.timings import Turns
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.version import file_differences
 from quorumlab.tasks.mlflow.client import tracking_address
 
-SAMPLES = 5
+SAMPLES, MAX_SAMPLES = 5, 20
+EXPONENT_MARGIN, EXPONENT_SECONDS = 0.12, 180.0
+"""Further samples are taken until an exponent is known this well, or this time is over."""
 MAX_POINTS = 50
 
 
@@ -99,7 +103,7 @@ def benchmark_model(
         say_what_is_shared(plan.configs[0], "the benchmark", console)
         with showing_activity(console) as show:
             if reference is None:
-                found = _measure(subjects, plan, rule.repeat or SAMPLES, show)
+                found = _measure(subjects, plan, rule.repeat, show)
             else:
                 found = _compare(subjects, earlier, reference.name, rule, show)
         sentences = [*on_outside_files([*subjects, *earlier]), *found.sentences]
@@ -114,8 +118,17 @@ def benchmark_model(
     return [row["name"] for row in slower]
 
 
-def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int, show: Show) -> Measured:
-    turns = take_turns(subjects, lambda turns: turns.n >= repeat, show)
+def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: Show) -> Measured:
+    end = time.monotonic() + EXPONENT_SECONDS
+
+    def is_enough(turns: Turns) -> bool:
+        if repeat is not None or turns.n < SAMPLES:
+            return turns.n >= (repeat or SAMPLES)
+        growth = growth_of(plan.values, turns.warm or turns.cold)
+        is_narrow = growth is None or (growth.exponent.half_width or 0) <= EXPONENT_MARGIN
+        return is_narrow or turns.n >= MAX_SAMPLES or time.monotonic() > end
+
+    turns = take_turns(subjects, is_enough, show)
     timings, times = turns.timings, turns.warm or turns.cold
     rows = list(map(timing_row, subjects, timings, times))
     sentences, more = list(on_warm_up(subjects[-1], timings[-1])), dict[str, Any]()

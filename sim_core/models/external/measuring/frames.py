@@ -19,6 +19,7 @@ COMPREHENSIONS = ("<listcomp>", "<dictcomp>", "<setcomp>", "<genexpr>")
 """They count for the function around them."""
 LIBRARIES = re.compile(r".*/(site|dist)-packages/")
 TOP_LEVEL = "<module>"
+CLOCK = f"{WORKER}/probe/clock.py"
 
 
 class Source(NamedTuple):
@@ -49,6 +50,8 @@ class Frames:
         frames: list[Frame] = []
         for file, line, full in places:
             name = full and full.rpartition(".")[2]  # only some versions of Python know the rest
+            if file == CLOCK:
+                return ()
             if file != SCRIPT and not file.startswith(WORKER):
                 frame = self.frame(file, line, name)
                 if name in COMPREHENSIONS and frames and frames[-1].whole == frame.whole:

@@ -9,8 +9,10 @@ from itertools import dropwhile
 from quorumlab.sim_core.models.external.measuring.frames import Frames
 from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.models.external.worker.probe.runs import SCRIPT
-from quorumlab.sim_core.speed.stacks import Stacks, summed
+from quorumlab.sim_core.speed.stacks import Stack, Stacks, summed
 from quorumlab.sim_core.speed.timings import Timing
+
+Place = tuple[str, int]
 
 
 @dataclass(frozen=True)
@@ -37,12 +39,8 @@ def profile_memory(subject: Subject, timing: Timing) -> MemoryProfile:
     found = subject.probe(0, instrument="memory", n_steps=n_steps, seconds=timing.first[0])
     frames = Frames(subject, found)
 
-    def stacks(entries: list[tuple[list[tuple[str, int]], int]]) -> Stacks:
-        named = (
-            (frames.stack((file, line, None) for file, line in _of_the_model(places)), size)
-            for places, size in entries
-        )
-        return summed(named)
+    def stacks(entries: list[tuple[list[Place], int]]) -> Stacks:
+        return summed((_of_the_model(places, frames), size) for places, size in entries)
 
     moments = {name: stacks(entries) for name, entries in found["memory"].items()}
     objects = [(name, count) for name, count in found["objects"]]
@@ -51,6 +49,8 @@ def profile_memory(subject: Subject, timing: Timing) -> MemoryProfile:
     )
 
 
-def _of_the_model(places: list[tuple[str, int]]) -> list[tuple[str, int]]:
-    """Return a stack from the script on. A deep one has lost its start."""
-    return list(dropwhile(lambda place: place[0] != SCRIPT, places)) or places
+def _of_the_model(places: list[Place], frames: Frames) -> Stack:
+    """Return the model's part of a stack. A deep one has lost its start, and may be all library."""
+    whole = list(dropwhile(lambda place: place[0] != SCRIPT, places))
+    stack = frames.stack((file, line, None) for file, line in whole or places)
+    return stack if not whole or any(frame.is_own for frame in stack) else ()

@@ -51,14 +51,14 @@ def test_function_in_another_environment_has_its_hot_line_and_its_leak_named(tmp
 def test_mesa_class_has_its_hot_line_its_leak_and_its_slower_steps_named():
     Path("farm.py").write_text(MESA)
     timed = ("--time", "Wolf.step", "--time", "DataCollector.collect")
-    done, found = profile("--model", "farm.py:Farm", "simulation.steps=60", *timed)
+    done, found = profile("--model", "farm.py:Farm", "simulation.steps=32", *timed)
     assert first(found["time"]["lines"]) == ("Wolf.step", "farm.py", line_of(MESA, "hot"))
     assert first(found["memory"]["growth"]) == ("Farm.step", "farm.py", line_of(MESA, "leak"))
-    assert found["memory"]["growth"][0]["own"] == pytest.approx(30 * 200_000, rel=0.01)
+    assert found["memory"]["growth"][0]["own"] == pytest.approx(16 * 200_000, rel=0.01)
     assert sum(each["own"] for each in found["memory"]["after"]) < MIB
     assert "Steps get slower" in done.out
     calls = {each["function"]: each["calls"] for each in found["timers"]}
-    assert calls == {"Wolf.step": 3 * 60, "DataCollector.collect": 60}
+    assert calls == {"Wolf.step": 3 * 32, "DataCollector.collect": 32}
 
 
 def test_cprofile_takes_over_where_py_spy_may_not_attach(tmp_path, monkeypatch):

@@ -62,9 +62,12 @@ class Clock:
 
     def __init__(self, instrument: Instrument) -> None:
         self._instrument, self._steps = instrument, array("d")
-        self._started = self._began = Moment.now()
         self.run: Values = {}
         self.loading: Values = {}
+
+    def start(self) -> None:
+        """Note that the imports begin."""
+        self._started = Moment.now()
 
     def begin(self) -> None:
         """Note that the imports are over."""
@@ -96,6 +99,22 @@ class Clock:
     def found(self, results: Values) -> None:
         """Keep a fingerprint of the run's numbers."""
         self.run["results"] = hashlib.sha256(repr(results).encode()).hexdigest()
+
+
+class QuickClock(Clock):
+    """For a run of microseconds. Asking the system for more would empty the caches that it needs."""
+
+    def start(self) -> None:
+        """Do nothing."""
+
+    def begin(self) -> None:
+        """Note that the run begins."""
+        self._wall = time.perf_counter()
+
+    def end(self) -> None:
+        """Note that the run is over."""
+        wall = time.perf_counter() - self._wall
+        self.run = {"wall": wall, "waited": 0.0, "cpu": wall, "other_cpu": 0.0, "peak_mb": 0.0}
 
 
 def _median(values: list[float]) -> float:

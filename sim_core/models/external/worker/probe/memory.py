@@ -93,6 +93,7 @@ class Memory(Instrument):
             halfway, key=lambda each: abs(each.seconds - last.seconds / 2), default=None
         )
         peak = max(self._snapshots, key=lambda each: each.size)
+        _let_mesa_forget()
         gc.collect()
         moments = {"middle": middle, "peak": peak, "end": last, "after": self._snapshot()}
         tracemalloc.stop()
@@ -111,13 +112,10 @@ class Memory(Instrument):
 
     def _snapshot(self) -> Snapshot:
         with self._lock:
-            began, interval = time.perf_counter(), sys.getswitchinterval()
-            sys.setswitchinterval(1e3)  # the model waits, so the run's time can leave this out
-            stacks = _stacks()
-            sys.setswitchinterval(interval)
-            self._snapshots.append(taken := Snapshot(began - self._began, stacks))
+            seconds, used = time.perf_counter() - self._began, time.thread_time()
+            self._snapshots.append(taken := Snapshot(seconds, _stacks()))
             self._own_bytes = max(0, tracemalloc.get_traced_memory()[0] - taken.size)
-            self._began += time.perf_counter() - began
+            self._began += time.thread_time() - used
             return taken
 
 
@@ -131,6 +129,12 @@ def _stacks() -> dict[Stack, int]:
         ):
             found[stack] = statistic.size
     return found
+
+
+def _let_mesa_forget() -> None:
+    """Mesa 3.3 keeps every model for good, to number its agents. That is no leak of the user's."""
+    agent = getattr(sys.modules.get("mesa"), "Agent", None)
+    getattr(agent, "_ids", {}).clear()
 
 
 def _objects_by_type() -> Counter[str]:

@@ -12,10 +12,12 @@ from collections.abc import Callable
 from pathlib import Path
 
 from ..protocol import STDLIB, Values, format_error
-from .clock import Clock, Instrument
+from .clock import Clock, Instrument, QuickClock
 
 SCRIPT = "<measured run>"
 """The file name of a script in stacks."""
+QUICK_CLOCK_BELOW = 0.001
+"""Seconds. Most repetitions of such a run are not interrupted, even on a busy machine."""
 ATTACH_SECONDS = 0.3
 """Time for a sampling profiler to find the interpreter."""
 
@@ -31,6 +33,7 @@ def main(order_file: str) -> None:
     instrument, folder = _instrument(order), Path.cwd()
     first, *second = (_main_of(text, instrument) for text in order["scripts"])
     clock = Clock(instrument)
+    clock.start()
     try:
         for name in order["libraries"]:
             importlib.import_module(name)
@@ -84,7 +87,10 @@ def _repeat(run: Callable[[Clock], None], order: Values, folder: Path) -> Values
     while not runs or (runs[0]["wall"] < order["repeat_below"] and time.perf_counter() < end):
         os.chdir(folder)
         gc.collect()  # or the script would freeze the garbage of the last run
-        run(clock := Clock(Instrument()))
+        is_quick = bool(runs) and runs[0]["wall"] < QUICK_CLOCK_BELOW
+        clock = (QuickClock if is_quick else Clock)(Instrument())
+        clock.start()
+        run(clock)
         runs.append(clock.run)
     is_steady = all(each["results"] == runs[0]["results"] for each in runs)
     return sorted(runs, key=lambda each: each["wall"])[len(runs) // 2] if is_steady else runs[0]
