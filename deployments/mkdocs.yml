@@ -119,6 +119,7 @@ nav:
       - guides/project.md
       - guides/traffic.md
       - guides/plugins.md
+      - guides/speed.md
       - guides/long-sweeps.md
       - guides/resume-and-verify.md
       - guides/services.md

@@ -133,7 +133,10 @@ def show_report(
     _show_programs([row for row in report["results"] if "driver_seconds" in row], console)
     for name, change in found.items():
         advice = " To decide, measure both with a higher --repeat."
-        console.print(Text(f"{name}: {change}.{advice * (change.verdict == Verdict.UNDECIDED)}"))
+        console.print(
+            Text(f"{name}: {change}.{advice * (change.verdict == Verdict.UNDECIDED)}"),
+            soft_wrap=True,
+        )
     return slower
 
 

@@ -110,10 +110,13 @@ def benchmark_model(
         report = model_report(subjects[0], found.rows) | found.more | {"sentences": sentences}
     console.print(_table(found.rows))
     for sentence in sentences:
-        console.print(for_terminal(sentence))
+        console.print(for_terminal(sentence), soft_wrap=not console.is_terminal)
     file = keep_report(report, workspace, output)
     publish_report(report, [file], workspace, config.tracking, console.print)
-    console.print(for_terminal(f"report  {config.workspace / file.relative_to(workspace)}", "dim"))
+    console.print(
+        for_terminal(f"report  {config.workspace / file.relative_to(workspace)}", "dim"),
+        soft_wrap=True,
+    )
     slower = (row for row in found.rows if row.get("against", {}).get("verdict") == Verdict.SLOWER)
     return [row["name"] for row in slower]
 
@@ -160,7 +163,7 @@ def _compare(
 
 
 def _verdict(subject: Subject, speed: Speed, sameness: Sameness) -> Iterator[str]:
-    ending = "with identical results" if sameness.is_identical else "but the results differ"
+    ending = "with identical results" if sameness.is_identical else "with other results"
     is_known = sameness.is_identical or sameness.found
     yield f"{subject.name}: {speed.change}{f', {ending}' if is_known else ''}."
     if speed.change.verdict == Verdict.UNDECIDED:

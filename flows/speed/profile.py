@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from statistics import median
 
 from quorumlab.flows.speed.remarks import on_warm_up
@@ -92,11 +92,14 @@ class Profile:
             "Lines that hold more at the end of the run than in its middle": self.growing,
             "Lines whose memory stays after the run": stacks.holders(memory.after),
         }
-        sections = (
+        peak, growing, after = (
             _of_lines(title, "memory", shares, bytes_in_words, SMALLEST_BYTES)
             for title, shares in tables.items()
         )
-        return [each for each in sections if each.rows]
+        if after.rows == peak.rows:
+            peak = replace(peak, title=f"{peak.title}, and still after the run")
+            after = replace(after, rows=[])
+        return [each for each in (peak, growing, after) if each.rows]
 
     def advice(self) -> list[str]:
         """Return what follows from the measurements."""
@@ -156,7 +159,7 @@ class Profile:
         for frame, size, _ in staying[:1]:
             yield (
                 f"{bytes_in_words(size)} from {frame.place} stay in use after the run. "
-                "That is a leak, unless it is a cache or an import."
+                "That is a leak or a cache, in your code or in a library that it calls."
             )
 
 
@@ -199,7 +202,7 @@ def _of_functions(title: str, shares: Sequence[Share]) -> Section:
         for frame, own, total in shares[:SHOWN]
         if total >= SMALLEST_SHARE
     ]
-    return Section(title, ("time", "with all it calls", "function", "file"), rows, 2)
+    return Section(title, ("time", "total", "function", "file"), rows, 2)
 
 
 def _of_lines(

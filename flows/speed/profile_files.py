@@ -53,9 +53,9 @@ def profile_files(profile: Profile) -> dict[str, str]:
 def show_profile(profile: Profile, console: Console) -> None:
     """Print the tables, and then the advice, where the terminal keeps it in view."""
     _print_sections([*profile.time_sections(), *profile.memory_sections()], console)
-    console.print(for_terminal(profile.summary))
+    console.print(for_terminal(profile.summary), soft_wrap=not console.is_terminal)
     for sentence in profile.advice():
-        console.print(for_terminal(f"• {sentence}"))
+        console.print(for_terminal(f"• {sentence}"), soft_wrap=not console.is_terminal)
 
 
 def _print_sections(sections: Sequence[Section], console: Console) -> None:

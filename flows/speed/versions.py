@@ -14,6 +14,7 @@ from quorumlab.sim_core.speed.timings import Turns
 from quorumlab.sim_core.text.messages import listed
 
 MIN_PAIRS, USUAL_PAIRS, MAX_PAIRS = 6, 10, 40
+SHOWN = 3
 NARROW = 1.12
 """An interval whose ends are within this factor needs no more samples."""
 MAX_SECONDS = 600.0
@@ -108,7 +109,9 @@ class Sameness:
         if self.found:
             first, *others = self.found
             text = f"The results differ. With the seed {self.seed}, {first}."
-            text += f" Also different: {listed([each.name for each in others])}." * bool(others)
+            names = [each.name for each in others[:SHOWN]]
+            more = f" and {len(others) - SHOWN} more" * (len(others) > SHOWN)
+            text += f" Also different: {listed(names)}{more}." * bool(others)
             if all(each.is_rounding for each in self.found):
                 text += " All values agree to nine digits, so the cause may be rounding."
             parts.append(text)

@@ -82,7 +82,7 @@ class LoggingConfig(Frozen):
 
 
 class ProfilingConfig(Frozen):
-    """Profiling of a command's first run. `quorumlab profile` works without this setting."""
+    """Profiling of a command's first run. To look inside a model of your own, use `quorumlab profile`."""
 
     kind: ProfileKind = "off"
     """`time` (pyinstrument), `memory` (memray) or `growth` (memory by source line, and numbers of objects).

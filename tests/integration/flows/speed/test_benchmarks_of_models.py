@@ -71,7 +71,7 @@ def test_slowdown_since_an_experiment_fails_and_the_first_difference_is_named():
     done = call("benchmark", "--model", "quick.py:Walk", "--against", "before", columns=400)
     assert done.code == 1, done.err
     assert "slower: it takes" in done.out
-    assert "but the results differ" in done.out
+    assert "with other results" in done.out
     assert "x in step 7 is" in done.out
     with closing(sqlite3.connect("workspace/mlflow.db")) as tracking:
         ratios = tracking.execute("SELECT value FROM metrics WHERE key LIKE '%time_ratio%'")
