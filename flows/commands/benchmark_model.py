@@ -16,6 +16,7 @@ from rich.table import Column, Table
 from quorumlab.flows.benchmarks.publishing import keep_report, publish_report
 from quorumlab.flows.benchmarks.reports import expect_writable
 from quorumlab.flows.commands.run import say_what_is_shared
+from quorumlab.flows.speed.differences import differences, expect_own_files
 from quorumlab.flows.speed.remarks import on_outside_files, on_warm_up
 from quorumlab.flows.speed.reports import Row, comparison_row, model_report, timing_row
 from quorumlab.flows.speed.subjects import Compose, find_reference, plan_of, subjects_of
@@ -24,7 +25,6 @@ from quorumlab.flows.speed.versions import (
     Rule,
     Sameness,
     Speed,
-    changed_defaults,
     compare_results,
     compare_speed,
 )
@@ -39,7 +39,6 @@ from quorumlab.sim_core.speed.growth import growth_of
 from quorumlab.sim_core.speed.timings import Turns
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
-from quorumlab.sim_core.versions.version import file_differences
 from quorumlab.tasks.mlflow.client import tracking_address
 
 SAMPLES, MAX_SAMPLES = 5, 20
@@ -127,7 +126,7 @@ def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: 
     def is_enough(turns: Turns) -> bool:
         if repeat is not None or turns.n < SAMPLES:
             return turns.n >= (repeat or SAMPLES)
-        growth = growth_of(plan.values, turns.warm or turns.cold)
+        growth = growth_of(plan.values, turns.with_size)
         is_narrow = growth is None or (growth.exponent.half_width or 0) <= EXPONENT_MARGIN
         return is_narrow or turns.n >= MAX_SAMPLES or time.monotonic() > end
 
@@ -135,8 +134,9 @@ def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: 
     timings, times = turns.timings, turns.warm or turns.cold
     rows = list(map(timing_row, subjects, timings, times))
     sentences, more = list(on_warm_up(subjects[-1], timings[-1])), dict[str, Any]()
-    if (growth := growth_of(plan.values, times)) is not None:
-        sentences.append(str(growth))
+    if (growth := growth_of(plan.values, turns.with_size)) is not None:
+        ending = " That includes the warm-up, which grows too." * turns.warm_up_grows
+        sentences.append(f"{growth}{ending}")
         ends = {"low": growth.exponent.ci_low, "high": growth.exponent.ci_high}
         more["growth"] = {"key": growth.key, "exponent": growth.exponent.mean, **ends}
     return Measured(rows, sentences, more)
@@ -149,8 +149,9 @@ def _compare(
     for subject in (each for pair in pairs for each in reversed(pair)):
         show(f"trying {subject.name} {subject.version_name}".rstrip())
         subject.script(0)  # a version that fails does so before anything is timed
-    files = file_differences(*(each.host.checkout.version for each in reversed(pairs[0])))
-    changes = [*files, *changed_defaults(*pairs[0])]
+    for pair in pairs:
+        expect_own_files(*pair)
+    changes = differences(*pairs[0])
     rows, sentences = [], [f"Since {reference}: {listed(changes) or 'no file has changed'}."]
     rule = replace(rule, alpha=rule.alpha / len(pairs))  # 95 % for all points together
     for new, old in pairs:

@@ -3,16 +3,24 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from statistics import median
 
 from quorumlab.flows.speed.words import seconds_in_words
 from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.speed.timings import Timing
 from quorumlab.sim_core.text.messages import listed
 
+NOTABLE = 0.3
+"""The share of a first run from which its warm-up is worth advice."""
+
 
 def on_warm_up(subject: Subject, timing: Timing) -> Iterator[str]:
     """Yield who pays for the warm-up, or why it is not known."""
-    if timing.warm_up and not subject.shares_process:
+    if (
+        timing.warm_up
+        and timing.warm_up > NOTABLE * median(timing.first)
+        and not subject.shares_process
+    ):
         yield (
             f"The first run of a process takes {seconds_in_words(timing.warm_up)} longer than the "
             "next. In an experiment, every run is such a first run. With isolation=none, each "

@@ -7,10 +7,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from quorumlab.flows.speed.turns import Show, take_turns
+from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.speed.change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.speed.same_results import Mismatch, mismatches
 from quorumlab.sim_core.speed.timings import Turns
+from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 
 MIN_PAIRS, USUAL_PAIRS, MAX_PAIRS = 6, 10, 40
@@ -97,11 +99,13 @@ class Sameness:
     """The model's seed in the run that differs."""
     unsteady: set[str] = field(default_factory=set)
     """What differs between two runs of one version with one seed, and so cannot be compared."""
+    not_kept: set[str] = field(default_factory=set)
+    """Returned values that are neither metrics nor tables."""
 
     @property
     def is_identical(self) -> bool:
         """Whether everything was compared, and nothing differs."""
-        return not (self.found or self.unsteady)
+        return not (self.found or self.unsteady or self.not_kept)
 
     def sentences(self) -> list[str]:
         """Return what differs, and what could not be compared."""
@@ -115,11 +119,16 @@ class Sameness:
             if all(each.is_rounding for each in self.found):
                 text += " All values agree to nine digits, so the cause may be rounding."
             parts.append(text)
-        if self.unsteady:
-            parts.append(
-                f"Not compared, because it differs between two runs of one version with one seed: "
-                f"{listed(sorted(self.unsteady))}.{'' if self.found else ' Nothing else differs.'}"
+        gaps = {
+            "it differs between two runs of one version with one seed": self.unsteady,
+            "it is neither a metric nor a table": self.not_kept,
+        }
+        for reason, left_out in gaps.items():
+            parts += [f"Not compared, because {reason}: {listed(sorted(left_out))}."] * bool(
+                left_out
             )
+        if parts and not self.found:
+            parts.append("All other results are identical.")
         return parts
 
 
@@ -137,12 +146,13 @@ def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sam
         found = [each for each in mismatches(now, then) if each.name not in sameness.unsteady]
         for subject, first in ((old, then), (new, now)) if found else ():
             sameness.unsteady |= {each.name for each in mismatches(subject.results(number), first)}
+        sameness.not_kept |= _not_kept(now, then)
         sameness.found = [each for each in found if each.name not in sameness.unsteady]
         sameness.seed = now.details["seed"] if sameness.found else None
     return sameness
 
 
-def changed_defaults(new: Subject, old: Subject) -> list[str]:
-    """Return the parameters whose values differ, because each version has its own defaults."""
-    now, then = new.parameters, old.parameters
-    return [f"{k} {then[k]} -> {now[k]}" for k in now if k in then and now[k] != then[k]]
+def _not_kept(*runs: Progress) -> set[str]:
+    stored = (from_stored(each) for run in runs for each in run.details.get("warnings", ()))
+    doubts = (each for each in stored if isinstance(each, Doubt) and each.code == "not-kept")
+    return {name for doubt in doubts for name in doubt.subjects}

@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 
 from quorumlab.flows.benchmarks.publishing import keep_report, publish_report
+from quorumlab.flows.speed.differences import expect_own_files
 from quorumlab.flows.speed.profile import profile_of
 from quorumlab.flows.speed.profile_files import profile_files
 from quorumlab.flows.speed.reports import comparison_row, model_report
@@ -86,11 +87,19 @@ def _expect_no_harm(subject: Subject) -> None:
     """Nothing that tonight's runs have written may be written again, least of all by an earlier version."""
     if not subject.settings.check_seed:
         raise _NotTimed("check_seed=false says that runs must not be repeated")
-    if not subject.is_python and (names := shared_paths(subject.host.checkout.version)):
+    if subject.is_python:
+        try:
+            subject.results(0, is_protected=True)
+        except RunFailed as error:
+            first = error.problem.partition("\n")[0]
+            raise _NotTimed(
+                f"in a trial that must stay in its copy of the project, {first}"
+            ) from error
+        names = sorted(subject.written_outside)  # the model may have caught the error
+    else:
+        names = shared_paths(subject.host.checkout.version)
+    if names:
         raise _NotTimed(f"runs may write {listed(names)}, outside their copy of the project")
-    subject.script(0)
-    if names := sorted(subject.written_outside):
-        raise _NotTimed(f"runs write {listed(names)}, outside their copy of the project")
 
 
 def _compared(
@@ -112,6 +121,10 @@ def _compared(
         earlier = stack.enter_context(
             subjects_of(old_plan, chosen, config.workspace, f"in {reference.name}")
         )
+        for new, old in zip(today, earlier, strict=True):
+            _expect_no_harm(old)
+            old.script(0)
+            expect_own_files(new, old)
         worst, files = (0.0, today[0]), dict[str, str]()
         for new, old in zip(today, earlier, strict=True):
             log(f"timing {new.label} beside its version in {before.name}")

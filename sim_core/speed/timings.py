@@ -8,9 +8,9 @@ from functools import cached_property
 from statistics import median
 
 QUICK_SECONDS = 0.01
-"""A single run that is shorter is mostly noise, and a shorter warm-up is not worth a word."""
-WARM_UP_SHARE = 0.15
-"""A smaller warm-up, as a share of a run, cannot be told from noise."""
+"""A single run that is shorter is mostly noise."""
+WARM_UP_SHARE, WARM_UP_SECONDS = 0.15, 0.001
+"""A smaller warm-up, as a share of a run or in seconds, cannot be told from noise."""
 OTHERS_SHARE = 0.05
 N_TRIED_TWICE = 3
 """The samples that always have a second run. Later ones have it only if it was of use."""
@@ -103,7 +103,7 @@ class Timing:
             return None
         more = [self.seconds(first) - self.seconds(second) for first, second in self._twice]
         least = WARM_UP_SHARE * median(self.seconds(second) for _, second in self._twice)
-        return median(more) if min(more) > 0 and median(more) > max(least, QUICK_SECONDS) else 0.0
+        return median(more) if min(more) > 0 and median(more) > max(least, WARM_UP_SECONDS) else 0.0
 
     @property
     def needs_second(self) -> bool:
@@ -172,6 +172,18 @@ class Turns:
         found = [times for each in timings if (times := each.second) is not None]
         is_of_use = len(found) == len(timings) and any(each.needs_second for each in timings)
         return found if is_of_use else None
+
+    @property
+    def warm_up_grows(self) -> bool:
+        """Whether the warm-up differs much between the subjects. It is then their work, which a cache keeps."""
+        warm_ups = [each.warm_up or 0.0 for each in self.timings]
+        runs = [median(times) for times in self.warm or self.cold]
+        return max(warm_ups) - min(warm_ups) > max(min(warm_ups), max(runs) / 2)
+
+    @property
+    def with_size(self) -> list[list[float]]:
+        """The times of points of different sizes, without a warm-up that is the same for all."""
+        return self.cold if self.warm_up_grows else self.warm or self.cold
 
     @property
     def cold(self) -> list[list[float]]:

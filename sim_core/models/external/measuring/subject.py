@@ -26,6 +26,7 @@ from quorumlab.sim_core.models.external.settings import (
     name_of,
 )
 from quorumlab.sim_core.models.external.worker.loading import parts_of
+from quorumlab.sim_core.models.external.worker.startup._quorumlab_use import PATH
 from quorumlab.sim_core.runs.point_values import Scalar, flatten
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.speed.timings import QUICK_SECONDS, Run, Sample
@@ -43,12 +44,27 @@ SLOWDOWN = 20
 class _UnrecordedRun(ExternalRun):
     """A run as an experiment executes it. It leaves no record, and its files stay in the copy."""
 
+    is_protected = False
+    """Whether it is stopped before it changes a file outside the copy, or starts a program."""
     written_outside: Sequence[str] = ()
+    read_outside: Sequence[str] = ()
+
+    def _request(
+        self, isolation: str, resume: Values | None = None, *, saves: bool = False
+    ) -> Values:
+        if self.is_protected:  # the protection lasts as long as its process
+            isolation = fork_or_process(self._settings, self._host.description)
+        return super()._request(isolation, resume, saves=saves) | {
+            "is_protected": self.is_protected
+        }
 
     def _finish(self, done: Values) -> tuple[Values, Collected]:
         checkout, paths = self._host.checkout, map(Path, done["opened"]["written"])
         outside = (checkout.original(path) for path in paths if not checkout.is_private(path))
         self.written_outside = sorted(str(path) for path in outside if path.is_file())
+        events = (event.partition(":") for event in done["opened"]["used"] or ())
+        read = [*done["opened"]["read"], *(name for kind, _, name in events if kind == PATH)]
+        self.read_outside = [name for name in read if not checkout.is_private(Path(name))]
         return super()._finish(done)
 
 
@@ -63,6 +79,8 @@ class Subject:
     """How errors call its version, such as `in HEAD~1`."""
     written_outside: set[str] = field(default_factory=set)
     """Files of the user's that its runs have changed, because no copy has them."""
+    read_outside: set[str] = field(default_factory=set)
+    """Files that its runs have read or imported as they are today."""
     _scripts: dict[int, str] = field(default_factory=dict)
 
     @property
@@ -117,8 +135,10 @@ class Subject:
         """
         return self.results(0)
 
-    def results(self, number: int) -> Progress:
+    def results(self, number: int, *, is_protected: bool = False) -> Progress:
         """Execute a run as an experiment would, and return all that it gives.
+
+        If it `is_protected`, it fails before its Python changes a file outside the copy.
 
         Raises:
             RunFailed: it has failed.
@@ -127,10 +147,12 @@ class Subject:
         options, poll = ExecutionOptions(memory_mb=spec.memory_mb), self._limit(1)
         try:
             run = _UnrecordedRun(settings, replicate, options, is_dry=True, host=self.host)
+            run.is_protected = is_protected
             (progress,) = run.advance(spec.steps, lambda _: poll())
         except (ModelFailed, RunTimeout) as error:
             raise self._failure(str(error)) from error
         self.written_outside.update(run.written_outside)
+        self.read_outside.update(run.read_outside)
         return progress
 
     def sample(self, number: int, *, with_second: bool) -> Sample:

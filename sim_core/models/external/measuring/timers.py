@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.models.external.measuring.frames import Frames
 from quorumlab.sim_core.models.external.measuring.subject import Subject
+from quorumlab.sim_core.speed.timings import Run
 from quorumlab.sim_core.text.messages import did_you_mean, shown, similar_names
 
 
@@ -19,6 +20,7 @@ class Timer:
     place: str
     calls: int
     mean_seconds: float | None
+    """Without the run's share of waiting for a processor."""
     p95_seconds: float | None
 
 
@@ -46,13 +48,14 @@ def time_functions(subject: Subject, names: Sequence[str]) -> list[Timer]:
                 f"--time {shown(name)}: a generator or coroutine pauses, so its calls have no duration",
                 advice="Leave it out: the table of functions has its share of the time",
             )
-    frames = Frames(subject, found)
+    frames, run = Frames(subject, found), Run(**found["first"])
+    share = run.undisturbed / run.wall if run.is_alone else 1.0
     return [
         Timer(
             each["function"],
             frames.frame(each["file"], each["line"], None).place,
             each["calls"],
-            each.get("mean"),
+            each["mean"] * share if each["calls"] else None,
             each.get("p95"),
         )
         for each in found["timers"]

@@ -11,6 +11,7 @@ from .by_hand import run_script
 from .loading import is_script, may_be_started, parts_of
 from .protocol import Unusable, Values
 from .python_model import PythonModel
+from .trial import protect_shared_files
 
 if TYPE_CHECKING:
     from .commands import Command, Program
@@ -67,6 +68,8 @@ class Target:
 
             return measure(request, self.folder)
         if self.python is not None and self.is_python(request):
+            if request.get("is_protected"):
+                protect_shared_files()
             return self.python.execute(request)
         command, program = self._commands
         return (command if request["binding"]["kind"] == "command" else program).execute(request)

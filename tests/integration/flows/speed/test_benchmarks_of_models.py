@@ -1,6 +1,8 @@
 """`quorumlab benchmark` times a user's model, and compares it with an earlier version."""
 
 import sqlite3
+import subprocess
+import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -72,6 +74,7 @@ def test_slowdown_since_an_experiment_fails_and_the_first_difference_is_named():
     assert done.code == 1, done.err
     assert "slower: it takes" in done.out
     assert "with other results" in done.out
+    assert "model walk.py:Walk -> quick.py:Walk" in done.out
     assert "x in step 7 is" in done.out
     with closing(sqlite3.connect("workspace/mlflow.db")) as tracking:
         ratios = tracking.execute("SELECT value FROM metrics WHERE key LIKE '%time_ratio%'")
@@ -119,3 +122,44 @@ def test_what_cannot_be_compared_gets_a_clear_message(old, new, more, code, mess
     done, report = benchmark(*WALK, *more)
     assert (done.code, report) == (code, None)
     assert message in done.err
+
+
+def test_version_that_would_run_todays_files_is_refused_and_the_advice_helps(tmp_path):
+    subprocess.run([sys.executable, "-m", "venv", "--without-pip", tmp_path / "env"], check=True)
+    (packages,) = tmp_path.glob("env/lib/*/site-packages")
+    (packages / "editable.pth").write_text(str(Path("src").absolute()))
+    files = {"run.py": "import own\nprint('x:', own.X)", "src/own.py": "X = 1", "README.md": ""}
+    commit(files | {"sim.sh": "echo x: 1"})
+    for name, text in {"src/own.py": "X = 2", "README.md": "more", "sim.sh": "echo x: 2"}.items():
+        Path(name).write_text(text)
+    against = ("--against", "HEAD", "--repeat", "2")
+    command = ("--model", f"{tmp_path}/env/bin/python run.py {{seed}}")
+    script = ("--model", f"sh '{Path('sim.sh').absolute()}' {{seed}}")
+    for model, file in ((command, "src/own.py"), (script, "sim.sh")):
+        done, _ = benchmark(*model, *against)
+        assert (done.code, f"uses today's {file}" in done.err) == (2, True), done
+    done, _ = benchmark(*command, *against, "hydra.job.env_set.PYTHONPATH=src")
+    assert "x is 2, and was 1" in done.out
+    assert "): sim.sh changed, src/own.py changed." in done.out
+
+
+CACHED = """
+import functools, time
+@functools.cache
+def table(n):
+    time.sleep({pause} * n**2)
+def simulate(seed, n=1):
+    table(n)
+    return {{"x": seed, "winner": "red"}}
+"""
+
+
+def test_work_that_a_cache_keeps_counts_for_the_exponent_and_for_the_verdict():
+    commit({"cached.py": CACHED.format(pause=0.02)})
+    _, report = benchmark("--model", "cached.py:simulate", "parameters.n=1,4", "--repeat", "3")
+    assert report["growth"]["exponent"] == pytest.approx(2, abs=0.25)
+    Path("cached.py").write_text(CACHED.format(pause=0.004))
+    done, report = benchmark("--model", "cached.py:simulate", "--against", "HEAD", "--repeat", "3")
+    assert report["results"][0]["against"]["time_ratio"] < 0.5
+    assert "neither a metric nor a table: winner" in done.out
+    assert "with identical results" not in done.out

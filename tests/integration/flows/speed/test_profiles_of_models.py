@@ -81,7 +81,8 @@ def test_script_is_profiled_with_its_edited_constants():
     assert first(found["time"]["lines"]) == ("rest", "nap.py", line_of(source, "hot"))
     (timer,) = found["timers"]
     assert timer["calls"] == 8
-    assert min(timer["mean_seconds"], timer["p95_seconds"]) >= 0.05
+    assert timer["p95_seconds"] >= 0.05
+    assert timer["mean_seconds"] == pytest.approx(0.05, rel=0.3)
     assert "the run does not compute" in done.out
 
 

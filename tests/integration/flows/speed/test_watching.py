@@ -53,13 +53,10 @@ def test_slowdown_is_reported_with_its_benchmark_and_its_flame_graph(night, monk
     assert (done.code, report["results"][0]["name"]) == (1, "walk.py:Walk steps=5")
 
 
-def test_earlier_version_is_not_run_over_a_file_outside_the_project(night, tmp_path):
-    def writing(text):
-        return walk().replace(
-            "time.sleep", f"open({str(outside)!r}, 'w').write({text!r}); time.sleep"
-        )
-
+def test_no_version_is_timed_if_it_would_change_a_file_outside_the_project(night, tmp_path):
     outside = tmp_path / "result.txt"
-    night(writing("old"))
-    assert f"runs write {outside}" in night(writing("new"))["notes"][-1]
-    assert outside.read_text() == "new"
+    writing = walk().replace("time.sleep", f"open({str(outside)!r}, 'a').write('x'); time.sleep")
+    night(writing)
+    before = outside.read_text()
+    assert f"it would change {outside}" in night(walk())["notes"][-1]
+    assert outside.read_text() == before

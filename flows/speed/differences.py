@@ -1,0 +1,44 @@
+"""How two measured versions differ, and whether the earlier one really runs its own files."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.models.external.measuring.subject import Subject
+from quorumlab.sim_core.models.external.settings import name_of
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.sim_core.versions.mentions import words_in
+from quorumlab.sim_core.versions.version import file_differences
+
+
+def differences(new: Subject, old: Subject) -> list[str]:
+    """Return the model, the files and the defaults that have changed."""
+    before, after = old.host.checkout.version, new.host.checkout.version
+    no_inputs = {entry.name for entry in after.layout or ()} - after.files.keys()
+    covered = {name: file for name, file in before.files.items() if name not in no_inputs}
+    changes = file_differences(before.model_validate(dict(before) | {"files": covered}), after)
+    then, now = ({"model": name_of(each.settings.program)} | each.parameters for each in (old, new))
+    return changes + [f"{k} {then[k]} -> {now[k]}" for k in now if then.get(k, now[k]) != now[k]]
+
+
+def expect_own_files(new: Subject, old: Subject) -> None:
+    """Check that the earlier version's runs so far have not reached today's changed files.
+
+    Raises:
+        UserError: they have, so today's code would be compared with itself.
+    """
+    checkout, today = old.host.checkout, new.host.checkout.version.meanings
+    before, command = checkout.version, "" if old.is_python else old.settings.program
+    named = {*before.named, *words_in(command), *command.split()}
+    paths = {*old.read_outside, *filter(os.path.isabs, named)}
+    reached, project = {Path(os.path.realpath(path)) for path in paths}, checkout.project.resolve()
+    changed = (name for name, was in before.meanings.items() if today.get(name) != was)
+    if names := sorted(name for name in changed if project / name in reached):
+        raise UserError(
+            f"the model {old.version_name} uses today's {listed(names)}, through an absolute path "
+            "or an editable installation, so the two versions cannot be compared",
+            advice="Name the project's files by relative paths. For a package, name its file in "
+            "--model, or set hydra.job.env_set.PYTHONPATH to its folder, such as src",
+        )
