@@ -209,6 +209,8 @@ def converted(value: Any, default: Any, annotation: Any = EMPTY, make: Make = ma
     >>> converted([[1, 2]], ((0, 0), (4, 4))), converted({"2": 0.9}, {1: 0.2, 2: 0.5})
     (((1, 2),), {1: 0.2, 2: 0.9})
     """
+    if type(value) is type(default) and type(value) in (int, float) and annotation is EMPTY:
+        return value  # the usual case
     if isinstance(default, dataclasses.Field) and callable(default.default_factory):
         default = default.default_factory()
     kind = class_of(annotation, default)

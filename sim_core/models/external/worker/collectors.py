@@ -20,6 +20,7 @@ from .generators import state_of
 from .protocol import Values, doubt
 from .report import Report, attribute_of, summarise
 
+WITHOUT_ATTRIBUTES = frozenset((bool, int, float, str, type(None), list, tuple, dict, set))
 NOT_FIRST = doubt(
     "collected-otherwise",
     "The reporters of {subject} are read again after each step, but the model collected other "
@@ -33,6 +34,10 @@ def collectors_of(model: Any) -> Values:
     found: dict[int, tuple[str, Any]] = {}
     usual = {"datacollector": attribute_of(model, "datacollector")}
     for name, value in {**usual, **attribute_of(model, "__dict__", {})}.items():
+        if type(value) in WITHOUT_ATTRIBUTES and (
+            type(value) not in (dict, list) or "collector" not in name.lower()
+        ):
+            continue  # asking them would raise an error, in every step
         parts = [(name, value)]
         if type(value) in (dict, list) and "collector" in name.lower():
             pairs = value.items() if isinstance(value, dict) else enumerate(value)

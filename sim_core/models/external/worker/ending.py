@@ -11,7 +11,6 @@ import signal
 import stat
 import sys
 import weakref
-from contextlib import suppress
 from typing import Any
 
 from .protocol import doubt
@@ -22,38 +21,46 @@ THREAD_STOPPED = doubt(
     f"A thread of the model was still running {THREAD_SECONDS} s after its run, and was stopped",
     advice="Join it in the model, or make it a daemon.",
 )
+BUFFERED = frozenset((io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom))
+Files = set[tuple[int, int]]
+"""The descriptor and inode of each."""
 
-
-_frozen: weakref.WeakSet[Any] = weakref.WeakSet()
+_frozen: list[weakref.ref[Any]] = []
 """Files that the collector no longer lists."""
 
 
 def freeze_objects() -> None:
     """Keep later collections off what exists now. They would be slow, and copy a fork's memory."""
-    _frozen.update(_files())
+    _frozen[:] = [file for file in _frozen if file() is not None]
+    _frozen.extend(map(weakref.ref, _files()))
     gc.freeze()
 
 
 def _files() -> list[Any]:
-    kinds = {io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom}
-    return [each for each in gc.get_objects() if type(each) in kinds]
+    return [each for each in gc.get_objects() if type(each) in BUFFERED]
 
 
 def flush_files() -> None:
     """Write out what the files that the model has left open still hold."""
-    for file in (*_files(), *_frozen):
-        with suppress(ValueError, BrokenPipeError):  # closed
-            file.flush()
+    for file in _files() + [reference() for reference in _frozen]:
+        try:
+            if file is not None:
+                file.flush()
+        except (ValueError, BrokenPipeError):  # noqa: PERF203 - it is closed
+            pass
 
 
-def files_being_written() -> set[tuple[int, int]]:
-    """Return the descriptor and inode of each file that is open for writing, in any language."""
+def files_being_written() -> Files:
+    """Return the files that are open for writing, in any language."""
     found = set()
     for descriptor in map(int, os.listdir("/dev/fd")):  # noqa: PTH208 - quicker
-        with suppress(OSError):  # the listing's own descriptor
-            status, flags = os.fstat(descriptor), fcntl.fcntl(descriptor, fcntl.F_GETFL)
-            if stat.S_ISREG(status.st_mode) and flags & os.O_ACCMODE != os.O_RDONLY:
-                found.add((descriptor, status.st_ino))
+        try:
+            if fcntl.fcntl(descriptor, fcntl.F_GETFL) & os.O_ACCMODE != os.O_RDONLY:
+                status = os.fstat(descriptor)
+                if stat.S_ISREG(status.st_mode):
+                    found.add((descriptor, status.st_ino))
+        except OSError:  # noqa: PERF203 - the descriptor of the listing itself
+            pass
     return found
 
 
@@ -63,9 +70,14 @@ def release_model() -> None:
     gc.collect()
 
 
+def has_threads() -> bool:
+    """Return whether Python runs more than one thread."""
+    return "threading" in sys.modules and sys.modules["threading"].active_count() > 1
+
+
 def wait_for_threads() -> bool:
     """Wait for the threads that Python would wait for. Return whether they have ended in time."""
-    if (threading := sys.modules.get("threading")) is None or threading.active_count() == 1:
+    if not has_threads():
         return True
 
     def give_up(*_: object) -> None:
@@ -74,7 +86,7 @@ def wait_for_threads() -> bool:
     signal.signal(signal.SIGALRM, give_up)
     signal.alarm(THREAD_SECONDS)
     try:
-        threading._shutdown()  # noqa: SLF001 - also ends pools of threads, which `join` would not
+        sys.modules["threading"]._shutdown()  # noqa: SLF001 - unlike `join`, it ends pools too
         signal.alarm(0)
     except TimeoutError:
         return False

@@ -8,6 +8,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from posix import stat  # the watches replace that of `os`
 from typing import Any
 
 from .libraries import copy
@@ -44,7 +45,7 @@ class _RunWatch(Watch):
             _keep(kind, path, stamp)
 
     def catch_up(self) -> None:
-        if os.stat(self.journal).st_size > self.position:  # noqa: PTH116 - for each opened file
+        if stat(self.journal).st_size > self.position:
             with Path(self.journal).open("rb") as file:
                 file.seek(self.position)
                 lines, _, unfinished = file.read().rpartition(b"\n")
@@ -77,7 +78,7 @@ def install() -> None:
 
 def begin() -> None:
     """Make this the process of a new run. What the model's import has opened still counts."""
-    if os.stat(_watch.journal).st_size:  # noqa: PTH116 - a fork pays for each page that it touches
+    if stat(_watch.journal).st_size:
         os.truncate(_watch.journal, 0)
     _watch.pid, _watch.position = os.getpid(), 0
 
@@ -107,11 +108,14 @@ def note_output(path: Path, *, is_appended: bool = False) -> None:
 def report() -> dict[str, Any]:
     """Return the files that were read before they were written, written, and searched for."""
     _watch.catch_up()
-    appended = (path for path, mode in written.items() if mode == APPEND and Path(path).is_file())
+    appended = {}
+    for path, mode in written.items():
+        if mode == APPEND and Path(path).is_file():
+            appended[path] = Path(path).stat().st_size
     return {
         "read": dict(_read),
         "written": dict(written),
-        "appended": {path: Path(path).stat().st_size for path in appended},
+        "appended": appended,
         "missed": sorted(_searched[MISS]),
         "listed": sorted(_searched[LIST]),
         "used": list(_used),

@@ -7,7 +7,6 @@ import os
 import sys
 import traceback
 from collections.abc import Iterator
-from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, NoReturn
 
@@ -110,11 +109,20 @@ class PythonModel:
             "may_use_numpy": may_use_numpy(),
         }
 
-    def expect(self, request: Values) -> None:
-        """Make the adapter of a request once, and not in each fork."""
+    def expect(self, request: Values) -> bool:
+        """Do what would cost more in the request's fork. Return whether its adapter is new."""
+        self.seeds.expect(request["seed"])
         key = request["binding"]["kind"], request["binding"]["method"]
-        if self.module is not None and key not in self._adapters:
+        if self.module is None or key in self._adapters:
+            return False
+        watch_collectors()
+        self._adapter(key)
+        return True
+
+    def _adapter(self, key: tuple[str, str]) -> Function:
+        if key not in self._adapters:
             self._adapters[key] = adapter_for(named_in(self.module, self.name)[0], *key)
+        return self._adapters[key]
 
     def _prepare(self, request: Values) -> Function:
         """Seed the generators, and import the model if this run cannot use an earlier import."""
@@ -123,8 +131,7 @@ class PythonModel:
         known, key = request["known"], (request["binding"]["kind"], request["binding"]["method"])
         may_share = known["is_shared"] or request["isolation"] == "none"
         if self.module is not None and may_share and not request["has_edits"]:
-            self.expect(request)
-            return self._adapters[key]
+            return self._adapter(key)
         os.chdir(self.folder)
         for name in known["own"]:
             forget(name)
@@ -143,18 +150,22 @@ class PythonModel:
         task = request["task"]
         if task in ("trial", "sample"):
             protect_shared_files()
-        watch_collectors(along_with_reporters(request["collect"]))
+        collect = request["collect"]
+        watch_collectors(*([along_with_reporters(collect)] if collect["attributes"] else ()))
         adapter = self._prepare(request)
-        classes = {name: self._find(place) for name, place in request["classes"].items()}
-        request = dict(request, classes=classes)
+        if places := request["classes"]:
+            request = dict(request, classes={name: self._find(at) for name, at in places.items()})
         if task == "spell":
             yield dict(self._spell(adapter, request), done=True)
             return
         given = with_seeds(request["parameters"], request["seeds"])
         try:
             if task is None:
-                with _forgetting_mesa_models():
-                    yield from self._run(adapter, given, request)
+                counters = _counters_of_mesa()
+                earlier = set(counters)
+                yield from self._run(adapter, given, request)
+                for model in counters.keys() - earlier:
+                    del counters[model]
                 return
             driver = adapter.start(given, request)
             assert isinstance(driver, Driver)
@@ -291,11 +302,6 @@ def _has_no_number(value: Any) -> bool:
     return report.are_texts(report.flatten(value, has_series=True))
 
 
-@contextmanager
-def _forgetting_mesa_models() -> Iterator[None]:
-    """Let a run's models be freed. Mesa 3.3 keeps a counter of agents for each, in its class."""
-    counters = getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})
-    earlier = set(counters)
-    yield
-    for model in counters.keys() - earlier:
-        del counters[model]
+def _counters_of_mesa() -> dict[Any, Any]:
+    """Return Mesa 3.3's counter of agents for each model. A model in it is never freed."""
+    return getattr(getattr(sys.modules.get("mesa.agent"), "Agent", None), "_ids", {})

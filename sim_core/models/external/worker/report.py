@@ -102,7 +102,7 @@ class Report:
         Raises:
             Unusable: two values have the same name.
         """
-        if type(value) is dict and not self.series and _is_plain(value):  # the usual case
+        if not self.series and is_plain_dict(value):  # the usual case
             return {name: float(number) for name, number in value.items()}
         metrics = {}
         for path, found in _leaves(value, ()) if value is not None else ():
@@ -152,8 +152,10 @@ class Report:
         return {"done": True, "metrics": metrics, "units": units, **extras}
 
 
-def _is_plain(values: dict[Any, Any]) -> bool:
-    """Return whether all keys are names, and all values Python's own numbers."""
+def is_plain_dict(values: Any) -> bool:
+    """Return whether a value is a dict of names and Python's own numbers."""
+    if type(values) is not dict:
+        return False
     for name, value in values.items():
         if (
             type(name) is not str

@@ -14,7 +14,7 @@ from .collectors import collectors_of, newest
 from .hooks import is_from
 from .kept_tables import Table, keep, tables_in
 from .protocol import NeedsWrapper, Unusable, Values, doubt
-from .report import MAX_SERIES, Report, attribute_of, dimensions_of
+from .report import MAX_SERIES, Report, attribute_of, dimensions_of, is_plain_dict
 from .stepping import FROM_ATTRIBUTES
 
 
@@ -59,6 +59,8 @@ def metrics_of(
 
     Their tables go into the report.
     """
+    if model is None and not attributes and is_plain_dict(value):  # which holds no table
+        return report.flatten(value)
     holder, members = value if model is None else model, dict[str, Block]()
     named = named_attributes(holder, attributes, members=members)
     keep(

@@ -57,12 +57,17 @@ class Seeds:
         self._shared_states: dict[str, str] = {}
         """The state in which a shared seed has left each generator."""
         self._mesa_random: random.Random | None = None
+        self._derived: dict[tuple[int, str], int] = {}
         self.drawn_at_import: list[str] = []
         self.of_mesa: int | None = None
         """The seed for the run's first Mesa model, if any of its Mesa models had none."""
         for name in GENERATORS:
             when_imported(name, self._add)
         when_imported("mesa.model", self._seed_mesa)
+
+    def expect(self, seed: int) -> None:
+        """Derive the seeds of a run before its fork, in which the first hash would be slow."""
+        self._derived = {(seed, name): derived_seed(seed, name) for name in self._states}
 
     def start(self, seed: int, *, is_passed: bool, is_shared: bool) -> None:
         """Seed the generators for a run. `is_passed` says that a parameter takes the seed.
@@ -82,6 +87,8 @@ class Seeds:
 
     def warnings(self) -> list[Values]:
         """Warn of generators from which the run has drawn the same stream, since they share a seed."""
+        if not self._is_shared:
+            return []
         drawn = {name for name, state in self._shared_states.items() if state_of(name) != state}
         if self._mesa_random and self._mesa_random.getstate() != self._first_state():
             drawn.add(MESA)
@@ -108,7 +115,9 @@ class Seeds:
 
     def _seed_of(self, name: str) -> int:
         is_plain = self._holder == "globals" and name in PLAIN
-        return self._seed if is_plain or self._is_shared else derived_seed(self._seed, name)
+        if is_plain or self._is_shared:
+            return self._seed
+        return self._derived.get((self._seed, name)) or derived_seed(self._seed, name)
 
     def _seed_globals(self, keep: Collection[str] = ()) -> None:
         for name in self._states:

@@ -1,10 +1,14 @@
 """Answer requests, each run in a process of its own.
 
 The watcher starts the server, which imports the model and forks once for each run.
+
+A fork copies each page of memory that it writes to, and Python writes to every object that it uses.
+So each further function on the way of a run costs some pages, and they take longer than a quick model.
 """
 
 from __future__ import annotations
 
+import _thread
 import atexit
 import gc
 import json
@@ -20,6 +24,7 @@ from typing import IO, NoReturn
 from . import opened
 from .ending import (
     THREAD_STOPPED,
+    Files,
     end_program,
     files_being_written,
     flush_files,
@@ -55,10 +60,18 @@ def main(target: str, mode: str = "") -> None:
     import_from_copy()
     opened.install()
     model = Target(target)
+    inherited: Files | None = None
     for line in requests:
         request = json.loads(line)
         if mode == ONCE:
-            answer_and_exit(model, request, responses)
+            answer_and_exit(model, request, responses, files_being_written())
+        if "isolation" in request and request["isolation"] != "none" and model.is_python(request):
+            has_threads = _thread._count() > 0  # noqa: SLF001 - `threading` does not know all
+            if model.expect(request) or inherited is None or has_threads:
+                inherited = prepare_forks()  # otherwise none of the model's code has run since
+            isolate(model, request, responses, inherited)
+            continue
+        inherited = None
         if "several" in request:
             send(responses, answer_several(model, request["several"], responses))
         elif not request:
@@ -67,23 +80,26 @@ def main(target: str, mode: str = "") -> None:
                 description.get("obstacle_to_fork") and not copy().get("isolation")
             ):
                 replace_worker(model, requests, responses, UNLOADED)  # runs may need what it holds
-        elif not model.is_python(request) or request["isolation"] == "none":
-            answer_and_stay(model, request, responses)
         else:
-            isolate(model, request, responses)
+            answer_and_stay(model, request, responses)
 
 
-def isolate(model: Target, request: Values, responses: IO[bytes]) -> None:
-    """Answer in a child process. If that dies, die in the same way, for the engine to report."""
-    flush_files()  # or each child would write it again
-    model.expect(request)
+def prepare_forks() -> Files:
+    """Leave nothing that each child would do again. Return the files that are open for writing."""
+    flush_files()
     freeze_objects()
+    gc.collect()  # it empties Python's lists of spare objects, which lie on many pages
+    return files_being_written()
+
+
+def isolate(model: Target, request: Values, responses: IO[bytes], inherited: Files) -> None:
+    """Answer in a child process. If that dies, die in the same way, for the engine to report."""
     child = os.fork()
     if child == 0:
         if request["isolation"] == "fork":
             atexit._clear()  # noqa: SLF001 - these handlers clean up what later runs need
             try:  # noqa: SIM105
-                answer_and_exit(model, request, responses)
+                answer_and_exit(model, request, responses, inherited)
             except ImportedTwice:
                 pass
         become_fresh_interpreter(model, request, responses)
@@ -116,13 +132,14 @@ def replace_worker(model: Target, requests: IO[bytes], responses: IO[bytes], mod
     os.execv(sys.executable, command)  # noqa: S606 # nosec B606
 
 
-def answer_and_exit(model: Target, request: Values, responses: IO[bytes]) -> NoReturn:
+def answer_and_exit(
+    model: Target, request: Values, responses: IO[bytes], before: Files
+) -> NoReturn:
     """Answer, and end as the model's own program would.
 
-    Python's full shutdown is slow, so it happens only if a file is still open. The parent then
-    ends the line of the last response, when that file is complete.
+    Python's full shutdown is slow, so it happens only if a file is open that was not `before`.
+    The parent then ends the line of the last response, when that file is complete.
     """
-    before = files_being_written()
     last = answer(model, request, responses)
     has_ended = wait_for_threads()
     end_program()

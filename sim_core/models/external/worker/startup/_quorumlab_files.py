@@ -25,6 +25,9 @@ FOREIGN = (
     *(os.path.expanduser(f"~/{name}/matplotlib") for name in (".cache", ".config")),
 )
 PATH_MODULES = ("os", "genericpath", "glob", "pathlib")
+EVENTS = frozenset(
+    ("open", "import", "os.rename", "os.listdir", "os.scandir", "sqlite3.connect", "ctypes.dlopen")
+)
 _stat = os.stat
 
 
@@ -63,6 +66,8 @@ class Watch:
             raise
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if event not in EVENTS:  # such as each call of `id`
+            return
         if event == "open":
             self._opening(arguments[0], arguments[2])
         elif event == "os.rename":

@@ -34,6 +34,9 @@ STARTS_A_PROGRAM = ("os.system", "os.exec", "os.spawn", "os.posix_spawn")
 CALLS_COMPILED_CODE = ("ctypes.dlopen", "ctypes.dlsym", "sqlite3.connect")
 NEEDS_A_PATH = ("os.chdir", "os.chmod", "os.mkdir", "os.remove", "os.truncate", "os.utime")
 NEEDS_A_TREE = ("os.link", "os.rename", "os.rmdir")
+EVENTS = frozenset(
+    ("open", "import", "os.listdir", "os.scandir", "os.symlink", "subprocess.Popen")
+).union(STARTS_A_PROGRAM, CALLS_COMPILED_CODE, NEEDS_A_PATH, NEEDS_A_TREE)
 SEARCH_FOR_MODULES = (
     *("_frozen_importlib_external", "importlib._bootstrap_external"),
     *("importlib.metadata", "importlib_metadata"),
@@ -75,6 +78,8 @@ class Use:
             self._path(IMPORTS_FROM, entry)
 
     def _audit(self, event: str, arguments: tuple[Any, ...]) -> None:
+        if event not in EVENTS:  # such as each call of `id`
+            return
         if event == "open":
             self._opening(arguments[0], arguments[2])
         elif event == "import":
