@@ -14,6 +14,7 @@ from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator, Mapping
 from functools import cached_property
 from itertools import islice
+from operator import attrgetter
 from pathlib import Path
 from typing import NamedTuple
 
@@ -40,6 +41,9 @@ class Stamp(NamedTuple):
     size: int
     modified_ns: int
     changed_ns: int
+
+
+_stamped = attrgetter("st_mode", "st_ino", "st_size", "st_mtime_ns", "st_ctime_ns")
 
 
 class Content(NamedTuple):
@@ -86,6 +90,8 @@ class Checkout:
         self._files: dict[Path, File] = {}
         self._stamps: dict[str, dict[str, Stamp]] = {}
         """By folder and name. The empty name stands for the folder itself."""
+        self._watched: list[tuple[str, Stamp]] | None = None
+        """The same by path, without links: to change one, a run must change its folder."""
         self._from_import: dict[Path, bytes] = {}
         self._edited: dict[Path, bytes] = {}
         self._are_stamps_saved = False
@@ -127,7 +133,7 @@ class Checkout:
 
     def changes(self) -> list[Path]:
         """Return the files, folders and links that were made or changed since the last `reset`."""
-        touched = list(self._touched(str(self.top)))
+        touched = [] if self._is_as_placed() else list(self._touched(str(self.top)))
         self.was_untouched = not touched
         return sorted(found for path in touched for found in _tree(path))
 
@@ -315,10 +321,25 @@ class Checkout:
         os.utime(path, ns=(LONG_AGO_NS, min(modified_ns, time.time_ns() - CLOCK_TICK_NS)))
 
     def _note(self, folder: str, name: str, path: Path) -> None:
+        self._watched = None
         if (stamp := stamp_of(path)) is None:
             self._stamps[folder].pop(name, None)
         else:
             self._stamps[folder][name] = stamp
+
+    def _is_as_placed(self) -> bool:
+        """Return whether every file and folder has its stamp, as after most runs."""
+        if self._watched is None:
+            self._watched = [
+                (f"{folder}/{name}" if name else folder, stamp)
+                for folder, known in self._stamps.items()
+                for name, stamp in known.items()
+                if not name or not (stat.S_ISLNK(stamp.mode) or stat.S_ISDIR(stamp.mode))
+            ]
+        try:
+            return all(_stamped(os.lstat(path)) == stamp for path, stamp in self._watched)
+        except OSError:
+            return False
 
     def _touched(self, folder: str) -> Iterator[Path]:
         """Yield what is new, changed or gone. Only folders whose time has changed are listed."""
@@ -356,7 +377,7 @@ def stamp_of(path: str | Path) -> Stamp | None:
         found = os.lstat(path)
     except (FileNotFoundError, NotADirectoryError):
         return None
-    return Stamp(found.st_mode, found.st_ino, found.st_size, found.st_mtime_ns, found.st_ctime_ns)
+    return Stamp(*_stamped(found))
 
 
 def _was_accessed(path: str) -> bool:

@@ -37,3 +37,23 @@ def test_reset_restores_the_copy_and_leaves_the_project_alone(tmp_path):
     copy.close()
     assert not copy.top.exists()
     assert [path.read_text() for path in tmp_path.rglob("*") if path.is_file()] == ["1", "1"]
+
+
+def test_change_shows_after_runs_that_changed_nothing(tmp_path):
+    root, sha256 = tmp_path / "project", hashlib.sha256(b"1").hexdigest()
+    root.mkdir()
+    (tmp_path / "outside").write_text("1")
+    files = {"data/b": File(sha256=sha256, meaning="", is_copied=True)}
+    version = Version(root=root, start=root, workspace=root / "w", files=files, folders=("data",))
+    hold(version, {sha256: b"1"})
+    copy = Checkout(version, VersionStore(root / "w"))
+    file, link = copy.cwd / "data/b", copy.cwd.parent / "outside"
+    for path in (file, copy.cwd / "data/new", link):
+        assert (copy.changes(), copy.was_untouched) == ([], True)
+        if path == link:
+            link.unlink()
+        path.write_text("2")
+        assert (copy.changes(), copy.was_untouched) == ([path], False)
+        copy.reset()
+    assert (file.read_text(), link.read_text()) == ("1", "1")
+    copy.close()
