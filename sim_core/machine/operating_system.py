@@ -129,6 +129,6 @@ def maxrss_mb(maxrss: int) -> float:
 
 def _kernel_file(path: Path) -> str:
     """Return the text of a file that only Linux has, and not every Linux; empty without it."""
-    with suppress(OSError):
-        return path.read_text("utf-8").strip()
+    with suppress(OSError), open(path, "rb", buffering=0) as file:  # noqa: PTH123 - after each run
+        return file.read().decode().strip()
     return ""

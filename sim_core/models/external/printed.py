@@ -35,7 +35,8 @@ class PrintedOutput:
     def replace(self, content: bytes = b"") -> None:
         """Begin anew. The process must not be printing."""
         with self._lock:
-            os.ftruncate(self.descriptor, 0)
+            if self.size():  # truncating is a write to the disk's journal
+                os.ftruncate(self.descriptor, 0)
             if content:
                 os.write(self.descriptor, content)
             self._n_seen = 0

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-import selectors
+import select
 import shlex
 import shutil
 import signal
@@ -95,8 +95,8 @@ class ModelProcess:
         assert self._process.stdout is not None
         copy = str(own_folder.parent) if own_folder else ""
         self._stack = partial(stack_below, self._process.pid, position / STACK, copy)
-        self._answers = selectors.PollSelector()
-        self._answers.register(self._process.stdout, selectors.EVENT_READ)
+        self._answers = select.poll()
+        self._answers.register(self._process.stdout, select.POLLIN)
 
     def _new_folder(self, parent: Path | None) -> Path:
         folder = Path(tempfile.mkdtemp(dir=parent))
@@ -193,7 +193,7 @@ class ModelProcess:
         pipe, parts, last_check = self._process.stdout.fileno(), list[bytes](), time.monotonic()
         size = 0
         while True:
-            is_ready = self._answers.select(POLL_SECONDS)
+            is_ready = self._answers.poll(1000 * POLL_SECONDS)
             poll()
             if time.monotonic() > last_check + POLL_SECONDS:
                 last_check = time.monotonic()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import hashlib
+from functools import lru_cache
 from typing import Any
 
 from quorumlab.sim_core.model_interface.simulation import Replicate
@@ -15,6 +16,7 @@ Values = dict[str, Any]
 FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed")
 
 
+@lru_cache(maxsize=256)
 def seed_of(seed: int, replicate: int, seed_type: str | None = None) -> int:
     """Return a replicate's seed, which is below 2**32 and the same at every point.
 
