@@ -70,14 +70,9 @@ def release_model() -> None:
     gc.collect()
 
 
-def has_threads() -> bool:
-    """Return whether Python runs more than one thread."""
-    return "threading" in sys.modules and sys.modules["threading"].active_count() > 1
-
-
 def wait_for_threads() -> bool:
     """Wait for the threads that Python would wait for. Return whether they have ended in time."""
-    if not has_threads():
+    if (threading := sys.modules.get("threading")) is None or threading.active_count() == 1:
         return True
 
     def give_up(*_: object) -> None:
@@ -86,7 +81,7 @@ def wait_for_threads() -> bool:
     signal.signal(signal.SIGALRM, give_up)
     signal.alarm(THREAD_SECONDS)
     try:
-        sys.modules["threading"]._shutdown()  # noqa: SLF001 - unlike `join`, it ends pools too
+        threading._shutdown()  # noqa: SLF001 - also ends pools of threads, which `join` would not
         signal.alarm(0)
     except TimeoutError:
         return False

@@ -3,7 +3,7 @@
 The watcher starts the server, which imports the model and forks once for each run.
 
 A fork copies each page of memory that it writes to, and Python writes to every object that it uses.
-So each further function on the way of a run costs some pages, and they take longer than a quick model.
+So each function on the way of a run costs some pages, and copying them can outlast a quick model.
 """
 
 from __future__ import annotations
@@ -67,9 +67,10 @@ def main(target: str, mode: str = "") -> None:
             answer_and_exit(model, request, responses, files_being_written())
         if "isolation" in request and request["isolation"] != "none" and model.is_python(request):
             has_threads = _thread._count() > 0  # noqa: SLF001 - `threading` does not know all
-            if model.expect(request) or inherited is None or has_threads:
+            if model.expect(request) or inherited is None:
                 inherited = prepare_forks()  # otherwise none of the model's code has run since
             isolate(model, request, responses, inherited)
+            inherited = None if has_threads else inherited  # they may write before they end
             continue
         inherited = None
         if "several" in request:

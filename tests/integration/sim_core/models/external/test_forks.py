@@ -22,6 +22,24 @@ FILES = {
             asked.put(seed)
             return answered.get(timeout=5)
     """,
+    "late_writer.py": """
+        import os, threading
+
+        asked, answered, held = os.pipe(), os.pipe(), []
+
+        def write():
+            held.append(open(os.read(asked[0], 4096), "a"))
+            held[0].write(f"{os.getpid()}\\n")
+            os.write(answered[1], b".")
+
+        threading.Thread(target=write, daemon=True).start()
+
+        def run(log="", seed=0):
+            if not held:
+                os.write(asked[1], log.encode())
+                os.read(answered[0], 1)
+            return seed
+    """,
     "with_duckdb.py": """
         import duckdb
 
@@ -42,6 +60,14 @@ def _project(tmp_path_factory):
 def test_thread_that_was_started_at_import():
     found = ran("--model", "with_thread.py:run")
     assert (found.values("result"), found.warnings) == (list(SEEDS), [])
+
+
+def test_forks_do_not_repeat_what_a_thread_has_written_before_its_end(tmp_path):
+    log = tmp_path / "log"
+    settings = f"parameters.log={log}", "isolation=fork", "experiment.replicates=4"
+    ran("--model", "late_writer.py:run", *settings)
+    processes = log.read_text().split()
+    assert len(processes) == len(set(processes)) > 0
 
 
 def test_database_that_was_locked_at_import():
