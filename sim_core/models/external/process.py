@@ -47,6 +47,8 @@ DEFAULTS = {"MPLBACKEND": "Agg"}
 MAX_GROWTH_MB = 1_000
 """Memory growth since the first run above which the process is replaced."""
 MIB = 2**20
+PIPE_BYTES = 2**16
+"""What a pipe holds. For a larger buffer, each read would ask the system for new memory."""
 MAX_OUTPUT_BYTES = 4 * MAX_BYTES
 """Size of a run's printed output at which the older part is dropped."""
 
@@ -204,7 +206,7 @@ class ModelProcess:
                         f"the model's process used {rss:,.0f} MiB, more than limits.memory_mb={max_mb}"
                     )
             if is_ready:
-                chunk = os.read(pipe, MIB)
+                chunk = os.read(pipe, PIPE_BYTES)
                 *lines, rest = chunk.split(b"\n")
                 if lines:
                     yield b"".join([*parts, lines[0]])
