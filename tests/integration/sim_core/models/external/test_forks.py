@@ -23,16 +23,18 @@ FILES = {
             return answered.get(timeout=5)
     """,
     "late_writer.py": """
-        import os, threading
+        import os, sys, threading
 
-        asked, answered, held = os.pipe(), os.pipe(), []
+        is_first = "late" not in vars(sys)  # each fork imports the model again
+        asked, answered, held = vars(sys).setdefault("late", (os.pipe(), os.pipe(), []))
 
         def write():
             held.append(open(os.read(asked[0], 4096), "a"))
             held[0].write(f"{os.getpid()}\\n")
             os.write(answered[1], b".")
 
-        threading.Thread(target=write, daemon=True).start()
+        if is_first:
+            threading.Thread(target=write, daemon=True).start()
 
         def run(log="", seed=0):
             if not held:
