@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import os
-import selectors
+import select
 import shlex
 import shutil
 import signal
@@ -47,6 +47,8 @@ DEFAULTS = {"MPLBACKEND": "Agg"}
 MAX_GROWTH_MB = 1_000
 """Memory growth since the first run above which the process is replaced."""
 MIB = 2**20
+PIPE_BYTES = 2**16
+"""What a pipe holds. For a larger buffer, each read would ask the system for new memory."""
 MAX_OUTPUT_BYTES = 4 * MAX_BYTES
 """Size of a run's printed output at which the older part is dropped."""
 
@@ -95,8 +97,8 @@ class ModelProcess:
         assert self._process.stdout is not None
         copy = str(own_folder.parent) if own_folder else ""
         self._stack = partial(stack_below, self._process.pid, position / STACK, copy)
-        self._answers = selectors.PollSelector()
-        self._answers.register(self._process.stdout, selectors.EVENT_READ)
+        self._answers = select.poll()
+        self._answers.register(self._process.stdout, select.POLLIN)
 
     def _new_folder(self, parent: Path | None) -> Path:
         folder = Path(tempfile.mkdtemp(dir=parent))
@@ -193,7 +195,7 @@ class ModelProcess:
         pipe, parts, last_check = self._process.stdout.fileno(), list[bytes](), time.monotonic()
         size = 0
         while True:
-            is_ready = self._answers.select(POLL_SECONDS)
+            is_ready = self._answers.poll(1000 * POLL_SECONDS)
             poll()
             if time.monotonic() > last_check + POLL_SECONDS:
                 last_check = time.monotonic()
@@ -204,7 +206,7 @@ class ModelProcess:
                         f"the model's process used {rss:,.0f} MiB, more than limits.memory_mb={max_mb}"
                     )
             if is_ready:
-                chunk = os.read(pipe, MIB)
+                chunk = os.read(pipe, PIPE_BYTES)
                 *lines, rest = chunk.split(b"\n")
                 if lines:
                     yield b"".join([*parts, lines[0]])
