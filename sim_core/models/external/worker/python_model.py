@@ -109,15 +109,13 @@ class PythonModel:
             "may_use_numpy": may_use_numpy(),
         }
 
-    def expect(self, request: Values) -> bool:
-        """Do what would cost more in the request's fork. Return whether its adapter is new."""
+    def expect(self, request: Values) -> None:
+        """Do what would cost more in the request's fork."""
         self.seeds.expect(request["seed"])
         key = request["binding"]["kind"], request["binding"]["method"]
-        if self.module is None or key in self._adapters:
-            return False
-        watch_collectors()
-        self._adapter(key)
-        return True
+        if self.module is not None and key not in self._adapters:
+            watch_collectors()
+            self._adapter(key)
 
     def _adapter(self, key: tuple[str, str]) -> Function:
         if key not in self._adapters:

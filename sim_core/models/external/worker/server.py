@@ -8,7 +8,6 @@ So each function on the way of a run costs some pages, and copying them can outl
 
 from __future__ import annotations
 
-import _thread
 import atexit
 import gc
 import json
@@ -60,19 +59,10 @@ def main(target: str, mode: str = "") -> None:
     import_from_copy()
     opened.install()
     model = Target(target)
-    inherited: Files | None = None
     for line in requests:
         request = json.loads(line)
         if mode == ONCE:
             answer_and_exit(model, request, responses, files_being_written())
-        if "isolation" in request and request["isolation"] != "none" and model.is_python(request):
-            has_threads = _thread._count() > 0  # noqa: SLF001 - `threading` does not know all
-            if model.expect(request) or inherited is None:
-                inherited = prepare_forks()  # otherwise none of the model's code has run since
-            isolate(model, request, responses, inherited)
-            inherited = None if has_threads else inherited  # they may write before they end
-            continue
-        inherited = None
         if "several" in request:
             send(responses, answer_several(model, request["several"], responses))
         elif not request:
@@ -81,8 +71,11 @@ def main(target: str, mode: str = "") -> None:
                 description.get("obstacle_to_fork") and not copy().get("isolation")
             ):
                 replace_worker(model, requests, responses, UNLOADED)  # runs may need what it holds
-        else:
+        elif not model.is_python(request) or request["isolation"] == "none":
             answer_and_stay(model, request, responses)
+        else:
+            model.expect(request)
+            isolate(model, request, responses, prepare_forks())
 
 
 def prepare_forks() -> Files:

@@ -54,9 +54,10 @@ class Target:
         """Return whether a request runs the user's code in the worker's own process."""
         return request["binding"]["kind"] not in ("command", "program")
 
-    def expect(self, request: Values) -> bool:
-        """Prepare what the fork for a request needs. Return whether the model's code may have run."""
-        return isinstance(self.python, PythonModel) and self.python.expect(request)
+    def expect(self, request: Values) -> None:
+        """Prepare what the fork for a request needs."""
+        if isinstance(self.python, PythonModel):
+            self.python.expect(request)
 
     def execute(self, request: Values) -> Iterator[Values]:
         """Yield the responses to a request, as its binding says."""
