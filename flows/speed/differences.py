@@ -10,7 +10,7 @@ from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.mentions import words_in
-from quorumlab.sim_core.versions.version import file_differences
+from quorumlab.sim_core.versions.version import Version, file_differences
 
 
 def differences(new: Subject, old: Subject) -> list[str]:
@@ -18,7 +18,7 @@ def differences(new: Subject, old: Subject) -> list[str]:
     before, after = old.host.checkout.version, new.host.checkout.version
     no_inputs = {entry.name for entry in after.layout or ()} - after.files.keys()
     covered = {name: file for name, file in before.files.items() if name not in no_inputs}
-    changes = file_differences(before.model_validate(dict(before) | {"files": covered}), after)
+    changes = file_differences(Version(**before.model_dump() | {"files": covered}), after)
     then, now = ({"model": name_of(each.settings.program)} | each.parameters for each in (old, new))
     return changes + [f"{k} {then[k]} -> {now[k]}" for k in now if then.get(k, now[k]) != now[k]]
 
