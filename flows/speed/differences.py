@@ -19,7 +19,9 @@ def differences(new: Subject, old: Subject) -> list[str]:
     no_inputs = {entry.name for entry in after.layout or ()} - after.files.keys()
     covered = {name: file for name, file in before.files.items() if name not in no_inputs}
     changes = file_differences(Version(**before.model_dump() | {"files": covered}), after)
-    then, now = ({"model": name_of(each.settings.program)} | each.parameters for each in (old, new))
+    then, now = (
+        {"model": name_of(each.settings.program), **each.parameters} for each in (old, new)
+    )
     return changes + [f"{k} {then[k]} -> {now[k]}" for k in now if then.get(k, now[k]) != now[k]]
 
 
