@@ -38,8 +38,8 @@ from quorumlab.flows.benchmarks.reports import (
 )
 from quorumlab.flows.benchmarks.samples import Sample, measure_here, run_program, seconds_of
 from quorumlab.flows.environment import prepare_environment
+from quorumlab.sim_core.analysis.speed_change import Verdict
 from quorumlab.sim_core.config import TrackingConfig
-from quorumlab.sim_core.speed.change import Verdict
 
 __all__ = [
     "ALONE",

@@ -30,12 +30,12 @@ from quorumlab.flows.speed.versions import (
 )
 from quorumlab.flows.speed.words import seconds_in_words
 from quorumlab.flows.terminal.activity import showing_activity
+from quorumlab.sim_core.analysis.speed_change import Verdict
+from quorumlab.sim_core.analysis.speed_growth import growth_of
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.folders.workspace import open_workspace
 from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.speed.change import Verdict
-from quorumlab.sim_core.speed.growth import growth_of
 from quorumlab.sim_core.speed.timings import Turns
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from quorumlab.flows.speed.turns import Show, take_turns
+from quorumlab.sim_core.analysis.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.models.external.measuring.subject import Subject
-from quorumlab.sim_core.speed.change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.speed.same_results import Mismatch, mismatches
 from quorumlab.sim_core.speed.timings import Turns
 from quorumlab.sim_core.text.doubts import Doubt, from_stored

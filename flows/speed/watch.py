@@ -16,6 +16,7 @@ from quorumlab.flows.speed.reports import comparison_row, model_report
 from quorumlab.flows.speed.subjects import Compose, plan_of, stored_reference, subjects_of
 from quorumlab.flows.speed.versions import MIN_PAIRS, Rule, compare_speed
 from quorumlab.sim_core.analysis.results import collect_results
+from quorumlab.sim_core.analysis.speed_change import ALPHA, Verdict
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import RunFailed, UserError
 from quorumlab.sim_core.folders.result_folder import ResultFolder
@@ -24,7 +25,6 @@ from quorumlab.sim_core.ledger.access import find_experiment, opened
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.runs.plan import Plan, Point
-from quorumlab.sim_core.speed.change import ALPHA, Verdict
 from quorumlab.sim_core.speed.flame_graph import FLAME_GRAPH
 from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed, shortened

@@ -1,1 +1,1 @@
-"""What timings and profiles say: changes of speed, growth with size, and where time and memory go."""
+"""Timings and profiles of runs, and whether two runs have the same results."""

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 from scipy import stats
 
+from quorumlab.sim_core.analysis.speed_change import Verdict, change_of
+from quorumlab.sim_core.analysis.speed_growth import growth_of
 from quorumlab.sim_core.model_interface.simulation import Progress
-from quorumlab.sim_core.speed.change import Verdict, change_of
-from quorumlab.sim_core.speed.growth import growth_of
 from quorumlab.sim_core.speed.same_results import mismatches
 from quorumlab.sim_core.speed.timings import Run, Sample, Turns
 
