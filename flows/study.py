@@ -42,7 +42,7 @@ from quorumlab.tasks.plan import plan_experiment
 def study(study: Study, *, fail_on_worse: bool = False, accept: bool = False) -> None:
     """Run a study, and compare it with the last time that it passed or was accepted.
 
-    If the model's files have changed, both versions are also timed, and a slowdown is reported.
+    If the model's code has changed, both versions are also timed, and a slowdown is reported.
 
     Args:
         study: A file in conf/study.

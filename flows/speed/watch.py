@@ -1,4 +1,4 @@
-"""After a change of the model, time a night's version beside that of its reference."""
+"""After a change of the model's code, time a night's version beside that of its reference."""
 
 from __future__ import annotations
 
@@ -30,8 +30,9 @@ from quorumlab.sim_core.text.durations import in_units
 from quorumlab.sim_core.text.messages import listed, shortened
 from quorumlab.sim_core.versions.sharing import shared_paths
 from quorumlab.sim_core.versions.store import version_of
-from quorumlab.sim_core.versions.version import file_differences
+from quorumlab.sim_core.versions.version import Version
 from quorumlab.tasks.history.nights import SPEED_FOLDER, Night
+from quorumlab.tasks.read_table import ENDINGS
 
 MAX_POINTS = 8
 """Of more points, this many are timed, evenly spread from the first to the last."""
@@ -50,7 +51,7 @@ def with_speed(
     compose: Compose,
     log: Callable[[str], object],
 ) -> Night:
-    """Return a night that also says how the speed has changed, if files of its model have.
+    """Return a night that also says how the speed has changed, if the code of its model has.
 
     Its results have their verdict already, so a comparison that fails becomes a note.
     """
@@ -59,7 +60,7 @@ def with_speed(
     with opened(config.workspace) as (workspace, ledger):
         before, tonight = (find_experiment(ledger, name) for name in (night.reference, night.name))
         then, now = (version_of(ledger.workspace, each.config) for each in (before, tonight))
-        if then is None or now is None or then.code == now.code or not file_differences(then, now):
+        if then is None or now is None or not _has_other_code(then, now):
             return night
         longest = max(run.wall_seconds for run in collect_results(ledger, night.name).records)
     try:
@@ -69,6 +70,12 @@ def with_speed(
     except (_NotTimed, UserError, RunFailed) as error:
         note = f"The speed was not compared: {shortened(str(error), 500)}"
         return night.model_copy(update={"notes": (*night.notes, note)})
+
+
+def _has_other_code(then: Version, now: Version) -> bool:
+    """Return whether files have changed that are no tables. With other data, the work is another."""
+    names = {name for name, _ in then.meanings.items() ^ now.meanings.items()}
+    return then.code != now.code and any(not name.lower().endswith(ENDINGS) for name in names)
 
 
 def _chosen(plan: Plan) -> list[int]:

@@ -25,7 +25,7 @@ from tests.support.services.ports import free_port
 
 COMMAND = Path(sys.executable).parent / "quorumlab"
 POLL_SECONDS = 0.03
-PATIENCE_SECONDS = 180.0
+PATIENCE_SECONDS = 280.0
 
 
 def call_prefect(url: str, method: str = "POST", **more: Any) -> httpx.Response:

@@ -60,3 +60,12 @@ def test_no_version_is_timed_if_it_would_change_a_file_outside_the_project(night
     before = outside.read_text()
     assert f"it would change {outside}" in night(walk())["notes"][-1]
     assert outside.read_text() == before
+
+
+def test_change_of_data_alone_starts_no_timing(night):
+    reading = walk() + "\nRATES = open('rates.csv').read()\n"
+    Path("rates.csv").write_text("rate\n1\n")
+    night(reading)
+    Path("rates.csv").write_text("rate\n2\n")
+    found = night(reading)
+    assert (found["changes"], found["speed"], found["slower"]) == (["rates.csv changed"], [], [])
