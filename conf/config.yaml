@@ -59,7 +59,10 @@ calibrate:
   batch: 100 # fewest runs in a round
   sheet: null
   columns: null # those to fit, or {COLUMN: METRIC}; null: all
+  rows: null # those to fit, such as {region: north}; null: all
+  series: null # level, total, running_total or running_total_of_steps; null: level
   time: null # the column with times
+  date_order: null # day_first, month_first or year_first
   start: null # time of the first step; null: that of the first row
   per_step: null # length of a step in the time column
 

@@ -247,8 +247,9 @@ def write_summary(session: Session, outcome: Outcome) -> None:
         "answer": outcome.answer and [outcome.answer.heading, *outcome.answer.texts],
     }
     settings = {point["label"]: point["settings"] for point in results.point_descriptions}
+    filled_in = {"content", "warnings", "reading"}
     values = config.model_dump(
-        mode="json", exclude={key: {"content", "warnings"} for key in ("uncertainty", "calibrate")}
+        mode="json", exclude=dict.fromkeys(("uncertainty", "calibrate", "design"), filled_in)
     )
     resolved = {**values, "points": settings}
     write_whole(session.folder / "config.yaml", yaml_text(resolved))

@@ -81,6 +81,7 @@ def _plan_lines(config: ExperimentConfig, plan: Plan, n_missing: int) -> Iterato
     yield Note("experiment", plan.name)
     yield Note("points", f"{len(plan.labels)}: {listed(plan.labels)}")
     yield from method_of(config).plan_notes(n_runs)
+    yield from (Note("table", text) for text in config.readings)
     for key, factor in config.uncertainty.factors.items():
         yield Note("uncertain", f"{key}: {factor_in_words(factor)}")
     for key, values in config.uncertainty.columns().items():

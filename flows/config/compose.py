@@ -24,7 +24,7 @@ from quorumlab.flows.config.hydra_errors import explained
 from quorumlab.flows.config.overrides import as_name, override_value, quote_paths, refuse_hostile
 from quorumlab.flows.config.search import with_choices
 from quorumlab.flows.config.sweeps import expand, is_choice, key_of
-from quorumlab.flows.config.tables import with_table_of_draws
+from quorumlab.flows.config.tables import with_reading_of_scenarios, with_table_of_draws
 from quorumlab.flows.config.values import checked_points, in_point, load_values, read_values
 from quorumlab.flows.config.variables import check_variables
 from quorumlab.sim_core.compat.labels import current_label
@@ -80,7 +80,9 @@ def compose_experiment(
         _warn_of_replaced(overrides, study)
         n_scenarios = len(found)
         if config.design.kind != "none":
+            first = config.with_settings(found[0].settings) if found else config
             found = _with_design(config, config_name, common, found, _own_overrides(sweeps, study))
+            config = with_reading_of_scenarios(config, first)
         config = _with_baseline(
             config, list(study), found[:: len(found) // n_scenarios] if study else []
         )

@@ -42,7 +42,7 @@ def design_points(
     assert not isinstance(design, NoDesign)
     factors: Mapping[str, Factor]
     if isinstance(design, TableDesign):
-        keys, rows, labels = scenarios_of(design, config)
+        keys, rows, labels, _ = scenarios_of(design, config)
         columns = zip(keys, zip(*rows, strict=True), strict=True)
         factors = {key: [v for v in column if v is not KEEP] for key, column in columns}
         place = f"design.path={design.path}"

@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 import json
-import math
 import re
 import tempfile
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
-from quorumlab.flows.config.project_files import leaves
 from quorumlab.flows.config.search_path import groups
+from quorumlab.flows.config.table_columns import keys_of, known_keys, matches, reading_of, values_of
 from quorumlab.flows.config.table_files import cells_of_setting
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import TableDesign
 from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS
-from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.folders.project import project_folder
 from quorumlab.sim_core.folders.workspace import Workspace
@@ -25,24 +24,29 @@ from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.wording import POSTERIOR
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.conclusion import NO_FIT, inherited_warnings, stored_findings
-from quorumlab.sim_core.models.external.detection.seeds import SEED_NAMES, SET_PER_REPLICATE
-from quorumlab.sim_core.runs.draws import part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.escaping import csv_lines
-from quorumlab.sim_core.text.messages import expect_known, listed, shown
+from quorumlab.sim_core.text.messages import listed, shown
 
 if TYPE_CHECKING:
-    import pandas as pd
-
     from quorumlab.sim_core.analysis.tables.cells import Cells
 
 LABELS = ("label", "scenario", "name", "point")
-NO_KEYS = re.compile(
-    r"Unnamed: 0|\.?(draw|chain|iteration|sample)|\w+__|(note|comment|remark|description)s?",
-    re.IGNORECASE,
-)
+COUNTERS = r"Unnamed: 0|\.?(draw|chain|iteration|sample)|id|index|row(names?)?|n[or]\.?|number|#"
+NO_KEYS = re.compile(rf"{COUNTERS}|\w+__|(note|comment|remark|description)s?", re.IGNORECASE)
 """Columns that samplers and people add. They are left out, unless the model has such a key."""
+NO_SCENARIO = re.compile(r"(sources?|notes?|quelle) ?:.*|\*.*", re.IGNORECASE)
+
+
+class Scenarios(NamedTuple):
+    """The content of a table of scenarios."""
+
+    keys: list[str]
+    rows: list[tuple[Any, ...]]
+    labels: list[str]
+    """Empty if no column has any."""
+    reading: str
 
 
 def with_table_of_draws(
@@ -57,11 +61,13 @@ def with_table_of_draws(
     if settings.table is None:
         return config
     cells, warnings = _draws(settings.table, config.workspace, place)
-    known = _keys(config, points)
-    names = [n for n in cells.names if _matches(n, known) or not NO_KEYS.fullmatch(n)]
+    known = known_keys(config, points)
+    names = [n for n in cells.names if matches(n, known) or not _is_no_key(cells, n)]
+    keys = keys_of(names, known, f"{place}={settings.table}")
+    cells = cells.without_remarks(_summaries(cells, {n: known.get(key) for n, key in keys.items()}))
     columns, n_characters = {}, 0
-    for name, key in _keys_of(names, known, f"{place}={settings.table}").items():
-        values = _values(cells, name, known.get(key), settings.table)
+    for name, key in keys.items():
+        values = values_of(cells, name, key, known.get(key), settings.table)
         if KEEP in values:
             row = cells.frame.index[values.index(KEEP)]
             raise ConfigurationError(
@@ -82,7 +88,31 @@ def with_table_of_draws(
         )
     content = json.dumps(columns, separators=(",", ":"))
     filled = {"content": content, "warnings": [each.to_json() for each in warnings]}
+    filled["reading"] = reading_of(cells, keys, known, "draw")
     return config.with_settings({"uncertainty": settings.model_dump() | filled})
+
+
+def _is_no_key(cells: Cells, name: str) -> bool:
+    is_empty = name.startswith("Unnamed: ") and not cells.frame[name].any()
+    return is_empty or bool(NO_KEYS.fullmatch(name))
+
+
+def _summaries(cells: Cells, defaults: Mapping[str, Any]) -> list[int]:
+    """Return the rows that are no draws: they have a word, such as `Mean`, where the others have a number."""
+    from quorumlab.sim_core.analysis.tables.numbers import is_number  # imports pandas
+
+    found = set[int]()
+    for name in cells.names:
+        is_counter = name not in defaults and re.fullmatch(COUNTERS, name, re.IGNORECASE)
+        if is_counter and name in cells.numeric:
+            is_whole = cells.frame[name].str.fullmatch(r"\d+(\.0)?|")
+            found.update(cells.frame.index[~is_whole])
+    for number in cells.restored:
+        name, cell = next(pair for pair in cells.frame.loc[number].items() if pair[1])
+        is_value = name in defaults and name not in cells.numeric and not is_number(cell)
+        is_whole_row = all(cells.frame.loc[number, list(defaults)])
+        found.update(() if is_value and is_whole_row else [number])
+    return sorted(found)
 
 
 def with_state_of_fit(config: ExperimentConfig) -> ExperimentConfig:
@@ -134,34 +164,79 @@ def _fit_of(name: str, workspace: Workspace) -> Findings | None:
         return None if experiment is None else stored_findings(ledger, experiment)[0]
 
 
-def scenarios_of(
-    design: TableDesign, config: ExperimentConfig
-) -> tuple[list[str], list[tuple[Any, ...]], list[str]]:
-    """Return the keys of a table of scenarios, its rows, and their labels if it has any.
+def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
+    """Return the content of a table of scenarios.
 
     Raises:
         UserError: it cannot be read, a column is no key, or a label is missing or repeated.
     """
-    cells, known = _scenario_cells(design, config), _keys(config, [{}])
+    cells, known = _scenario_cells(design, config), known_keys(config, [{}])
     known |= {group: "" for group in groups() if group in type(config).settings.model_fields}
-    unknown = [name for name in cells.names if not _matches(name, known)]
-    named = [name for name in unknown if name.lower() in LABELS]
-    first = [name for name in unknown if name == cells.names[0] and name not in cells.numeric]
-    label = next(iter([*named, *first]), None)
+    cells = cells.without_remarks([n for n in cells.restored if _is_remark(cells, n)])
+    label = _label_column(cells, known, design.path)
     names = [
-        name
-        for name in cells.names
-        if name != label and not (name in unknown and NO_KEYS.fullmatch(name))
+        n for n in cells.names if n != label and (matches(n, known) or not _is_no_key(cells, n))
     ]
-    keys = _keys_of(names, known, f"design.path={design.path}")
-    columns = [_values(cells, name, known.get(key), design.path) for name, key in keys.items()]
+    keys = keys_of(names, known, f"design.path={design.path}")
+    columns = [values_of(cells, n, key, known.get(key), design.path) for n, key in keys.items()]
     labels = [] if label is None else [" ".join(text.split()) for text in cells.frame[label]]
     counts = Counter(labels)
     for row, text in zip(cells.frame.index, labels, strict=False):
         if not text or counts[text] > 1:
             what = f"the label {shown(text)} of another row" if text else "no label"
             raise ConfigurationError(f"{design.path}: data row {row} has {what}. Give it its own")
-    return list(keys.values()), list(zip(*columns, strict=True)), labels
+    reading = reading_of(cells, keys, known, "scenario", label)
+    return Scenarios(list(keys.values()), list(zip(*columns, strict=True)), labels, reading)
+
+
+def with_reading_of_scenarios(
+    config: ExperimentConfig, first: ExperimentConfig
+) -> ExperimentConfig:
+    """Return a configuration that says how its table is read. `first` is that of the first point of a sweep."""
+    if not isinstance(design := config.design, TableDesign):
+        return config
+    filled = design.model_copy(update={"reading": scenarios_of(design, first).reading})
+    return config.model_copy(update={"design": filled})
+
+
+def _is_remark(cells: Cells, number: int) -> bool:
+    """Return whether a last row is a footnote, or the sum of the others. `max` is a good name for a scenario."""
+    from quorumlab.sim_core.analysis.tables.numbers import number_in  # imports pandas
+
+    first, *rest = filter(None, cells.frame.loc[number])
+    if not rest or not re.fullmatch(r"(grand )?total|summe?|gesamt", first, re.IGNORECASE):
+        return not rest and bool(NO_SCENARIO.fullmatch(first))
+    values = cells.frame[cells.numeric].map(lambda cell: number_in(cell, cells.decimal or ".") or 0)
+    own, others = values.loc[number], values.drop(index=number).sum()
+    return len(values) > 2 and bool(
+        own.any() and ((own == 0) | ((own - others).abs() <= 1e-6 * others.abs())).all()
+    )
+
+
+def _label_column(cells: Cells, known: Mapping[str, Any], path: str) -> str | None:
+    """Return the column that names the rows.
+
+    Raises:
+        ConfigurationError: it could as well set a parameter.
+    """
+    exact = {key for name in cells.names for key in matches(name, known, is_exact=True)}
+    free = [name for name in cells.names if not matches(name, known, is_exact=True)]
+    first = next(
+        (n for n in cells.names if n not in cells.numeric or not _is_no_key(cells, n)), None
+    )
+    named = [name for name in free if name.lower() in LABELS]
+    for name in [*named, *(n for n in free if n == first and n not in cells.numeric)]:
+        keys = [key for key in matches(name, known) if key not in exact]
+        if keys and name in cells.numeric and not isinstance(known[keys[0]], str):
+            continue
+        if not keys or not isinstance(known[keys[0]], str | None):
+            return name
+        if known[keys[0]] not in set(cells.frame[name]):  # with its default, it sets the key
+            raise ConfigurationError(
+                f"{path}: column {shown(name)} could set {keys[0]}, or only name the rows. Call it "
+                f"{keys[0].removeprefix('parameters.')} to set it, or label to name them"
+            )
+    return None
 
 
 def _scenario_cells(design: TableDesign, config: ExperimentConfig) -> Cells:
@@ -174,80 +249,3 @@ def _scenario_cells(design: TableDesign, config: ExperimentConfig) -> Cells:
         if_too_long=f"With {n_each:,} per row, the runs exceed limits.max_runs={limit}. "
         "Raise that limit, or save fewer rows",
     )
-
-
-def _keys(config: ExperimentConfig, points: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
-    """Return the keys of a model's settings, with their values at the first point that has them."""
-    base = config.model_part().model_dump(mode="json")
-    found: dict[str, Any] = {}
-    for point in points:
-        values = base | dict(point)
-        for key, value in leaves(values):
-            found.setdefault(key, value)
-            while "." in key:  # a list can be given whole
-                key = key.rpartition(".")[0]
-                if isinstance(whole := part_at(values, key), list):
-                    found.setdefault(key, whole)
-    return found
-
-
-def _matches(name: str, known: Mapping[str, Any]) -> list[str]:
-    """Return the keys that a column may mean. A parameter comes before a setting of the same name."""
-    if exact := [key for key in (f"parameters.{name}", name) if key in known][:1]:
-        return exact
-    has_parameters = any(key.startswith("parameters.") for key in known)
-    keys = (key for key in known if key.startswith("parameters.") or not has_parameters)
-    return [key for key in keys if key.endswith(f".{name}")]
-
-
-def _keys_of(names: Sequence[str], known: Mapping[str, Any], place: str) -> dict[str, str]:
-    keys: dict[str, str] = {}
-    own = [key.removeprefix("parameters.") for key in known if key.startswith("parameters.")]
-    for name in names:
-        if not (found := _matches(name, known)):
-            if name.rpartition(".")[2].lower() in SEED_NAMES:
-                raise ConfigurationError(SET_PER_REPLICATE, key=f"{place}, column {shown(name)}")
-            expect_known("key", [name], own or list(known), f"{place}, column {shown(name)}")
-        if len(found) > 1 or found[0] in keys.values():
-            raise ConfigurationError(
-                f"column {shown(name)} could be {listed(found)}, or repeats another. Write one full key",
-                key=place,
-            )
-        keys[name] = found[0]
-    if not keys:
-        raise ConfigurationError(
-            "it has no column with a key or the name of a parameter", key=place
-        )
-    return keys
-
-
-def _values(cells: Cells, name: str, default: Any, source: str) -> list[Any]:
-    """Return the cells of a column as values of the kind of the key's default."""
-    from quorumlab.sim_core.analysis.tables.numbers import TRUTH, numbers_of
-
-    column: pd.Series[str] = cells.frame[name]
-    is_number = isinstance(default, int | float) or (default is None and name in cells.numeric)
-    try:
-        if isinstance(default, list):
-            return [json.loads(cell) if cell else KEEP for cell in column]
-        if not is_number:
-            return [cell or KEEP for cell in column]
-        numbers = numbers_of(column, cells.decimal).tolist()
-    except (UserError, ValueError) as error:
-        reason = error.problem if isinstance(error, UserError) else error
-        raise ConfigurationError(f"{source}, column {shown(name)}: {reason}. Correct it") from error
-    values: list[Any] = []
-    for row, cell, number in zip(column.index, column, numbers, strict=True):
-        if cell and not math.isfinite(number):
-            raise ConfigurationError(
-                f"{source}: column {name!r} has {shown(cell)} in data row {row}. Give it a number"
-            )
-        if not cell:
-            values.append(KEEP)
-        elif isinstance(default, bool) or cell.lower() in TRUTH:
-            values.append(bool(number))
-        elif number.is_integer() and not isinstance(default, float):
-            values.append(int(cell) if cell.isdecimal() else int(number))
-        else:
-            values.append(number)
-    return values

@@ -87,7 +87,7 @@ def in_words(found: Interval | None) -> str:
     if found is None or found.mean is None:
         return "-"
     if found.range_low is not None and found.range_high is not None:
-        return with_range(found.mean, found.range_low, found.range_high)
+        return with_range(found.mean, found.range_low, found.range_high, found.half_width)
     size = max(abs(found.mean), found.half_width or 0.0)
     if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
         margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
@@ -105,23 +105,44 @@ def in_words(found: Interval | None) -> str:
     return f"{text} ± {half:,.{digits}f}"
 
 
-def with_range(mean: float, low: float, high: float) -> str:
-    """Return a mean and its range, each with three digits of that range.
+def with_range(mean: float, low: float, high: float, margin: float | None = None) -> str:
+    """Return a mean ± its margin of error, and its range.
 
-    >>> with_range(1234.5, 987.6, 1500.1), with_range(0.5, 0.41234, 0.6), with_range(3, 3, 3)
-    ('1,234 (988 to 1,500)', '0.500 (0.412 to 0.600)', '3')
+    >>> with_range(1234.5, 987.6, 1500.1, 26.1), with_range(0.5, 0.41234, 0.6), with_range(3, 3, 3)
+    ('1,234 ± 26 (988 to 1,500)', '0.500 (0.412 to 0.600)', '3')
     """
-    centre, ends = mean_and_range(mean, low, high)
+    centre, ends = mean_and_range(mean, low, high, margin)
     return f"{centre} ({ends})" if ends else centre
 
 
-def mean_and_range(mean: float, low: float, high: float) -> tuple[str, str]:
-    """Return the two parts of `with_range`. A range within rounding error is empty."""
+def mean_and_range(
+    mean: float, low: float, high: float, margin: float | None = None
+) -> tuple[str, str]:
+    """Return the two parts of `with_range`. The range has three digits, and is empty within rounding error."""
     if high - low <= ROUNDING * abs(mean):
-        return f"{mean:,.6g}", ""
+        return with_margin(mean, margin) or f"{mean:,.6g}", ""
     is_plain = high - low >= SMALLEST_PLAIN and max(abs(low), abs(high)) < LARGEST_PLAIN
     form = f",.{max(0, 2 - math.floor(math.log10(high - low)))}f" if is_plain else ".4g"
-    return f"{mean:{form}}", f"{low:{form}} to {high:{form}}"
+    return with_margin(mean, margin) or f"{mean:{form}}", f"{low:{form}} to {high:{form}}"
+
+
+def with_margin(mean: float, margin: float | None) -> str:
+    """Return a mean ± its margin, with two digits of that margin; nothing if there is none.
+
+    >>> with_margin(0.07661, 0.03812), with_margin(44371.2, 1560.0), with_margin(3.0, 0.0)
+    ('0.077 ± 0.038', '44,400 ± 1,600', '')
+    """
+    if margin is None or not ROUNDING * abs(mean) < margin < math.inf:
+        return ""
+    return f"{to_precision(mean, margin)} ± {to_precision(margin, margin)}"
+
+
+def to_precision(value: float, margin: float) -> str:
+    """Return a number with no more digits than a margin has in its first two."""
+    if margin < SMALLEST_PLAIN or max(margin, abs(value)) >= LARGEST_PLAIN:
+        return f"{value:.{2 if value == margin else 4}g}"
+    digits = 1 - math.floor(math.log10(margin))
+    return f"{round(value, digits) + 0.0:,.{max(digits, 0)}f}"
 
 
 def mean_cell(point: Mapping[str, Interval], metric: str) -> str:
@@ -198,7 +219,7 @@ def means_title(points: Sequence[Mapping[str, Interval]]) -> str:
     has_ranges = any(
         found.range_low is not None for point in points[:1] for found in point.values()
     )
-    return "Mean (95 % range over the draws)" if has_ranges else "Mean ± 95 % confidence interval"
+    return "Mean ± 95 % confidence interval" + " (95 % range over the draws)" * has_ranges
 
 
 def shown_metrics(points: Sequence[Mapping[str, Interval]], meanings: Meanings) -> list[str]:

@@ -9,11 +9,22 @@ from pydantic import BeforeValidator, Field, model_validator
 from quorumlab.sim_core.config.factors import Distribution, Factor, OptionalFactors, Range
 from quorumlab.sim_core.config.uncertainty import MAX_TABLE_CHARACTERS
 from quorumlab.sim_core.schema import Frozen, Positive, dump_for_key
+from quorumlab.sim_core.text.doubts import Doubt
 
 EVERY_METRIC = "*"
 MAY_CHANGE = {"runs", "draws"}
 """Keys that may differ when a calibration continues."""
-HOW_IT_IS_READ = {"data", "sheet", "columns", "time", "start", "per_step"}
+HOW_IT_IS_READ = {
+    "data",
+    "sheet",
+    "columns",
+    "rows",
+    "series",
+    "time",
+    "date_order",
+    "start",
+    "per_step",
+}
 N_TRIAL_RUNS = 21
 """At most so many runs check that the data and the model go together, before the first round."""
 
@@ -75,6 +86,22 @@ def _by_column(given: Any) -> Any:
     return {name: name for name in names} if isinstance(names, list | tuple) else names
 
 
+def _for_every_metric(given: Any) -> Any:
+    return {EVERY_METRIC: given} if isinstance(given, str) else given or {}
+
+
+def _as_cells(given: Any) -> Any:
+    if not isinstance(given, dict):
+        return given or {}
+    return {
+        str(column): list(map(str, cells if isinstance(cells, list | tuple) else [cells]))
+        for column, cells in given.items()
+    }
+
+
+SeriesKind = Literal["level", "total", "running_total", "running_total_of_steps"]
+
+
 class Observation(Frozen):
     """One observed number."""
 
@@ -86,6 +113,15 @@ class Observation(Frozen):
     """Where charts show it."""
     sd: Positive | None = None
     trials: int | None = Field(None, ge=1)
+    first: int | None = Field(None, ge=0)
+    """If set, the value is of all steps from this one to `step`."""
+    is_rise: bool | None = None
+    """Whether it is then the rise of the model's series in these steps. Otherwise it is their sum."""
+
+    @property
+    def name(self) -> str:
+        """What tables and charts call it."""
+        return self.metric if self.first is None else f"{self.metric} per period"
 
 
 class Observed(Frozen):
@@ -96,6 +132,16 @@ class Observed(Frozen):
     """What the times count."""
     reading: str = ""
     """How its rows meet the steps, in words."""
+    notes: tuple[str, ...] = ()
+    """What else was chosen, converted or left out."""
+    doubts: tuple[Doubt, ...] = ()
+    in_percent: tuple[str, ...] = ()
+    """The metrics whose cells had a percent sign."""
+
+    @property
+    def account(self) -> str:
+        """The reading with its notes."""
+        return ". ".join([self.reading, *(note[0].upper() + note[1:] for note in self.notes)])
 
 
 Date = Annotated[str, Field(pattern=r"^(\d{4}-\d\d|\d\d?\.\d\d?\.\d{4})")]
@@ -120,12 +166,25 @@ class CalibrateConfig(Frozen):
     sheet: str | None = None
     """Sheet of a workbook."""
     columns: Annotated[dict[str, str], BeforeValidator(_by_column)] = Field(default_factory=dict)
-    """The columns to fit, or a mapping from columns to metrics. Defaults to all."""
+    """The columns to fit, or a mapping from columns to metrics. Defaults to all with numbers."""
+    rows: Annotated[
+        dict[str, Annotated[tuple[str, ...], Field(min_length=1)]], BeforeValidator(_as_cells)
+    ] = Field(default_factory=dict)
+    """The rows to fit, such as `{region: north}`. A list of values, or `sum` for all, adds up the rows of
+    each time. `each` takes them as repeated measurements."""
+    series: Annotated[dict[str, SeriesKind], BeforeValidator(_for_every_metric)] = Field(
+        default_factory=dict
+    )
+    """What a value is: a `level`, the `total` of its period, a `running_total` like the model's, or a
+    `running_total_of_steps` of the model. May map metrics to these. Defaults to `level`."""
     time: str | None = None
-    """The column with times. Defaults to one with a usual name, such as `step`, `day` or `date`."""
+    """The column with times; with `none`, each row is a step. Defaults to one with dates or a usual name,
+    such as `step` or `day`."""
+    date_order: Literal["day_first", "month_first", "year_first"] | None = None
+    """How to read dates such as 01/03/2020. Needed only if the column has two readings."""
     start: float | Date | None = None
     """The time of the first step. Defaults to that of the first row."""
-    per_step: Positive | Literal["hour", "day", "week", "month", "year"] | None = None
+    per_step: Positive | Literal["hour", "day", "week", "month", "quarter", "year"] | None = None
     """Length of a step in the time column. Defaults to `output.time.per_step`; for dates, in days."""
     content: str = Field(
         "", max_length=MAX_TABLE_CHARACTERS, repr=False, json_schema_extra={"readOnly": True}
@@ -148,6 +207,10 @@ class CalibrateConfig(Frozen):
         """Whether the experiment is a calibration."""
         return bool(self.factors)
 
+    def kind_of(self, metric: str) -> SeriesKind | None:
+        """Return what `series` says about a metric, if anything."""
+        return self.series.get(metric, self.series.get(EVERY_METRIC))
+
     def observed(self) -> Observed:
         """Return the data."""
         return Observed.model_validate_json(self.content)
@@ -156,5 +219,15 @@ class CalibrateConfig(Frozen):
         """Return what decides the rounds. Their number, and the name of the file, do not."""
         rest = dump_for_key(self, exclude={*MAY_CHANGE, *HOW_IT_IS_READ, "content"})
         data = self.observed().observations if self.content else ()
-        observed = [[o.metric, o.step, o.value, o.sd, o.trials] for o in data]
+        observed = [
+            [
+                o.metric,
+                o.step,
+                o.value,
+                o.sd,
+                o.trials,
+                *(() if o.first is None else (o.first, o.is_rise)),
+            ]
+            for o in data
+        ]
         return rest | {"order": list(self.factors), "observed": observed}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import operator
 from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, BeforeValidator, Field, model_validator
@@ -82,6 +83,10 @@ class TableDesign(Frozen):
     """A file that `compare` can read. Its columns are keys or names of parameters, and one of labels."""
     sheet: str | None = None
     """Sheet of a workbook."""
+    reading: str = Field(
+        "", repr=False, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
+    )
+    """How the table was read, in words. Filled in automatically."""
 
 
 DesignConfig = Annotated[

@@ -302,6 +302,15 @@ class ExperimentConfig(ModelSettings):
         """Whether curves show the spread of the runs."""
         return self.uncertainty.is_set if self.output.bands is None else self.output.bands
 
+    @property
+    def readings(self) -> list[str]:
+        """How its tables of scenarios and of draws were read."""
+        tables = (
+            (getattr(self.design, "path", ""), getattr(self.design, "reading", "")),
+            (self.uncertainty.table, self.uncertainty.reading),
+        )
+        return [f"{name}: {reading}" for name, reading in tables if reading]
+
     def model_part(self) -> Any:
         """Return the settings that affect results.
 

@@ -20,6 +20,10 @@ from quorumlab.sim_core.text.messages import shown, validation_problems
 
 DIGITS, DRAWN_DIGITS = 6, 10
 """Values are rounded to so many significant digits. Shown and simulated values then agree, on every machine."""
+NARROW = 4
+"""A range gets more digits if its width is so many powers of ten below its ends."""
+SMALLEST = 1e-300
+"""Stands for a positive value that is too small for a float."""
 CENTRAL = (0.025, 0.975)
 """The quantiles that stand for the ends of a distribution."""
 
@@ -46,6 +50,27 @@ class Range(Frozen):
             raise ValueError(f"low={self.low:g} and high={self.high:g} are not whole numbers")
         return self
 
+    def rounded(self, value: float) -> float:
+        """Return a value with few digits, but with enough for a range that is narrow for its size.
+
+        >>> Range(low=0, high=4).rounded(1.23456789), Range(low=1e6, high=1e6 + 4).rounded(1000001.23456789)
+        (1.23457, 1000001.23457)
+        """
+        lost = self.lost_digits
+        return self.with_digits(value, DIGITS + lost if lost >= NARROW else DIGITS)
+
+    @property
+    def lost_digits(self) -> int:
+        """The leading digits that all its values may share."""
+        size, half = max(abs(self.low), abs(self.high)), max(self.high / 2 - self.low / 2, SMALLEST)
+        return max(
+            0, math.floor(math.log10(size)) - math.floor(math.log10(half) + math.log10(2) + 1e-9)
+        )
+
+    def with_digits(self, value: float, digits: int) -> float:
+        """Return a value with so many significant digits, within the bounds."""
+        return min(max(float(f"{value:.{digits}g}"), self.low), self.high)
+
 
 def _check(condition: object, reason: str) -> None:
     if not condition:
@@ -66,7 +91,10 @@ MAY_HAVE_BOUNDS = ("normal", "beta")
 
 
 class Distribution(Frozen):
-    """A probability distribution. `mean` and `sd` describe the value itself, not its logarithm."""
+    """A probability distribution. `mean` and `sd` describe the value itself, not its logarithm.
+
+    For a normal distribution, they are those before `low` and `high` cut it off.
+    """
 
     distribution: Literal[
         "normal", "lognormal", "beta", "gamma", "exponential", "triangular", "uniform"
@@ -105,6 +133,10 @@ class Distribution(Frozen):
             low, high = self._ends
         if low is not None and high is not None:
             _check(low < high, f"low={low:g} is not below high={high:g}")
+            _check(
+                not self.integer or math.ceil(low) <= high,
+                f"there is no whole number between low={low:g} and high={high:g}",
+            )
             if self.mode is not None:
                 _check(low <= self.mode <= high, f"mode={self.mode:g} is not between low and high")
             if kind == "beta" and mean is not None and sd is not None:
@@ -127,6 +159,22 @@ class Distribution(Frozen):
     def _ends(self) -> tuple[float, float]:
         return (0.0 if self.low is None else self.low), (1.0 if self.high is None else self.high)
 
+    def rounded(self, value: float) -> float:
+        """Return a value with few digits, or a whole number, among those that the distribution allows."""
+        low = -math.inf if self.low is None else self.low
+        high = math.inf if self.high is None else self.high
+        if self.integer:
+            whole = round(value)
+            return math.ceil(low) if whole < low else math.floor(high) if whole > high else whole
+        if self.distribution in ("lognormal", "gamma", "exponential", "beta") and self.low is None:
+            low = SMALLEST
+        return min(max(float(f"{value:.{DRAWN_DIGITS}g}"), low), high)
+
+    @property
+    def is_cut(self) -> bool:
+        """Whether it is a normal distribution with a bound."""
+        return self.distribution == "normal" and (self.low is not None or self.high is not None)
+
     def in_scipy(self) -> Any:
         """Return SciPy's frozen distribution.
 
@@ -140,8 +188,7 @@ class Distribution(Frozen):
         if self.distribution == "normal":
             a = -math.inf if self.low is None else (low - mean) / sd
             b = math.inf if self.high is None else (high - mean) / sd
-            is_cut = self.low is not None or self.high is not None
-            return stats.truncnorm(a, b, mean, sd) if is_cut else stats.norm(mean, sd)
+            return stats.truncnorm(a, b, mean, sd) if self.is_cut else stats.norm(mean, sd)
         if self.distribution == "lognormal":
             sigma = self.sdlog or math.sqrt(math.log1p((sd / mean) ** 2))
             centre = math.log(mean) - sigma**2 / 2 if self.meanlog is None else self.meanlog
@@ -234,7 +281,7 @@ def values_at(factor: Factor, units: Sequence[float]) -> list[Any]:
         low, high = math.ceil(factor.low or 0), math.floor(factor.high or 0)
         return [min(low + int(unit * (high + 1 - low)), max(low, high)) for unit in units]
     values = factor.in_scipy().ppf([min(max(unit, 1e-15), 1 - 1e-15) for unit in units]).tolist()
-    return [round(v) if factor.integer else float(f"{v:.{DRAWN_DIGITS}g}") for v in values]
+    return list(map(factor.rounded, values))
 
 
 def _in_range(factor: Range, unit: float) -> float:
@@ -246,7 +293,7 @@ def _in_range(factor: Range, unit: float) -> float:
         value = low + unit * (top - low)
     if factor.integer:
         return int(min(max(math.floor(value), low), high))
-    return min(max(float(f"{value:.{DIGITS}g}"), low), high)
+    return factor.rounded(value)
 
 
 def bounded(factor: Factor) -> Bounded:

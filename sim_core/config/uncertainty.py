@@ -34,6 +34,10 @@ class UncertaintyConfig(Frozen):
         (), repr=False, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
     )
     """The warnings of the calibration, as they were when it was drawn from. Filled in automatically."""
+    reading: str = Field(
+        "", repr=False, exclude_if=operator.not_, json_schema_extra={"readOnly": True}
+    )
+    """How the table was read, in words. Filled in automatically."""
 
     @field_validator("warnings")
     @classmethod
@@ -59,4 +63,4 @@ class UncertaintyConfig(Frozen):
 
     def identity(self) -> dict[str, Any]:
         """Return what decides the draws. The name of the table does not."""
-        return dump_for_key(self, exclude={"table", "warnings"})
+        return dump_for_key(self, exclude={"table", "warnings", "reading"})

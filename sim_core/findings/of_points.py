@@ -140,7 +140,7 @@ def further_tables(report: Report) -> Iterator[ReportTable]:
                 [
                     plain(found.means(o)[0]),
                     f"{found.means(o)[1]:,.5g}",
-                    plain(o.cost_per_unit),
+                    "{} ({})".format(*found.price(o)).removesuffix(" ()"),
                     f"dominated by {o.dominated_by}"
                     if o.dominated_by
                     else "on the frontier"

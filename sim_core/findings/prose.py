@@ -48,6 +48,17 @@ def _factor(factor: Factor, *, is_drawn: bool) -> str:
         return f"{kind}from {factor.low:.10g} to {factor.high:.10g}{' on a log scale' * factor.log}"
     numbers = factor.model_dump(exclude={"distribution", "integer"})
     given = ", ".join(f"{key} {value:.10g}" for key, value in numbers.items())
+    if factor.is_cut:
+        cut = factor.in_scipy()
+        given = (
+            f"mean {factor.mean:.10g} and sd {factor.sd:.10g} before truncation "
+            + " and ".join(
+                f"{side} {end:.10g}"
+                for side, end in (("below", factor.low), ("above", factor.high))
+                if end is not None
+            )
+        )
+        given += f", and mean {cut.mean():.4g} and sd {cut.std():.3g} after it"
     return f"{factor.distribution} with {given}{', rounded' * factor.integer}"
 
 

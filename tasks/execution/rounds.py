@@ -49,7 +49,7 @@ def rounds(session: Session, plan: Plan, n_executed: Callable[[], int]) -> Itera
         QuorumlabError: the method cannot go on.
     """
     config, method = session.config, method_of(session.config)
-    if note := method.opening_note():
+    for note in filter(None, [*config.readings, method.opening_note()]):
         session.listener.note(note)
     steering = Steering(session.ledger, config)
     for number in count(1):

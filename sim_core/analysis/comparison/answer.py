@@ -151,7 +151,7 @@ def _mean(metric: str, found: Interval, unit: str) -> Statement:
         )
     low, high = found.range_low, found.range_high
     if low is not None and high is not None and low != high:
-        mean, ends = mean_and_range(found.mean, low, high)
+        mean, ends = mean_and_range(found.mean, low, high, found.half_width)
         return _stated(Claim(f"{metric} is {mean} on average", aside=f"95 % range {ends or mean}"))
     if found.ci_low == found.ci_high:
         return Statement(f"{metric} is {found.mean:,.6g} in all {found.n:,} {unit}s")

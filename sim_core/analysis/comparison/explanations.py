@@ -193,6 +193,7 @@ def ranking_rows(ranking: Ranking) -> list[tuple[str, ...]]:
     ):
         behind = with_interval(standing.behind, standing.low, standing.high) if rows else ""
         if rows and standing.chance_best is not None:
-            behind = with_range(standing.behind or 0.0, standing.low or 0.0, standing.high or 0.0)
+            ends = standing.low or 0.0, standing.high or 0.0
+            behind = with_range(standing.behind or 0.0, *ends, standing.margin_behind)
         rows.append((standing.label, f"{standing.n:,}", mean, behind, status))
     return rows

@@ -109,6 +109,8 @@ def on_ranges(report: Report) -> Iterator[str]:
         yield f"{text}, and include the model's randomness, if it has any. To tell the two apart, set uncertainty.seeds=5."
     else:
         yield f"{text}."
+    if found.n_draws > 1:
+        yield f"± is the {percent(1 - report.alpha)} margin of error of a mean. More draws shrink it, but not the ranges."
     if found.n_draws < FEW_DRAWS:
         error = (
             f"The percentages may be off by {min(50, round(98 / math.sqrt(found.n_draws)))} points"

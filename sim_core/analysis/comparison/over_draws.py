@@ -36,6 +36,7 @@ from quorumlab.sim_core.analysis.uncertainty.ranges import (
     are_best,
     central_range,
     chances_of_best,
+    margin_of,
     spread_of,
     two_sources,
 )
@@ -215,6 +216,8 @@ def ranking_over_draws(column: Column) -> Ranking | None:
                 float(chances[index]),
                 float((is_best[index] & is_alone).mean()),
                 float((is_best[index] & ~is_alone).mean()),
+                margin_of(finite, column.alpha),
+                margin_of(gaps, column.alpha),
             )
         )
         if not is_leader and column.is_last_step:

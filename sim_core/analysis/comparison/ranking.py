@@ -34,6 +34,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import apart, first_few, 
 from quorumlab.sim_core.analysis.comparison.over_steps import Crossing
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of, sample
 from quorumlab.sim_core.analysis.events import is_constant
+from quorumlab.sim_core.analysis.intervals import with_margin
 from quorumlab.sim_core.analysis.selection import Race, select_best
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
@@ -64,6 +65,9 @@ class Standing(NamedTuple):
     chance_alone: float = 0.0
     chance_tied: float = 0.0
     """The shares of draws in which it is the only best, and one of several. `chance_best` splits ties."""
+    margin: float | None = None
+    margin_behind: float | None = None
+    """With uncertain inputs: the margins of error of `mean` and `behind`."""
 
     @property
     def status(self) -> str:
@@ -103,7 +107,9 @@ class Ranking:
     @property
     def means(self) -> list[str]:
         """The means as text."""
-        return apart([standing.mean for standing in self.standings])
+        texts = apart([standing.mean for standing in self.standings])
+        pairs = zip(self.standings, texts, strict=True)
+        return [with_margin(each.mean, each.margin) or text for each, text in pairs]
 
     @property
     def statuses(self) -> list[str]:

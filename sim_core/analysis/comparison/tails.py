@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.comparison.cautions import Evidence
+from quorumlab.sim_core.analysis.comparison.cautions import Evidence, unseen_outcome
 from quorumlab.sim_core.analysis.comparison.claims import Caution
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of, unseen_share
@@ -34,6 +34,10 @@ GAP = 0.6
 """Values are in two groups if this share of their range is empty."""
 CONVINCING_PAIRS = 30
 """This many pairs need no caution if none of them disagrees."""
+MOSTLY, OFTEN = 0.85, 0.1
+"""Shares of runs that are 0: at one point, and at its rival."""
+LARGER = 10.0
+"""An outcome that no run has shown is taken to be at most this many times the largest one seen."""
 MIN_FOR_SHAPE, MIN_FOR_SKEW, MAX_FOR_SHAPE, MAX_OTHERS = 4, 8, 5_000, 5
 OVERTURN = "could overturn this"
 
@@ -63,7 +67,7 @@ class Tails:
     def caution(self, evidence: Evidence) -> Caution | None:
         """Return what was seen that could overturn a claim, if anything."""
         if _all_pairs_agree(evidence):
-            return None
+            return self._mostly_zero(evidence)
         first, second = evidence.labels
         side = 1 if (evidence.found.difference or 0.0) > 0 else -1
         moves = [(first, second, -side), (second, first, side)]
@@ -72,7 +76,25 @@ class Tails:
         share = unseen_share(evidence.n, evidence.alpha)
         least = evidence.room / share / self._scale
         found = (self.against(*move, least) for move in moves)
-        return self._two_groups(evidence, least) or next(filter(None, found), None)
+        seen = self._two_groups(evidence, least) or next(filter(None, found), None)
+        return seen or self._mostly_zero(evidence)
+
+    def _mostly_zero(self, evidence: Evidence) -> Caution | None:
+        """Name a point that is nearly always 0, if its rival shows that outcomes here come by chance."""
+        least = evidence.room / unseen_share(evidence.n, evidence.alpha) / self._scale
+        for label, other in (evidence.labels, evidence.labels[::-1]):
+            own, theirs = self._points[label], self._points[other]
+            n_zero, largest = np.count_nonzero(theirs == 0), np.abs(theirs).max()
+            is_seldom = np.mean(own == 0) >= MOSTLY and abs(own.mean()) < abs(theirs.mean())
+            is_often = n_zero >= max(2, OFTEN * len(theirs))
+            if evidence.margin is None and is_seldom and is_often and least < LARGER * largest:
+                how = "nearly always" if own.any() else "always"
+                return Caution(
+                    f"{label} is {how} 0, and {other} is in {n_zero:,} of {len(theirs):,} runs",
+                    f". {unseen_outcome(len(own), evidence.alpha)}, and a large one {OVERTURN}",
+                    (label, other),
+                )
+        return None
 
     def against(self, label: str, other: str, side: int, least: float) -> Caution | None:
         """Name a tail that could move one point by `least` more than another, in scaled units."""

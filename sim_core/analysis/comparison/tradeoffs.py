@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
@@ -14,14 +16,17 @@ from quorumlab.sim_core.analysis.comparison.formatting import first_few, percent
 from quorumlab.sim_core.analysis.comparison.over_draws import complete_draws
 from quorumlab.sim_core.analysis.comparison.pairing import mean_of
 from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.intervals import to_precision
 from quorumlab.sim_core.analysis.uncertainty.frontier import (
     Option,
     by_price,
     options_of,
+    price_interval,
     usual_prices,
 )
 
 MAX_DOMINATED, MAX_STEPS, MAX_TIED = 2, 4, 3
+NO_ENDS = (-math.inf, math.inf)
 
 
 @dataclass(frozen=True)
@@ -45,6 +50,22 @@ class TradeOff:
     information: Values | None = None
     """The value of perfect information at these prices, in the unit of the cost."""
     cautions: Cautions = ()
+    intervals: dict[str, tuple[float, float]] = field(default_factory=dict)
+    """The confidence interval of each option's `cost_per_unit`."""
+    alpha: float = 0.05
+
+    def price(self, option: Option) -> tuple[str, str]:
+        """Return an option's cost per unit with the digits that its interval allows, and that interval."""
+        price = option.cost_per_unit or 0.0
+        low, high = self.intervals.get(option.label, (price, price))
+        if high - low <= 1e-6 * abs(price):
+            return plain(option.cost_per_unit), ""
+        level = f"{percent(1 - self.alpha)} interval"
+        if math.isinf(high):
+            least = f"at least {to_precision(low, low)}, but " if low > 0 else ""
+            return f"about {to_precision(price, price)}", f"{level}: {least}there may be no gain"
+        texts = [to_precision(value, (high - low) / 2) for value in (price, low, high)]
+        return texts[0], f"{level} {texts[1]} to {texts[2]}"
 
     @property
     def caution(self) -> str:
@@ -69,8 +90,9 @@ class TradeOff:
             shown = [frontier[0], *priced[:MAX_STEPS]]
             names = [" or ".join(option.label for option in tied) for tied in shown]
             steps = [
-                f"{plain(tied[0].cost_per_unit)} from {cheaper} to {name}"
+                f"{price} from {cheaper} to {name}" + f" ({interval})" * bool(interval)
                 for tied, cheaper, name in zip(priced, names, names[1:], strict=False)
+                for price, interval in [self.price(tied[0])]
             ]
             how = "gained" if self.signs[1] > 0 else "avoided"
             more = f"; and {len(priced) - MAX_STEPS} more steps" if priced[MAX_STEPS:] else ""
@@ -100,6 +122,12 @@ class TradeOff:
                 "dominated_by": option.dominated_by,
                 "is_on_frontier": option.is_on_frontier,
                 "cost_per_unit": option.cost_per_unit if self.is_priced else None,
+                **{
+                    f"cost_per_unit_ci_{side}": end if math.isfinite(end) else None
+                    for side, end in zip(
+                        ("low", "high"), self.intervals.get(option.label, NO_ENDS), strict=True
+                    )
+                },
             }
             for option in self.options
         ]
@@ -146,6 +174,9 @@ def tradeoff_of(
         what = "draws" if draws else "runs of a point"
         gist = f"{n_all - n_used:,} of {n_all:,} {what} lack a value and are left out"
         found = replace(found, cautions=(Caution(gist, ", which may change this"), *found.cautions))
+    if prices is not None:
+        intervals = dict(_price_intervals(options, cost, effect, draws))
+        found = replace(found, intervals=intervals, alpha=cost.alpha)
     if prices is None or not keys:
         return found
     costs, gains = signs[0] * values[0], signs[1] * values[1]
@@ -153,6 +184,24 @@ def tradeoff_of(
     chances, information = by_price(costs, gains, grid)
     by_label = dict(zip(labels, chances, strict=True))
     return replace(found, prices=grid, chances=by_label, information=information)
+
+
+def _price_intervals(
+    options: Sequence[Option], cost: Column, effect: Column, draws: dict[str, Values]
+) -> Iterator[tuple[str, tuple[float, float]]]:
+    """Yield the interval of each step along the frontier."""
+    signs = np.array([[-cost.sign], [effect.sign]])
+    places = {(o.cost, o.gain): o.label for o in reversed(options) if o.is_on_frontier}
+    for before, after in pairwise(places[place] for place in sorted(places)):
+        keys, values = zip(
+            *(complete_draws([cost, effect], [x]) for x in (after, before)), strict=True
+        )
+        samples = [draws[after], draws[before]] if draws else [own[:, 0] for own in values]
+        is_paired = bool(draws) or keys[0] == keys[1]
+        if ends := price_interval(
+            signs * samples[0], signs * samples[1], cost.alpha, is_paired=is_paired
+        ):
+            yield after, ends
 
 
 def _certainty(label: str, winner: str, columns: Sequence[Column], draws: dict[str, Values]) -> str:

@@ -33,7 +33,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import (
 from quorumlab.sim_core.analysis.comparison.over_steps import Crossing
 from quorumlab.sim_core.analysis.comparison.pairing import Sample
 from quorumlab.sim_core.analysis.events import are_events
-from quorumlab.sim_core.analysis.intervals import with_range
+from quorumlab.sim_core.analysis.intervals import with_margin, with_range
 from quorumlab.sim_core.analysis.uncertainty.ranges import Spread
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
@@ -152,10 +152,17 @@ class Comparison:
 
     @property
     def amount(self) -> str:
-        """The difference ± its margin of error, or with its range over the draws."""
+        """The difference ± its margin of error, and its range over the draws if there are any."""
         if self.spread is not None:
-            return with_range(self.found.difference or 0.0, *self.spread[:2])
+            return with_range(self.found.difference or 0.0, *self.spread[:2], self._margin())
         return self._amount(1)
+
+    def _margin(self, scale: int = 1) -> float | None:
+        """Return the longer side of the difference's confidence interval."""
+        found = self.found
+        if found.difference is None or found.ci_low is None or found.ci_high is None:
+            return None
+        return scale * max(found.ci_high - found.difference, found.difference - found.ci_low)
 
     def _amount(self, scale: int) -> str:
         found = self.found
@@ -227,7 +234,9 @@ class Comparison:
         chance = "every draw" if self.chance == 1 else f"{percent(self.chance or 0.0)} of draws"
         chance += f", and equal in {percent(ties)}" if ties > 0.005 else ""
         scale, unit = (100, " percentage points") if self.meaning.is_share else (1, "")
-        size = plain(scale * abs(difference)) + (f" {self.meaning.unit}".rstrip() or unit)
+        mean = scale * abs(difference)
+        size = with_margin(mean, self._margin(scale)) or plain(mean)
+        size += f" {self.meaning.unit}".rstrip() or unit
         how, other = ("higher", "lower") if difference > 0 else ("lower", "higher")
         sign = scale if difference > 0 else -scale
         least, most = sorted(sign * end + 0.0 for end in spread[:2])

@@ -27,6 +27,7 @@ RULE = re.compile(r"[-+:=]{3,}")
 PREFIX = re.compile(r"(params?|metrics|tags|config|summary|values|user_attrs)[._/]")
 """What tracking tools put before a user's names."""
 NETLOGO_HEADS = frozenset(["[run number]", "[step]"])
+SKIPPED = "skipped as a total or remark"
 Row = list[str]
 
 
@@ -46,13 +47,37 @@ class Cells:
     n_files: int = 1
     remarks: Mapping[int, Sequence[str]] = field(default_factory=dict)
     """The last rows by number, if they look like totals or footnotes and are left out."""
+    restored: tuple[int, ...] = ()
+    """The numbers of such rows, once they are put back."""
 
     def with_every_row(self) -> Cells:
         """Return the table with its remarks. Where rows are no runs, one may well be called `max`."""
         width = len(self.names)
         rows = [[*row, *[""] * width][:width] for row in self.remarks.values()]
         more = pd.DataFrame(rows, index=list(self.remarks), columns=self.names, dtype=object)
-        return replace(self, frame=pd.concat([self.frame, more]), remarks={}) if rows else self
+        frame = pd.concat([self.frame, more]) if rows else self.frame
+        notes = tuple(note for note in self.notes if not note.startswith(SKIPPED))
+        return replace(self, frame=frame, notes=notes, remarks={}, restored=tuple(self.remarks))
+
+    def without_remarks(self, numbers: Sequence[int]) -> Cells:
+        """Return the table without some rows, and with a note on them.
+
+        Raises:
+            UserError: no row is left.
+        """
+        if not numbers:
+            return self
+        if len(numbers) == len(self.frame):
+            raise UserError("it has no rows, apart from totals and remarks")
+        rows = {number: self.frame.loc[number].tolist() for number in numbers}
+        return replace(
+            self, frame=self.frame.drop(index=list(rows)), notes=(*self.notes, _skipped(rows))
+        )
+
+    @property
+    def how(self) -> tuple[str, ...]:
+        """The notes, and the decimal sign if it is a comma."""
+        return (*self.notes, *["decimal commas"] * (self.decimal == ","))
 
     @property
     def names(self) -> list[str]:
@@ -161,8 +186,7 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
     }
     remarks = {number: data.pop(number) for number in _remarks(data)}
     if remarks:
-        first = [f"{n} ({shown(next(filter(None, row)))})" for n, row in remarks.items()]
-        notes.append(f"skipped as a total or remark: data row {listed(first)}")
+        notes.append(_skipped(remarks))
     if _has_row_names(header, list(data.values())):
         header = ["", *header]
     header += [""] * (min(width, max(map(len, data.values()), default=0)) - len(header))
@@ -175,8 +199,19 @@ def cells_of_rows(given: Iterable[Sequence[object]], keys: Sequence[str]) -> Cel
     refuse_sparse(len(data), len(names), sum(map(len, data.values())))
     padded = [row + [""] * (len(names) - len(row)) for row in data.values()]
     frame = pd.DataFrame(padded, index=list(data), columns=names, dtype=object)
-    remarks = {n: row for n, row in remarks.items() if not row[0].startswith("# ")}
+    remarks = {n: row for n, row in remarks.items() if not _is_comment(row)}
     return Cells(frame, tuple(notes), remarks=remarks)
+
+
+def _skipped(rows: Mapping[int, Row]) -> str:
+    first = [f"{n} ({shown(next(filter(None, row)))})" for n, row in rows.items()]
+    return f"{SKIPPED}: data row {listed(first)}"
+
+
+def _is_comment(row: Row) -> bool:
+    """Return whether a row is a comment. A cell such as `#1` or `#N/A` makes none."""
+    first = next(filter(None, row), "")
+    return bool(re.match(r"#+ ", first) or (len(row) == 1 and re.fullmatch(r"#[#=*-]*", first)))
 
 
 def refuse_sparse(n_rows: int, n_columns: int, n_given: int) -> None:
@@ -207,11 +242,16 @@ def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
     for index, row in enumerate(head):
         if not NETLOGO_HEADS.isdisjoint(map(str.lower, row)):
             return index
-    ((width, _),) = Counter(len(row) for row in reversed(head) if row).most_common(1)
+    table = [row for row in head if row and not _is_comment(row)] or list(filter(None, head))
+    ((width, _),) = Counter(map(len, reversed(table))).most_common(1)
     best, most = None, 0
     for index, row in enumerate(head):
         n_cells = sum(map(bool, row))
         if wanted and len(row) >= width and wanted <= set(map(folded, row)):
+            return index
+        if _is_comment(row) and (len(row) != width or any(map(is_number, row))):
+            continue
+        if len(row) >= width - 1 and _names_years(row):
             return index
         if len(row) >= width and is_filled(row) and any(map(is_number, row)):
             break
@@ -231,11 +271,18 @@ def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
     return best
 
 
+def _names_years(row: Row) -> bool:
+    """Return whether a row has names and then years in a row, as in a table with a column per year."""
+    years = [int(cell) for cell in row if re.fullmatch(r"(18|19|20)\d\d", cell)]
+    is_run = len(years) > 3 and years == list(range(years[0], years[0] + len(years)))
+    return is_run and not is_number(row[0]) and sum(map(is_number, row)) == len(years)
+
+
 def _remarks(data: dict[int, Row]) -> list[int]:
     """Return the numbers of comments, and of the totals and footnotes at the end."""
     firsts = {number: next(filter(None, row)) for number, row in data.items()}
     counts = Counter(firsts.values())
-    found = {number for number, first in firsts.items() if first.startswith("# ")}
+    found = {number for number, row in data.items() if _is_comment(row)}
     for number in reversed(data):
         first = firsts[number]
         is_footnote = sum(map(bool, data[number])) == 1 and not is_number(first)

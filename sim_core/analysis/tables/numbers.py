@@ -129,3 +129,13 @@ def canonical(cell: str) -> str:
     """
     whole = re.fullmatch(r"\+?0*(\d+)(?:[.,]0{1,2})?", cell)
     return whole[1] if whole else cell
+
+
+def percent_in(column: pd.Series[str], decimal: str | None) -> str:
+    """Say how the first cell with a percent sign is read, if there is one.
+
+    >>> percent_in(pd.Series(["", "30 %"]), ".")
+    '30 % is read as 0.3'
+    """
+    cells = column[column.str.endswith("%")][:1]
+    return "".join(f"{cell} is read as {numbers_of(cells, decimal).iloc[0]:.10g}" for cell in cells)

@@ -187,6 +187,10 @@ class _Table:
         copies = [n for n in inner for c in counters if is_crossed and not shape.varies(n, [c])]
         if doubt := self._why_not_independent(inner, [*counters, *copies], groups):
             choices = {}
+            if self.request.columns and not self.request.seeds:
+                choices["if each row is an independent run of all variants, on the same inputs"] = (
+                    self.request.with_options(points, [ROW])
+                )
             for name in counters[:1] if is_crossed and not named(CLOCKS, counters) else ():
                 choices[f"if {name} numbers the runs, and pairs them"] = self.request.with_options(
                     points, [name]
@@ -199,7 +203,8 @@ class _Table:
                 if len(points) == 1 and points[0] in self.cells.numeric and is_crossed:
                     alone = self.request.with_options([], runs=points, step=name)
                     choices[f"if {points[0]} only numbers the runs"] = alone
-            choices["if each row is an independent run"] = self._command(runs=[ROW])
+            unit = "cell" if self.request.columns else "row"
+            choices[f"if each {unit} is an independent run"] = self._command(runs=[ROW])
             without = "Name other columns that identify a run with --run or --seed. With one run for each point, nothing can be tested"
             raise _unclear(doubt, choices, without)
         warnings = [

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 ROW = "row"
-"""As `--run`, says that each row is a run."""
+"""As `--run`, says that each row is a run. As `--seed`, it pairs the cells of a row."""
 NONE = "none"
 """As `--point`, says that all runs are of one point."""
 
@@ -36,6 +36,7 @@ class Request:
         step: str | None = None,
     ) -> str:
         """Return the command that reads the table in another way."""
-        options = {"--point": points or [NONE], "--seed": seeds, "--run": runs}
+        variants = {"--columns": self.columns} if self.columns else {"--point": points or [NONE]}
+        options = variants | {"--seed": seeds, "--run": runs}
         words = [w for flag, names in options.items() if names for w in (flag, ",".join(names))]
         return shlex.join([*self.command, *words, *(["--step", step] if step else [])])

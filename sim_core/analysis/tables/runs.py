@@ -25,7 +25,7 @@ from quorumlab.sim_core.analysis.tables.numbers import (
     numbers_of,
 )
 from quorumlab.sim_core.analysis.tables.reading import Reading, reading_of
-from quorumlab.sim_core.analysis.tables.request import Request
+from quorumlab.sim_core.analysis.tables.request import ROW, Request
 from quorumlab.sim_core.analysis.tables.roles import Roles, roles_of
 from quorumlab.sim_core.analysis.tables.steps import Reduced, clash, reduce_rows
 from quorumlab.sim_core.analysis.tables.structure import Structure
@@ -80,7 +80,7 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         raise UserError(f"this is {layout.name}. {layout.refusal}")
     cells, request = long_form(_without_parents(cells, layout), layout, request)
     roles = roles_of(cells, layout, request)
-    how = [layout.name, *cells.notes, "decimal commas" if cells.decimal == "," else ""]
+    how = [layout.name, *cells.how]
     cells, left_out = _with_keys(cells, layout, roles)
     for name in filter(None, map(cells.find, request.metrics)):
         if name not in cells.numeric:
@@ -118,6 +118,10 @@ def results_of_table(cells: Cells, request: Request) -> TableResults:
         name = reading.bookkeeping[0]
         notes.append(
             f"if runs with the same {name} share their random numbers, pass --seed {shlex.quote(name)}"
+        )
+    if request.columns and not roles.seeds:
+        notes.append(
+            f"if the cells of a row share their inputs or random numbers, pass --seed {ROW}"
         )
     folds = named(layouts.FOLDS, roles.runs)
     n_folds = reduced.rows[folds[0]].nunique() if folds else 0

@@ -13,7 +13,7 @@ from quorumlab.sim_core.analysis.tables import layouts
 from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.layouts import Layout, named
 from quorumlab.sim_core.analysis.tables.numbers import numbers_of
-from quorumlab.sim_core.analysis.tables.request import Request
+from quorumlab.sim_core.analysis.tables.request import ROW, Request
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.messages import listed
 
@@ -33,6 +33,8 @@ def long_form(cells: Cells, layout: Layout, request: Request) -> tuple[Cells, Re
     Raises:
         UserError: the request does not fit a column per method.
     """
+    if request.points == (METHOD,) and not cells.find(METHOD):  # 0.3.0 advised this
+        request = replace(request, points=())
     if request.columns:
         return _of_methods(cells, cells.columns(request.columns), request)
     replicates = {name: m for name in cells.names if (m := REPLICATE.fullmatch(name))}
@@ -51,7 +53,8 @@ def long_form(cells: Cells, layout: Layout, request: Request) -> tuple[Cells, Re
 
 def _methods(cells: Cells, request: Request) -> list[str]:
     """Return the columns of the methods, if the table evidently has one for each."""
-    keys = [*named(layouts.IDENTIFIERS, cells.names), *cells.columns(request.seeds)]
+    seeds = [name for name in request.seeds if name != ROW or cells.find(ROW)]
+    keys = [*named(layouts.IDENTIFIERS, cells.names), *cells.columns(seeds)]
     methods = [name for name in cells.numeric if name not in keys]
     rest = [name for name in cells.names if name not in (*methods, *keys)]
     texts = [name for name in rest if cells.frame[name].nunique() > 1]
@@ -85,6 +88,8 @@ def _methods(cells: Cells, request: Request) -> list[str]:
 def _of_methods(cells: Cells, methods: Sequence[str], request: Request) -> tuple[Cells, Request]:
     if request.points or len(request.metrics) > 1:
         raise UserError("with a column per method, pass no --point and at most one --metric")
+    if request.seeds == (ROW,) and not cells.find(ROW):
+        cells = replace(cells, frame=cells.frame.assign(**{ROW: cells.frame.index.astype(str)}))
     metric = next(iter(request.metrics), VALUE)
     others = [name for name in cells.names if name not in (*methods, metric)]
     keys = named(f"{layouts.SEEDS}|{layouts.BLOCKS}|{layouts.RUNS}|id", others)
@@ -95,7 +100,8 @@ def _of_methods(cells: Cells, methods: Sequence[str], request: Request) -> tuple
     note = f"a column per method: {listed(methods)}"
     note += f"; paired by {listed(seeds)}" if seeds else ""
     long = replace(cells, frame=pd.concat(parts), notes=(*cells.notes, note))
-    return long, replace(request, points=(METHOD,), seeds=tuple(seeds), metrics=(metric,))
+    named_now = replace(request, points=(METHOD,), seeds=tuple(seeds), columns=tuple(methods))
+    return long, replace(named_now, metrics=(metric,))
 
 
 def _of_replicates(

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Mapping, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
 import numpy as np
 
-from quorumlab.sim_core.analysis.events import Values
+from quorumlab.sim_core.analysis.events import Values, scale_of
 from quorumlab.sim_core.analysis.uncertainty.ranges import chances_of_best
 
 N_PRICES = 101
@@ -77,3 +78,27 @@ def by_price(costs: Values, gains: Values, prices: Values) -> tuple[Values, Valu
         chances.append(chances_of_best(benefit))
         values.append(max(0.0, benefit.max(axis=0).mean() - benefit.mean(axis=1).max()))
     return np.array(chances).T, np.array(values)
+
+
+def price_interval(
+    after: Values, before: Values, alpha: float, *, is_paired: bool
+) -> tuple[float, float] | None:
+    """Return the confidence interval of the cost per unit gained (Fieller 1954); None for single runs.
+
+    Each point has its costs and gains `[2, runs]`. If the gain could be 0, the upper end is infinite.
+    """
+    from scipy.special import stdtrit
+
+    samples = [after - before] if is_paired else [after, before]
+    if (n := min(each.shape[1] for each in samples)) < 2:
+        return None
+    scales = np.array([[scale_of(after[k], before[k])] for k in (0, 1)])
+    cost, gain = (after / scales).mean(axis=1) - (before / scales).mean(axis=1)
+    errors = sum(np.cov(each / scales) / each.shape[1] for each in samples)
+    (of_cost, shared), (_, of_gain) = np.asarray(errors) * stdtrit(n - 1, 1 - alpha / 2) ** 2
+    # The prices p at which cost - p x gain could be 0 are those with a p² - 2 b p + c <= 0.
+    a, b, c = gain**2 - of_gain, cost * gain - shared, cost**2 - of_cost
+    root, unit = math.sqrt(max(b**2 - a * c, 0.0)), float(scales[0, 0] / scales[1, 0])
+    if a > 0:
+        return float((b - root) / a) * unit, float((b + root) / a) * unit
+    return (float(c / (b + root)) * unit if c > 0 and b + root > 0 else -math.inf), math.inf

@@ -13,7 +13,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.events import Values, is_constant, scale_of
 from quorumlab.sim_core.analysis.uncertainty.ranges import central_range
-from quorumlab.sim_core.config.factors import CENTRAL, Factor, values_at
+from quorumlab.sim_core.config.factors import CENTRAL, Distribution, Factor, values_at
 from quorumlab.sim_core.text.messages import listed
 
 FEWEST_DRAWS = 20
@@ -108,7 +108,6 @@ def _basis(column: Sequence[Any]) -> Values:
 def factor_in_words(factor: Factor) -> str:
     """Say which values a factor takes.
 
-    >>> from quorumlab.sim_core.config.factors import Distribution
     >>> factor_in_words(Distribution(distribution="normal", mean=10, sd=1))
     'normal, 95 % from 8.04 to 11.96'
     """
@@ -118,6 +117,8 @@ def factor_in_words(factor: Factor) -> str:
     kind = getattr(
         factor, "distribution", "log-uniform" if getattr(factor, "log", False) else "uniform"
     )
+    if isinstance(factor, Distribution) and factor.is_cut:
+        kind = f"normal, cut off, which gives a mean of {factor.in_scipy().mean():.4g}"
     return f"{kind}, {_between(low, high)}"
 
 

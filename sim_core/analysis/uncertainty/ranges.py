@@ -45,6 +45,18 @@ def central_range(values: Values, alpha: float = 0.05) -> tuple[float, float]:
     return low * scale, high * scale
 
 
+def margin_of(values: Values, alpha: float) -> float | None:
+    """Return the half-width of the t interval of a mean; None for a single value."""
+    from scipy.special import stdtrit
+
+    if (n := len(values)) < 2:
+        return None
+    scale = scale_of(values)
+    return (
+        float(stdtrit(n - 1, 1 - alpha / 2) * (values / scale).std(ddof=1) / math.sqrt(n)) * scale
+    )
+
+
 def spread_of(values: Values, baseline: Values, alpha: float) -> Spread:
     """Return the spread of paired values.
 

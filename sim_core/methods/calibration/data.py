@@ -3,71 +3,129 @@
 from __future__ import annotations
 
 import math
+import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from quorumlab.sim_core.analysis.tables.cells import Cells
-from quorumlab.sim_core.analysis.tables.numbers import numbers_of
-from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation, Observed
+from quorumlab.sim_core.analysis.tables.numbers import numbers_of, percent_in
+from quorumlab.sim_core.analysis.tables.structure import Structure
+from quorumlab.sim_core.config.calibrate import EVERY_METRIC, CalibrateConfig, Observation, Observed
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.methods.calibration.times import Times, time_column, times_of
+from quorumlab.sim_core.methods.calibration.clock import clock_of
+from quorumlab.sim_core.methods.calibration.names import column_of, rows_setting
+from quorumlab.sim_core.methods.calibration.periods import in_periods
+from quorumlab.sim_core.methods.calibration.rows import (
+    Found,
+    as_one_series,
+    chosen_rows,
+    with_a_row_per_time,
+)
+from quorumlab.sim_core.methods.calibration.times import Times, times_of
+from quorumlab.sim_core.text.doubts import Doubt, merged
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 BESIDE = ("sd", "trials")
 """Columns that describe a value: with its column's name before them, or alone if there is only one."""
-ROW_NUMBERS = "Unnamed: 0"
-MAX_OBSERVATIONS = 20_000
+NO_VALUES = re.compile(r"unnamed: 0|rownames?|id|#|date|year|quarter|month|week|day")
+"""Columns that number the rows or repeat the time. They are fitted only if they are named."""
+NO_VALUE = re.compile(r"-9{2,}(\.9*0*)?")
+"""What stands for a missing value among values that are never negative."""
+MAX_OBSERVATIONS, MAX_LEFT_OUT = 20_000, 8
 
 
 def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Observed:
     """Return the observations in a table.
 
     Raises:
-        UserError: a column is missing, or a cell cannot be used.
+        UserError: a column is missing, a cell cannot be used, or the table has two readings.
     """
-    time = time_column(cells, settings)
+    if not (cells.find("metric") and cells.find("value")):  # there, a row may well be called `max`
+        cells = cells.without_remarks(cells.restored)
+    cells, choice = chosen_rows(cells, settings.rows)
+    cells = with_a_row_per_time(cells)
+    clock = clock_of(cells, settings)
+    taken = [*(clock.columns if clock else ()), *choice.given]
     metric, value = cells.find("metric"), cells.find("value")
-    is_long = metric is not None and value is not None
-    has_steps = time is not None or (not is_long and len(cells.frame) > 1)
-    times = times_of(cells, time, settings, unit) if has_steps else None
-    if metric is not None and value is not None:
-        names = list(cells.frame[metric])
-        expect_known("metric", settings.columns, sorted(set(names)), "calibrate.columns")
-        if settings.columns:
-            names = [settings.columns.get(name) for name in names]
-        found = list(_observations(cells, value, names, times, is_alone=True))
+    columns: dict[str, Sequence[str | None]]
+    if is_long := metric is not None and value is not None:
+        columns, taken = {str(value): _metrics(cells, str(metric), settings)}, [*taken, str(metric)]
     else:
-        columns = _value_columns(cells, settings, time)
-        found = [
-            each
-            for column, name in columns.items()
-            for each in _observations(
-                cells, column, [name] * len(cells.frame), times, is_alone=len(columns) == 1
-            )
-        ]
-        if times is not None and (lost := [each for each in found if each.step is None]):
+        fitted = _value_columns(cells, settings, taken)
+        columns = {column: [name] * len(cells.frame) for column, name in fitted.items()}
+    names = [name for name in dict.fromkeys(n for own in columns.values() for n in own) if name]
+    expect_known(
+        "metric of the data", settings.series.keys() - {EVERY_METRIC}, names, "calibrate.series"
+    )
+    times = None
+    if clock is not None or (not is_long and len(cells.frame) > 1):
+        has_totals = "total" in map(settings.kind_of, names)
+        times = times_of(clock, len(cells.frame), settings, unit, has_totals=has_totals)
+    notes, doubts, by_metric, in_percent = list[str](), list[Doubt](), dict[str, Found](), []
+    for column, own in columns.items():
+        beside = _beside(cells, column, is_alone=len(columns) == 1)
+        taken += [column, *beside.values()]
+        for place, each in _observations(cells, column, own, beside, times, notes):
+            by_metric.setdefault(each.metric, []).append((place, each))
+        if example := percent_in(cells.frame[column], cells.decimal):
+            notes.append(f"in {column}, {example}")
+            in_percent += _in_percent(own, cells, column, example)
+    unused = [name for name in cells.names if name not in taken and cells.frame[name].any()]
+    data: list[Observation] = []
+    for found in by_metric.values():
+        if times and not is_long and (lost := [each for _, each in found if each.step is None]):
             raise ConfigurationError(
-                f"the value {lost[0].value:g} of {lost[0].metric} has no {time}"
+                f"the value {lost[0].value:g} of {lost[0].metric} has no {times.name}"
             )
-    if not 0 < len(found) <= MAX_OBSERVATIONS:
-        raise ConfigurationError(f"it has {len(found):,} values. Give 1 to {MAX_OBSERVATIONS:,}")
-    found.sort(key=lambda each: each.step or 0)
-    metrics = listed(list(dict.fromkeys(each.metric for each in found)))
+        series, said = as_one_series(cells, found, choice, unused)
+        data += [each for each in series if each.step is None]
+        if times and (series := [each for each in series if each.step is not None]):
+            series, more, warnings = in_periods(series, times, settings)
+            data, said, doubts = [*data, *series], [*said, *more], [*doubts, *warnings]
+        notes += said
+    if not 0 < len(data) <= MAX_OBSERVATIONS:
+        raise ConfigurationError(f"it has {len(data):,} values. Give 1 to {MAX_OBSERVATIONS:,}")
+    if clock is None and times is not None:
+        doubts += _blocks(cells, unused)
+    if unused:
+        more_columns = f" and {len(unused) - MAX_LEFT_OUT} more" * (len(unused) > MAX_LEFT_OUT)
+        notes.append(f"columns left out: {listed(unused[:MAX_LEFT_OUT])}{more_columns}")
+    notes += [f"read as: {'; '.join(cells.how)}"] * bool(cells.how)
+    if is_long:  # as in the file, so that a stored calibration of it is recognised
+        places = {id(each): place for found in by_metric.values() for place, each in found}
+        data.sort(key=lambda each: places.get(id(each), 0))
+    data.sort(key=lambda each: each.step or 0)
+    metrics = listed(list(dict.fromkeys(each.metric for each in data)))
     how = times.reading if times else "each is compared with the result of a whole run"
-    count = f"{len(found):,} value{'s' * (len(found) > 1)}"
     return Observed(
-        observations=tuple(found),
+        observations=tuple(data),
         time=times.name if times else "step",
-        reading=f"{count} of {metrics}: {how}",
+        reading=f"{len(data):,} value{'s' * (len(data) > 1)} of {metrics}: {how}",
+        notes=tuple(dict.fromkeys(notes)),
+        doubts=tuple(merged(doubts)),
+        in_percent=tuple(in_percent),
     )
 
 
-def _value_columns(cells: Cells, settings: CalibrateConfig, time: str | None) -> Mapping[str, str]:
+def _metrics(cells: Cells, column: str, settings: CalibrateConfig) -> list[str | None]:
+    """Return the metric of each row of a table with a row for each value; None leaves the row out."""
+    names = list(cells.frame[column])
+    expect_known("metric", settings.columns, sorted(set(names)), "calibrate.columns")
+    return [settings.columns.get(name) if settings.columns else name for name in names]
+
+
+def _value_columns(
+    cells: Cells, settings: CalibrateConfig, taken: Sequence[str]
+) -> Mapping[str, str]:
     """Return the metric of each column that is fitted."""
     if settings.columns:
-        return {cells.columns([asked])[0]: name for asked, name in settings.columns.items()}
+        return {column_of(cells, asked): name for asked, name in settings.columns.items()}
     beside = {cells.find(f"{name}_{kind}") for name in cells.names for kind in BESIDE}
-    names = [name for name in cells.names if name not in (time, ROW_NUMBERS, *beside)]
+    free = [name for name in cells.names if name not in (*taken, *beside)]
+    names = [
+        name for name in free if name in cells.numeric and not NO_VALUES.fullmatch(name.lower())
+    ]
+    names = names or [name for name in free if name in cells.numeric] or free
     values = [name for name in names if name.lower() not in BESIDE] or names
     if len(names) > len(values) > 1:
         kind = min(set(names) - set(values))
@@ -77,21 +135,32 @@ def _value_columns(cells: Cells, settings: CalibrateConfig, time: str | None) ->
     return {name: name for name in values}
 
 
+def _beside(cells: Cells, column: str, *, is_alone: bool) -> dict[str, str]:
+    found = {
+        k: cells.find(f"{column}_{k}") or (cells.find(k) if is_alone else None) for k in BESIDE
+    }
+    return {kind: name for kind, name in found.items() if name is not None and name != column}
+
+
 def _observations(
-    cells: Cells, column: str, names: Sequence[str | None], times: Times | None, *, is_alone: bool
-) -> Iterator[Observation]:
-    """Yield the values of a column. `names` has the metric of each row; None leaves the row out."""
-    beside = {}
-    for kind in BESIDE:
-        found = cells.find(f"{column}_{kind}") or (cells.find(kind) if is_alone else None)
-        if found not in (None, column):
-            beside[kind] = _numbers(cells, str(found))
-    for place, (row, value) in enumerate(
-        zip(cells.frame.index, _numbers(cells, column), strict=True)
-    ):
+    cells: Cells,
+    column: str,
+    names: Sequence[str | None],
+    beside: Mapping[str, str],
+    times: Times | None,
+    notes: list[str],
+) -> Iterator[tuple[int, Observation]]:
+    """Yield the values of a column with their places. `names` has the metric of each row."""
+    others = {kind: _numbers(cells, name) for kind, name in beside.items()}
+    values = _numbers(cells, column)
+    negative = {value for value in values if value < 0}
+    if len(negative) == 1 and NO_VALUE.fullmatch(code := f"{min(negative):g}"):
+        notes.append(f"in {column}, {code} is read as no value")
+        values = [math.nan if value < 0 else value for value in values]
+    for place, (row, value) in enumerate(zip(cells.frame.index, values, strict=True)):
         if math.isnan(value) or (name := names[place]) is None:
             continue
-        more = {kind: own[place] for kind, own in beside.items() if not math.isnan(own[place])}
+        more = {kind: own[place] for kind, own in others.items() if not math.isnan(own[place])}
         if not name or math.isinf(value):
             raise ConfigurationError(f"data row {row} needs a metric and a finite value")
         for kind, number in more.items():
@@ -100,7 +169,7 @@ def _observations(
                 raise ConfigurationError(
                     f"data row {row} has {kind} {number:g}. Give {what} above 0"
                 )
-        yield Observation(
+        observation = Observation(
             metric=name,
             value=value,
             step=times.steps[place] if times else None,
@@ -108,6 +177,7 @@ def _observations(
             sd=more.get("sd"),
             trials=int(more["trials"]) if "trials" in more else None,
         )
+        yield place, observation
 
 
 def _numbers(cells: Cells, column: str) -> list[float]:
@@ -118,3 +188,31 @@ def _numbers(cells: Cells, column: str) -> list[float]:
         raise ConfigurationError(
             error.problem, advice=advice if error.code == "not-a-number" else error.advice
         ) from error
+
+
+def _in_percent(names: Sequence[str | None], cells: Cells, column: str, example: str) -> list[str]:
+    """Return the metrics whose cells have a percent sign, unless their names show that they count in it."""
+    pairs = zip(names, cells.frame[column], strict=True)
+    found = list(dict.fromkeys(name for name, cell in pairs if name and cell.endswith("%")))
+    for name in found:
+        if re.search(r"percent|pct|%", name.lower()):
+            raise ConfigurationError(
+                f"{example}, but {name} seems to count in percent. Remove the percent signs, and write "
+                "the values as the model reports them"
+            )
+    return found
+
+
+def _blocks(cells: Cells, unused: Sequence[str]) -> list[Doubt]:
+    """Return a warning if rows without times seem to be those of several series."""
+    shape = Structure(cells.frame, cells.decimal)
+    return [
+        Doubt(
+            "several-series",
+            "all rows were taken as the steps of one series, although they differ in {subjects}",
+            (name,),
+            f"To fit only some, set {rows_setting({name: [cells.frame[name].iloc[0]]})}",
+        )
+        for name in unused
+        if cells.is_category(name) and shape.is_laid_out(name)
+    ][:1]

@@ -26,6 +26,8 @@ FAR = 4.5
 FEWEST_IN_GROUP, MAX_DOUBTS_OF_A_KIND = 5, 3
 LITTLE_LEARNT = 0.8
 """The posterior's standard deviation over the prior's, in normal scores."""
+STILL_NARROWING = 1.35
+"""Chance alone seldom makes an interval from half of the runs so many times as wide."""
 MORE_SPREAD = {
     "poisson": "calibrate.noise=negative_binomial",
     "binomial": "calibrate.noise=negative_binomial on a series of expected counts",
@@ -70,7 +72,7 @@ def misfits(fit: Fit, predicted: Array) -> Iterator[Doubt]:
         elif farthest[0] > FAR and is_rare(farthest):
             when = "" if data[worst].time is None else f" at {fit.data.time} {data[worst].time:g}"
             how = (
-                f"{data[worst].metric}{when} is {plain(data[worst].value)}, but it predicts "
+                f"{data[worst].name}{when} is {plain(data[worst].value)}, but it predicts "
                 f"{plain(low[worst])} to {plain(high[worst])}"
             )
         elif is_series and together[0] > 0.5 and is_rare(together):
@@ -119,6 +121,30 @@ def few_draws(fit: Fit) -> Iterator[Doubt]:
             "intervals are probably too wide",
             advice=f"{more}. For a random model, also try calibrate.noise=none",
         )
+    elif fit.noise is None and (narrowing := _still_narrowing(fit)):
+        key = max(narrowing, key=narrowing.__getitem__)
+        yield Doubt(
+            "not-converged",
+            f"more runs would still narrow the intervals: with half of the runs, that of {key} was "
+            f"{narrowing[key]:.1f} times as wide",
+            tuple(narrowing),
+            f"{more}. If you know how the data scatter, a noise model needs far fewer runs",
+        )
+
+
+def _still_narrowing(fit: Fit) -> dict[str, float]:
+    """Return how much wider the posterior was after half of the runs, where that is much."""
+    if len(fit.sampler.sizes) < 2:
+        return {}
+    before, now = (
+        np.diff(np.quantile(each.draws, [0.05, 0.95], axis=0), axis=0)[0]
+        for each in (fit.posterior_at_half(), fit.posterior)
+    )
+    return {
+        short(key): float(wide / narrow)
+        for (key, prior), wide, narrow in zip(fit.priors.items(), before, now, strict=True)
+        if not isinstance(prior, list) and wide > STILL_NARROWING * narrow > 0
+    }
 
 
 def about_parameters(priors: Mapping[str, Factor], posterior: Posterior) -> Iterator[Doubt]:

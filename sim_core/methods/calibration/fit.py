@@ -11,8 +11,9 @@ import numpy as np
 from scipy.special import ndtr
 from threadpoolctl import threadpool_limits
 
+from quorumlab.sim_core.compat.rounding import as_released
 from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation
-from quorumlab.sim_core.config.factors import Factor, values_at
+from quorumlab.sim_core.config.factors import DRAWN_DIGITS, Factor, Range, values_at
 from quorumlab.sim_core.methods.calibration.noise import noise_model
 from quorumlab.sim_core.methods.calibration.proposals import Proposal
 from quorumlab.sim_core.methods.calibration.sampler import N_TWINS, Posterior, Sampler
@@ -25,6 +26,17 @@ def values_of(priors: Mapping[str, Factor], points: Array) -> dict[str, list[Any
     """Return the values that the first coordinates of points stand for, by key."""
     columns = zip(priors.items(), ndtr(points).T, strict=False)
     return {key: values_at(prior, units.tolist()) for (key, prior), units in columns}
+
+
+class _FineRange(Range):
+    """A posterior may cover only a tiny part of its prior."""
+
+    def rounded(self, value: float) -> float:
+        return self.with_digits(value, DRAWN_DIGITS + self.lost_digits)
+
+
+def _with_more_digits(prior: Factor) -> Factor:
+    return _FineRange(**prior.model_dump()) if isinstance(prior, Range) else prior
 
 
 def _series(data: Sequence[Observation]) -> list[Indices]:
@@ -52,9 +64,18 @@ class Fit:
     """
 
     def __init__(
-        self, settings: CalibrateConfig, seed: int, proposals: Sequence[dict[str, Any]] = ()
+        self,
+        settings: CalibrateConfig,
+        seed: int,
+        proposals: Sequence[dict[str, Any]] = (),
+        *,
+        has_old_rounding: bool = False,
     ) -> None:
-        """`proposals` are the `stored_proposals` of the same calibration."""
+        """`proposals` are the `stored_proposals` of the same calibration. One of 0.3.0 keeps its rounding."""
+        self.has_old_rounding = has_old_rounding
+        rounded = as_released if has_old_rounding else _with_more_digits
+        factors = {key: rounded(prior) for key, prior in settings.factors.items()}
+        settings = settings.model_copy(update={"factors": factors})
         self.settings, self.seed, self.data = settings, seed, settings.observed()
         self.observed: Array = np.array([each.value for each in self.data.observations])
         self.noise = noise_model(self.data.observations, settings.noise)
@@ -63,7 +84,7 @@ class Fit:
         self.sampler = Sampler(
             len(self.priors),
             self.observed,
-            self.noise.log_likelihood if self.noise else None,
+            self.noise,
             n_runs=settings.runs - 1 - self.n_fresh,
             batch=settings.batch,
             seed=seed,
@@ -114,6 +135,11 @@ class Fit:
         """The result. All rounds of the sampler must have been told."""
         with threadpool_limits(1):
             return self.sampler.posterior(self.settings.draws)
+
+    def posterior_at_half(self) -> Posterior:
+        """Return what about half of the runs would have given."""
+        with threadpool_limits(1):
+            return self.sampler.at_half().posterior(self.settings.draws)
 
 
 def lacks_randomness(simulated: Array) -> bool:

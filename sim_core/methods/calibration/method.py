@@ -119,9 +119,10 @@ class CalibrationMethod(Method):
         return [
             *super().plan_notes(n_runs),
             *(Note("prior", text) for text in priors),
-            Note("data", settings.observed().reading),
+            Note("data", (data := settings.observed()).account),
+            *(Note("note", str(doubt), is_warning=True) for doubt in data.doubts),
         ]
 
     def opening_note(self) -> str:
         """Say how the data are read."""
-        return f"{self.config.calibrate.data}: {self.config.calibrate.observed().reading}"
+        return f"{self.config.calibrate.data}: {self.config.calibrate.observed().account}"

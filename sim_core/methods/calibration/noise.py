@@ -13,12 +13,13 @@ from scipy.special import gammaln, ndtr, xlog1py, xlogy
 from quorumlab.sim_core.config.calibrate import EVERY_METRIC, Noise, Observation
 from quorumlab.sim_core.config.factors import Distribution, Factor, values_at
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.methods.calibration.weights import Array, Indices
+from quorumlab.sim_core.methods.calibration.weights import Array, Indices, normalised
 from quorumlab.sim_core.text.messages import expect_known
 
 TINY = 1e-9
 """Stands for a mean of 0, so that impossible runs can still be ranked."""
 MAX_COUNT = 1e15
+SMALLEST_SD_OF_COUNT = 0.2
 USUAL_DISPERSION = Distribution(distribution="exponential", mean=0.2)
 FEWEST_FOR_SPREAD = 3
 PLACE = "calibrate.noise"
@@ -78,12 +79,23 @@ class MetricNoise:
     def residuals(self, observed: Array, values: Array, spread: Array) -> Array:
         """Return how many standard deviations observations are from the values."""
         mean = self._means(values, spread)
+        return np.asarray((observed - mean) / self._sd(mean, spread))
+
+    def _sd(self, mean: Array, spread: Array) -> Array:
         if self.kind == "normal":
-            return np.asarray((observed - mean) / spread)
-        extra = {"poisson": 0 * spread, "binomial": -1 / spread, "negative_binomial": spread}[
-            self.kind
-        ]
-        return np.asarray((observed - mean) / np.sqrt(mean + extra * mean**2))
+            return spread
+        extra = {"poisson": 0 * spread, "binomial": -1 / spread, "negative_binomial": spread}
+        return np.asarray(np.sqrt(mean + extra[self.kind] * mean**2))
+
+    def scaled_gaps(self, values: Array, spread: Array) -> Array:
+        """Return values minus observations, in the standard deviations of the first run."""
+        mean = self._means(values[:1], spread)
+        mean = np.where(mean < self.observed / 4, self.observed / 4, mean)  # 0 would have no sd
+        size = spread if self.kind == "binomial" else 1.0
+        least = 0.0 if self.kind == "normal" else SMALLEST_SD_OF_COUNT
+        return np.asarray(
+            (values * size - self.observed) / np.maximum(self._sd(mean, spread), least)
+        )
 
 
 class NoiseModel:
@@ -105,6 +117,30 @@ class NoiseModel:
         """Return that of each run."""
         logs = [p.log_likelihood(values[:, p.columns], self.spread(p, points)) for p in self.parts]
         return np.asarray(np.sum(logs, axis=0))
+
+    def scaled_gaps(self, point: Array, values: Array) -> Array:
+        """Return values minus observations, in standard deviations at a point and the first run."""
+        gaps = np.empty_like(values)
+        for part in self.parts:
+            spread = self.spread(part, point[None])
+            gaps[:, part.columns] = part.scaled_gaps(values[:, part.columns], spread)
+        return gaps
+
+    def likely_spreads(self, values: Array) -> tuple[Array, Array]:
+        """Return the posterior means and sds of the fitted spreads, in scores, given one run."""
+        found = []
+        for part in (part for part in self.parts if part.prior is not None):
+            mean, sd = 0.0, 2.0
+            for _ in range(3):  # ever finer grids
+                scores = np.linspace(mean - 4 * sd, mean + 4 * sd, 81)
+                spread = self.spread(part, np.tile(scores[:, None], len(self.priors)))
+                logs = part.log_likelihood(values[None, part.columns], spread) - scores**2 / 2
+                weights = normalised(logs)
+                mean = float(weights @ scores)
+                sd = max(float(np.sqrt(weights @ (scores - mean) ** 2)), sd / 20)
+            found.append((mean, sd))
+        means, sds = np.array(found).T
+        return means, sds
 
     def draw(self, points: Array, values: Array, rng: np.random.Generator) -> Array:
         """Return data as they could have been observed in each run."""
@@ -185,7 +221,7 @@ def _expect_counts(kind: str, own: Sequence[Observation], given: Array) -> None:
             when = "" if each.time is None else f" at {each.time:g}"
             span = f"from 0 to its {most:g} trials" if kind == "binomial" else "of 0 or more"
             raise ConfigurationError(
-                f"{each.metric} is {each.value:g}{when}, but {kind} noise is for counts: "
+                f"{each.name} is {each.value:g}{when}, but {kind} noise is for counts: "
                 f"whole numbers {span}. Correct it, or use calibrate.noise=normal",
                 key="calibrate.data",
             )

@@ -11,7 +11,7 @@ import numpy as np
 from threadpoolctl import threadpool_limits
 
 from quorumlab.sim_core.config.factors import CENTRAL, Factor, values_at
-from quorumlab.sim_core.methods.calibration import doubts
+from quorumlab.sim_core.methods.calibration import data_doubts, doubts
 from quorumlab.sim_core.methods.calibration.findings import (
     Calibration,
     Estimate,
@@ -43,9 +43,12 @@ def calibration_of(
         n = max(len(predicted), min(IMAGINED, MAX_IMAGINED_VALUES // len(fit.observed)))
         rows = np.arange(n) % len(predicted)
         predicted = noise.draw(points[rows], predicted[rows], rng)
-    most = doubts.MAX_DOUBTS_OF_A_KIND
+    most, rng_of_totals = doubts.MAX_DOUBTS_OF_A_KIND, np.random.default_rng([fit.seed, 4])
     with threadpool_limits(1):
         warnings = [
+            *fit.data.doubts,
+            *data_doubts.other_scale(fit),
+            *(data_doubts.running_totals(fit, noise, rng_of_totals) if noise else ()),
             *(islice(doubts.narrow_noise(fit, noise, rng), most) if noise else ()),
             *(islice(doubts.misfits(fit, predicted), most) if len(predicted) else ()),
             *doubts.few_draws(fit),
@@ -54,7 +57,7 @@ def calibration_of(
         ]
     return Calibration(
         source=str(fit.settings.data),
-        reading=fit.data.reading,
+        reading=fit.data.account,
         time=fit.data.time,
         noise={part.metric: part.kind for part in noise.parts} if noise else {},
         n_runs=fit.settings.runs,
@@ -90,9 +93,7 @@ def _estimate(key: str, prior: Factor, values: Sequence[Any], *, is_noise: bool)
 def _predictions(fit: Fit, predicted: Array) -> list[Prediction]:
     bands = np.quantile(predicted, [0.025, 0.25, 0.5, 0.75, 0.975], axis=0).T.tolist()
     pairs = zip(fit.data.observations, bands, strict=True)
-    return [
-        Prediction(each.metric, each.step, each.time, each.value, *band) for each, band in pairs
-    ]
+    return [Prediction(each.name, each.step, each.time, each.value, *band) for each, band in pairs]
 
 
 def _rounds(fit: Fit, has_failed: Flags) -> list[RoundProgress]:

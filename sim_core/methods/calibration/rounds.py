@@ -40,14 +40,16 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
     if _has_invalid(records):
         return
     is_checked = _check(config, ledger, fit, records)
+    has_rises = any(each.is_rise for each in data)  # one run cannot show what its series is
     while not fit.is_done:
         asked, number = fit.ask(), len(fit.simulated) + 1
-        if number == 1 and (fit.noise is None or not is_checked):
+        if number == 1 and (fit.noise is None or not is_checked or has_rises):
             few = Batch(asked.replicates[: N_TRIAL_RUNS - 1], asked.draws[: N_TRIAL_RUNS - 1])
             so_far = yield _round(so_far, fit, few, f"trying it in {len(few.draws)} runs")
             if _has_invalid(records := so_far.records_of(few.replicates)):
                 return
-            is_checked = is_checked or _check(config, ledger, fit, records)
+            if has_rises or not is_checked:
+                is_checked = _check(config, ledger, fit, records) or is_checked
             if fit.noise is None and lacks_randomness(simulated_values(ledger, records, data)):
                 raise ConfigurationError(NO_RANDOMNESS)
         what = "fresh runs to check the fit" if number == fit.n_rounds else "runs"
@@ -66,7 +68,7 @@ def rounds_of(config: ExperimentConfig, so_far: History) -> Generator[Round, His
 
 
 def _round(so_far: History, fit: Fit, asked: Batch, title: str) -> Round:
-    memory = {"proposals": fit.stored_proposals}
+    memory = {"proposals": fit.stored_proposals, "has_old_rounding": fit.has_old_rounding}
     return Round(
         so_far.points, draws=asked.draws, first=asked.replicates.start, title=title, memory=memory
     )

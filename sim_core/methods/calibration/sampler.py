@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
+from copy import copy
 from dataclasses import dataclass, field
 
 import numpy as np
 from scipy.special import ndtr
 
-from quorumlab.sim_core.methods.calibration import approximate
+from quorumlab.sim_core.methods.calibration import approach, approximate
 from quorumlab.sim_core.methods.calibration.mixture import fit_mixture
+from quorumlab.sim_core.methods.calibration.noise import NoiseModel
 from quorumlab.sim_core.methods.calibration.proposals import Proposal, Sample
 from quorumlab.sim_core.methods.calibration.tempering import tempered
 from quorumlab.sim_core.methods.calibration.weights import (
@@ -31,8 +33,6 @@ NEIGHBOURHOODS = (1, 2, 4)
 """Multiples of the nearest runs that may be adjusted into a posterior."""
 N_TWINS = 10
 """Without a likelihood, the first points are each run twice. That shows whether runs are random."""
-LogLikelihood = Callable[[Array, Array], Array]
-"""Takes points and their simulated values."""
 
 
 def round_sizes(n_runs: int, batch: int) -> list[int]:
@@ -69,7 +69,7 @@ class Sampler:
         self,
         d: int,
         observed: Array,
-        log_likelihood: LogLikelihood | None,
+        noise: NoiseModel | None,
         *,
         n_runs: int,
         batch: int,
@@ -87,9 +87,10 @@ class Sampler:
         self.proposals = list(proposals) or [Proposal()]
         self.n_runs, self.sizes = n_runs, round_sizes(n_runs, batch)
         self.sample = Sample(d)
-        self._d, self._observed, self._log_likelihood = d, observed, log_likelihood
+        self._d, self._observed, self._noise = d, observed, noise
         self._seed, self._series, self._lists = seed, series, lists
         self._results: list[Array] = []
+        self._simulated: list[Array] = []
 
     @property
     def is_done(self) -> bool:
@@ -105,33 +106,50 @@ class Sampler:
         if number == len(self.proposals):
             self.proposals.append(self._next_proposal(self._rng(0, number)))
         points = self.proposals[number].draw(self.sizes[number], self._d, self._rng(1, number))
-        if number == 0 and self._log_likelihood is None:
+        if number == 0 and self._noise is None:
             points[1 : 2 * N_TWINS : 2] = points[0 : 2 * N_TWINS : 2]
         return points[: self.n_runs - len(self.sample.points)]
 
     def tell(self, points: Array, simulated: Array) -> None:
         """Take the values of the points that were asked for, a row for each."""
         self.sample.add(self.proposals[len(self._results)], points)
-        if self._log_likelihood is None:
+        self._simulated.append(simulated)
+        if self._noise is None:
             spreads = approximate.spread_gaps(simulated, self._observed, self._series)
             self._results.append(np.hstack([simulated - self._observed, spreads]))
         else:
             has_values = have_values(simulated)
             logs = np.full(len(points), -np.inf)
-            logs[has_values] = self._log_likelihood(points[has_values], simulated[has_values])
+            logs[has_values] = self._noise.log_likelihood(points[has_values], simulated[has_values])
             self._results.append(logs)
 
     def _next_proposal(self, rng: np.random.Generator) -> Proposal:
         n, d = self.sample.points.shape
-        if self._log_likelihood is not None:
-            weights, _ = self._tempered(max(25 + 5 * d, n / 50))
-            return Proposal(fit_mixture(self.sample.points, weights, rng))
+        if self._noise is not None:
+            wanted = max(25 + 5 * d, n / 50)
+            return Proposal(
+                approach.next_mixture(self._tried(self._noise), self._noise, wanted, rng)
+            )
         runs = self._runs()
         weights = runs.nearest(max(30 + 5 * d, self._n_kept() * 0.7))
         return Proposal(fit_mixture(runs.points, weights, rng).with_wider(WIDER, SHARE_OF_WIDER))
 
-    def _tempered(self, wanted: float) -> tuple[Array, float]:
-        return tempered(self.sample.log_weights, np.concatenate(self._results), wanted)
+    def _tried(self, noise: NoiseModel) -> approach.Tried:
+        logs, places = np.concatenate(self._results), np.arange(self._d)
+        has_values = np.isfinite(logs)
+        points = self.sample.points[has_values]
+        return approach.Tried(
+            points,
+            np.concatenate(self._simulated)[has_values],
+            self.sample.log_weights[has_values],
+            logs[has_values],
+            choices=self._choices(points),
+            is_movable=~np.isin(places, list(self._lists)) & (places < self._d - len(noise.priors)),
+        )
+
+    def _choices(self, points: Array) -> Array:
+        chosen = np.floor(ndtr(points[:, list(self._lists)]) * list(self._lists.values()))
+        return np.unique(chosen, axis=0, return_inverse=True)[1].ravel().astype(float)
 
     def _n_kept(self) -> float:
         """Return the effective draws to keep. More runs allow both more of them, and nearer ones."""
@@ -143,21 +161,31 @@ class Sampler:
         has_values = have_values(gaps)
         points, gaps = self.sample.points[has_values], approximate.scaled(gaps[has_values])
         distances = approximate.distances_of(points, gaps, len(self._observed))
-        chosen = np.floor(ndtr(points[:, list(self._lists)]) * list(self._lists.values()))
         return approximate.Runs(
             points,
             gaps,
             self.sample.log_weights[has_values],
             distances,
-            choices=np.unique(chosen, axis=0, return_inverse=True)[1].ravel().astype(float),
+            choices=self._choices(points),
             is_movable=~np.isin(np.arange(self._d), list(self._lists)),
         )
+
+    def at_half(self) -> Sampler:
+        """Return the sampler as it was after the round that ended nearest to half of its runs."""
+        ends = np.cumsum([len(values) for values in self._simulated])
+        n_rounds = int(np.abs(ends - ends[-1] / 2).argmin()) + 1
+        earlier = copy(self)
+        earlier.sample, earlier._results, earlier._simulated = Sample(self._d), [], []  # noqa: SLF001
+        for end, values in zip(ends[:n_rounds], self._simulated, strict=False):
+            earlier.tell(self.sample.points[end - len(values) : end], values)
+        return earlier
 
     def posterior(self, n: int) -> Posterior:
         """Return `n` draws from the posterior, given the rounds so far."""
         rng = self._rng(2)
-        if self._log_likelihood is not None:
-            weights, power = self._tempered(FEWEST_DRAWS)
+        if self._noise is not None:
+            logs = np.concatenate(self._results)
+            weights, power = tempered(self.sample.log_weights, logs, FEWEST_DRAWS)
             chosen = resampled(weights, n, rng)
             return Posterior(self.sample.points[chosen], effective_size(weights), chosen, power)
         runs, fewest = self._runs(), max(FEWEST_DRAWS, self._n_kept())

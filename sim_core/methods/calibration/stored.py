@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 
@@ -21,8 +21,11 @@ from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.methods.calibration.findings import Calibration
 from quorumlab.sim_core.methods.calibration.fit import Fit
+from quorumlab.sim_core.methods.calibration.names import same_name
+from quorumlab.sim_core.methods.calibration.periods import Reader
 from quorumlab.sim_core.methods.calibration.result import calibration_of
 from quorumlab.sim_core.methods.calibration.weights import Array, have_values
+from quorumlab.sim_core.methods.history import memory_of
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.messages import expect_known
 
@@ -32,7 +35,12 @@ HOW_TO_CHOOSE = "To choose or rename columns, set 'calibrate.columns={COLUMN: ME
 
 def stored_fit(experiment: Experiment, config: ExperimentConfig) -> Fit:
     """Return a calibration that will ask for the rounds that are stored, and then for new ones."""
-    return Fit(config.calibrate, config.experiment.seed, experiment.points[0].get("proposals", ()))
+    memory = memory_of(experiment)
+    proposals = memory.get("proposals", ())
+    has_old_rounding = bool(proposals) and memory.get("has_old_rounding", True)
+    return Fit(
+        config.calibrate, config.experiment.seed, proposals, has_old_rounding=has_old_rounding
+    )
 
 
 def simulated_values(
@@ -52,17 +60,21 @@ def simulated_values(
     if len(whole) == len(data):
         return values
     stored, places = stored_series(ledger, finished), dict[str, list[int]]()
+    names = {name: _series_of(name, stored) for name in {each.metric for each in data}}
     for place, each in enumerate(data):
         if each.step is not None:
-            places.setdefault(stored.get(each.metric, each.metric), []).append(place)
-    steps = {name: np.array([data[place].step for place in own]) for name, own in places.items()}
+            places.setdefault(names[each.metric], []).append(place)
+    readers = {name: Reader([data[place] for place in own]) for name, own in places.items()}
     for record, series in series_of(ledger, finished, list(places)):
         last = max(length_of(record, series), 1) - 1 if record.horizon > 1 else np.inf
         for name, own in series.items():
-            wanted = np.minimum(steps[name], last).astype(int)
-            found_at = np.append(own, np.nan)[np.minimum(wanted, len(own))]
-            values[rows[record.number], places[name]] = found_at
+            values[rows[record.number], places[name]] = readers[name](own, last)
     return values
+
+
+def _series_of(metric: str, stored: Mapping[str, str]) -> str:
+    """Return the stored name of the series that a heading means, whatever its case."""
+    return stored.get(same_name(metric, list(stored)) or metric, metric)
 
 
 def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) -> None:
@@ -75,8 +87,9 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
     whole = [each.metric for each in data if each.step is None]
     try:
         expect_named(ledger, with_expressions(ledger, records, whole), whole, PLACE)
-        series = [each.metric for each in data if each.step is not None]
-        expect_known("series", series, list(stored_series(ledger, records)), PLACE)
+        known = list(stored_series(ledger, records))
+        series = dict.fromkeys(each.metric for each in data if each.step is not None)
+        expect_known("series", [same_name(name, known) or name for name in series], known, PLACE)
     except ConfigurationError as error:
         raise ConfigurationError(error, advice=HOW_TO_CHOOSE) from error
     values = simulated_values(ledger, records, data)
@@ -87,6 +100,8 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
                 f"{each.time:g}). Let it run longer, leave the row out, or set calibrate.start and per_step",
                 key=PLACE,
             )
+    for metric in dict.fromkeys(each.metric for each in data if each.is_rise):
+        _expect_running_total(metric, values[:, [each.metric == metric for each in data]])
     for part in fit.noise.parts if fit.noise else ():
         if part.kind == "binomial" and (own := values[:, part.columns] > 1.001).any():
             raise ConfigurationError(
@@ -94,6 +109,21 @@ def expect_observable(ledger: Ledger, records: Sequence[RunRecord], fit: Fit) ->
                 f"is {values[:, part.columns][own][0]:g}. Report a share, or use poisson",
                 key="calibrate.noise",
             )
+
+
+def _expect_running_total(metric: str, rises: Array) -> None:
+    """Refuse a series that falls, or that has its whole value from the first step on."""
+    rises = rises[have_values(rises)]
+    falls = (rises < -1e-9 * np.abs(rises).max(initial=0)).sum(axis=1) > max(1, rises.shape[1] / 5)
+    is_flat = (
+        (rises[:, 0] != 0) & ~rises[:, 1:].any(axis=1) & (rises.shape[1] > 2) & (len(rises) > 1)
+    )
+    if len(rises) and (falls | is_flat).all():
+        raise ConfigurationError(
+            f"the model's {metric} is no running total. If it is the amount of each step, set "
+            "calibrate.series=running_total_of_steps",
+            key="calibrate.series",
+        )
 
 
 def stored_calibration(

@@ -1,23 +1,26 @@
-"""Decide which step each row of a table of observations belongs to."""
+"""Decide which steps each row of a table of observations belongs to."""
 
 from __future__ import annotations
 
 import math
+import re
 from dataclasses import dataclass
 
+import numpy as np
 import pandas as pd
 
-from quorumlab.sim_core.analysis.tables.cells import Cells
-from quorumlab.sim_core.analysis.tables.numbers import numbers_of
+from quorumlab.sim_core.analysis.tables.dates import dates_of
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.text.messages import listed, shown
+from quorumlab.sim_core.methods.calibration.clock import Clock
+from quorumlab.sim_core.methods.calibration.weights import Array
+from quorumlab.sim_core.text.messages import shown
 
-NAMES = ("time", "t", "date", "tick", "hour", "day", "week", "month", "year", "generation")
 DAYS = {"hour": 1 / 24, "day": 1.0, "week": 7.0}
-MONTHS = {"month": 1, "year": 12}
-DAY_FIRST = r"\d{1,2}\.\d{1,2}\.\d{4}"
+MONTHS = {"month": 1, "quarter": 3, "year": 12}
+EXACT, ROUNDED = 1e-6, 0.05
+"""How far a time may be from a step. Times such as 1949.083 for a month are rounded."""
 
 
 @dataclass(frozen=True)
@@ -29,131 +32,241 @@ class Times:
     steps: list[int | None]
     shown: list[float | None]
     reading: str
+    spans: list[tuple[int, int] | None]
+    """If asked for, the first and the last step of each row's period."""
+    period: str = ""
+    """The unit of the calendar that each row may stand for, if that has several steps."""
+    gap: int = 1
+    """The steps from each row to the next, if these are mostly the same; otherwise 1."""
 
 
-def time_column(cells: Cells, settings: CalibrateConfig) -> str | None:
-    """Return the column with times, if there is one.
+@dataclass(frozen=True)
+class _Places:
+    """Times in steps, which need not be whole."""
 
-    Raises:
-        UserError: the chosen column is missing, or several could be meant.
-    """
-    if settings.time is not None:
-        return cells.columns([settings.time])[0]
-    if (step := cells.find("step")) is not None:
-        return step
-    usual = (cells.find(name + ending) for name in NAMES for ending in ("", "s"))
-    found = [name for name in usual if name is not None and name not in settings.columns]
-    if len(found) > 1:
-        raise ConfigurationError(
-            f"the time could be in {listed(found)}. Choose with calibrate.time=COLUMN, and name "
-            "the columns to fit with calibrate.columns=[...]"
-        )
-    return next(iter(found), None)
+    name: str
+    steps: Array
+    shown: Array
+    period: str
+    has_origin: bool
+    """Whether something other than the first row says when the first step is."""
+    months: tuple[Array, Array] | None = None
+    """For a calendar's months: where the period of each row begins, and where the next one does."""
 
 
 def times_of(
-    cells: Cells, column: str | None, settings: CalibrateConfig, unit: TimeConfig
+    clock: Clock | None,
+    n_rows: int,
+    settings: CalibrateConfig,
+    unit: TimeConfig,
+    *,
+    has_totals: bool,
 ) -> Times:
-    """Return the steps of the rows. Without a column, the rows are the steps.
+    """Return the steps of the rows. Without a clock, the rows are the steps.
 
     Raises:
-        UserError: a time cannot be read, or falls between two steps or before the first.
+        UserError: a time falls between two steps or before the first.
     """
-    if column is None:
-        steps = list(range(len(cells.frame)))
-        reading = f"its rows are steps 0 to {steps[-1]}, since it has no column with times"
-        return Times("step", [*steps], [*map(float, steps)], reading)
-    texts = cells.frame[column]
-    if column in cells.numeric and not texts.str.fullmatch(DAY_FIRST).any():
-        times = numbers_of(texts, cells.decimal)
-        places, name = _from_numbers(times, column, settings, unit), column
+    if clock is None:
+        numbers = range(n_rows)
+        reading = f"its rows are steps 0 to {n_rows - 1}, since it has no column with times"
+        return Times("step", [*numbers], [*map(float, numbers)], reading, [(k, k) for k in numbers])
+    is_short = (
+        unit.unit in DAYS or isinstance(settings.per_step, str) or isinstance(settings.start, str)
+    )
+    if clock.dates is not None and (clock.numbers is None or is_short):
+        places = _from_dates(clock, clock.dates, settings, unit)
     else:
-        places, name = _from_dates(texts, settings, unit)
-        times = places
-    rows = [
-        each for each in zip(places, texts, texts.index, strict=True) if not math.isnan(each[0])
-    ]
-    for place, text, row in rows:
-        where = f"{column} {text} in data row {row}"
-        if place < -1e-6 or math.isinf(place):
-            raise ConfigurationError(f"{where} is before the first step. Set calibrate.start")
-        if abs(place - round(place)) > 1e-6:
+        places = _from_numbers(clock, settings, unit)
+    rows = np.flatnonzero(~np.isnan(places.steps))
+    if not len(rows):
+        raise ConfigurationError(f"column {shown(clock.name)} has no times")
+    _expect_steps(clock, places, ROUNDED if isinstance(settings.per_step, float) else EXACT)
+    steps = places.steps.round()
+    gaps = np.diff(np.unique(steps[rows]))
+    spans: list[tuple[int, int] | None] = [None] * n_rows
+    if has_totals:
+        firsts, ends = places.months or _even_periods(clock, places, gaps)
+        shift = 0.0 if places.has_origin else np.nanmin(firsts)
+        steps, firsts, ends = steps - shift, (firsts - shift).round(), (ends - shift).round()
+        if np.nanmin(firsts) < 0:
             raise ConfigurationError(
-                f"{where} falls between two steps ({place:.3g}). Set the length of a step with "
-                "calibrate.per_step, and the time of the first with calibrate.start"
+                "the first period begins before the first step. Set calibrate.start"
             )
-    ends = dict.fromkeys([min(rows), max(rows)] if rows else [])
-    reading = ", and ".join(f"{column} {text} is step {round(place)}" for place, text, _ in ends)
-    if name.lower() == "step" and places.equals(times):
-        reading = f"steps {places.min():g} to {places.max():g}"
+        spans = [
+            None if math.isnan(a) else (int(a), int(b) - 1)
+            for a, b in zip(firsts, ends, strict=True)
+        ]
+    outer = dict.fromkeys(rows[[steps[rows].argmin(), steps[rows].argmax()]].tolist())
+    at = {row: _span(*span) if (span := spans[row]) else f"step {steps[row]:.0f}" for row in outer}
+    reading = ", and ".join(f"{clock.name} {clock.texts.iloc[row]} is {at[row]}" for row in outer)
+    if (
+        clock.name.lower() == "step"
+        and not has_totals
+        and np.array_equal(steps, places.shown, equal_nan=True)
+    ):
+        reading = f"steps {np.nanmin(steps):g} to {np.nanmax(steps):g}"
+    is_even = len(gaps) > 0 and np.mean(gaps <= 1.12 * gaps.min()) > 0.7
+    gap = int(gaps.min()) if is_even else 1
     return Times(
-        name,
-        [None if math.isnan(place) else round(place) for place in places],
-        [None if math.isnan(time) else time for time in times],
+        places.name,
+        [None if math.isnan(step) else int(step) for step in steps],
+        [None if math.isnan(time) else float(time) for time in places.shown],
         f"{reading}. Step 0 is the model after its first step",
+        spans,
+        places.period if gap > 1 else "",
+        gap,
     )
 
 
-def _from_numbers(
-    times: pd.Series[float], column: str, settings: CalibrateConfig, unit: TimeConfig
-) -> pd.Series[float]:
-    start, per_step = settings.start, settings.per_step
+def _span(first: int, last: int) -> str:
+    return f"steps {first} to {last}" if first < last else f"step {first}"
+
+
+def _expect_steps(clock: Clock, places: _Places, tolerance: float) -> None:
+    known = np.unique(places.shown[~np.isnan(places.shown)])
+    is_one_each = len(np.unique(places.steps[~np.isnan(places.steps)].round())) == len(known)
+    for place, text, row in zip(places.steps, clock.texts, clock.texts.index, strict=True):
+        where = f"{clock.name} {text} in data row {row}"
+        if place < -tolerance or math.isinf(place):
+            raise ConfigurationError(f"{where} is before the first step. Set calibrate.start")
+        if abs(place - np.round(place)) > (tolerance if is_one_each else EXACT):
+            gaps = np.diff(known)
+            usual = (
+                gaps[gaps < 1.5 * gaps.min()].mean() if len(gaps) and clock.dates is None else None
+            )
+            example = f" (the rows are {usual:.7g} apart)" if usual else ""
+            raise ConfigurationError(
+                f"{where} falls between two steps ({place:.3g}). Set the length of a step with "
+                f"calibrate.per_step{example}, and the time of the first with calibrate.start"
+            )
+
+
+def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Array]:
+    """Return where periods begin and where the next ones do. Each is as long as the smallest gap."""
+    if not len(gaps) or (gaps % gaps.min()).any():
+        raise ConfigurationError(
+            f"totals need two or more periods of one length, but {clock.name} has none. "
+            "Add the values up, and set calibrate.series=running_total_of_steps"
+        )
+    length, steps = gaps.min(), places.steps.round()
+    if re.search(r"(?i:(?<![a-z])end)|End", clock.name):
+        return steps + 1 - length, steps + 1
+    if places.has_origin and np.nanmin(steps) == length - 1 > 0:
+        raise ConfigurationError(
+            f"the first total is at step {length - 1:g}, which could be the first or the last of its period. "
+            f"If it is the last, set calibrate.start={clock.texts.iloc[int(np.nanargmin(steps))]}"
+        )
+    return steps, steps + length
+
+
+def _from_numbers(clock: Clock, settings: CalibrateConfig, unit: TimeConfig) -> _Places:
+    assert clock.numbers is not None
+    times, start, per_step = clock.numbers.to_numpy(), settings.start, settings.per_step
     if isinstance(start, str) or isinstance(per_step, str):
         raise ConfigurationError(
-            f"column {shown(column)} has numbers, so give calibrate.start and per_step as numbers"
+            f"column {shown(clock.name)} has numbers, so give calibrate.start and per_step as numbers"
         )
-    if column.lower() == "step":
-        return (times - (start or 0)) / (per_step or 1)
-    size = 1.0 if per_step and start is not None else _size_of(unit.unit, column, per_step)
+    if clock.name.lower() == "step":
+        return _Places(
+            clock.name, (times - (start or 0)) / (per_step or 1), times, "", has_origin=True
+        )
+    size = 1.0 if per_step and start is not None else _size_of(unit.unit, clock, per_step)
     declared = None if unit.start is None else unit.start * size
-    first = next(each for each in (start, declared, times.min()) if each is not None)
-    return (times - first) / (per_step or unit.per_step * size)
+    known = np.unique(times[~np.isnan(times)])
+    first = next(each for each in (start, declared, *known[:1], 0.0) if each is not None)
+    length = per_step or unit.per_step * size
+    if clock.is_guessed and not per_step and unit == TimeConfig() and len(known) > 1:
+        length = np.diff(known).min()
+    period = clock.unit if length < 1 else ""
+    return _Places(
+        clock.name, (times - first) / length, times, period, (start, declared) != (None, None)
+    )
 
 
-def _size_of(unit: str, column: str, per_step: float | None) -> float:
+def _size_of(unit: str, clock: Clock, per_step: float | None) -> float:
     """Return the model's unit of time in that of a column, if both are known."""
-    units = {unit, other := column.lower().removesuffix("s")}
+    units = {unit, clock.unit}
     for sizes in (DAYS, MONTHS):
         if units <= sizes.keys():
-            return sizes[unit] / sizes[other]
+            return sizes[unit] / sizes[clock.unit]
     if units <= {*DAYS, *MONTHS} and per_step is None:
         raise ConfigurationError(
-            f"column {shown(column)} counts {other}s, but the model counts {unit}s. Give the length of a "
-            f"step in {other}s with calibrate.per_step, or write dates"
+            f"column {shown(clock.name)} counts {clock.unit}s, but the model counts {unit}s. Give the length "
+            f"of a step in {clock.unit}s with calibrate.per_step, or write dates"
         )
     return 1.0
 
 
 def _from_dates(
-    texts: pd.Series[str], settings: CalibrateConfig, unit: TimeConfig
-) -> tuple[pd.Series[float], str]:
-    """Return the steps of dates, and what these count."""
-    dates = _dates(texts)
+    clock: Clock, dates: pd.Series[pd.Timestamp], settings: CalibrateConfig, unit: TimeConfig
+) -> _Places:
+    days = dates.dt.normalize()
+    length = _step_length(clock, dates, settings, unit)
+    n_days = DAYS.get(length, 28.0) if isinstance(length, str) else length
+    if n_days >= 1 and n_days.is_integer() and days.nunique() == dates.nunique():
+        dates = days  # one report a day, at whatever hour
     given = settings.start
-    start = dates.min() if given is None else _dates(pd.Series([str(given)], name="start")).iloc[0]
-    per_step = settings.per_step
-    if per_step is None:
-        is_named = unit.per_step == 1 and unit.unit in (*DAYS, *MONTHS)
-        length: float | str = unit.unit if is_named else unit.per_step * DAYS.get(unit.unit, 1)
-    else:
-        length = per_step
-    if isinstance(length, str) and length in MONTHS:
-        months = (dates.dt.year - start.year) * 12 + dates.dt.month - start.month
-        places = months / MONTHS[length]
-    else:
-        days = DAYS[length] if isinstance(length, str) else length
-        places = (dates - start) / pd.Timedelta(days=days)
+    start = (
+        dates.min()
+        if given is None
+        else dates_of(pd.Series([_written(given)], name="start")).iloc[0]
+    )
+    n_months = _months_apart(dates)
+
+    def places(moments: pd.Series[pd.Timestamp]) -> Array:
+        if isinstance(length, str) and length in MONTHS:
+            months = (moments.dt.year - start.year) * 12 + moments.dt.month - start.month
+            return np.asarray(months / MONTHS[length], dtype=float)
+        return np.asarray((moments - start) / pd.Timedelta(days=n_days), dtype=float)
+
+    calendar = None
+    if n_months:
+        firsts = dates - pd.to_timedelta(dates.dt.day - 1, unit="D")
+        if dates.dropna().dt.is_month_end.all():
+            firsts -= pd.DateOffset(months=n_months - 1)
+        calendar = places(firsts), places(firsts + pd.DateOffset(months=n_months))
     word = length if isinstance(length, str) else "day" if length == 1 else "step"
-    return places.astype(float), f"{word}s since {start:%Y-%m-%d}"
+    gap = _smallest_gap(dates)
+    named = {n: name for name, n in MONTHS.items()}.get(n_months) or {
+        7.0: "week",
+        14.0: "week",
+        1.0: "day",
+    }.get(gap, "")
+    steps = places(dates)
+    return _Places(
+        f"{word}s since {start:%Y-%m-%d}", steps, steps, named, given is not None, calendar
+    )
 
 
-def _dates(texts: pd.Series[str]) -> pd.Series[pd.Timestamp]:
-    """Read dates in the two forms that cannot be mistaken: 2020-03-01 and 1.3.2020."""
-    form = "%d.%m.%Y" if texts.str.fullmatch(DAY_FIRST).any() else "ISO8601"
-    dates = pd.to_datetime(texts.where(texts != ""), format=form, errors="coerce", utc=True)
-    if len(wrong := texts[dates.isna() & (texts != "")]) or dates.isna().all():
-        raise ConfigurationError(
-            f"{texts.name} {shown(next(iter(wrong), ''))} is neither a number nor a date like 2020-03-01. "
-            "Write dates in that form, since 01/03/2020 could be March or January"
-        )
-    return dates
+def _written(start: float | str) -> str:
+    return start if isinstance(start, str) else f"{start:.0f}"
+
+
+def _step_length(
+    clock: Clock, dates: pd.Series[pd.Timestamp], settings: CalibrateConfig, unit: TimeConfig
+) -> float | str:
+    """Return the length of a step, in days or as a word."""
+    if settings.per_step is not None:
+        return settings.per_step
+    if clock.is_guessed and unit == TimeConfig():
+        names = {n: name for name, n in MONTHS.items()}
+        days = dates.dt.normalize()
+        gap = _smallest_gap(days if days.nunique() == dates.nunique() else dates)
+        return names.get(_months_apart(dates)) or gap
+    is_named = unit.per_step == 1 and unit.unit in (*DAYS, *MONTHS)
+    return unit.unit if is_named else unit.per_step * DAYS.get(unit.unit, 1)
+
+
+def _smallest_gap(dates: pd.Series[pd.Timestamp]) -> float:
+    """Return the days between the nearest two dates."""
+    gaps = np.diff(np.unique(dates.dropna())) / np.timedelta64(1, "D")
+    return float(gaps.min()) if len(gaps) else 1.0
+
+
+def _months_apart(dates: pd.Series[pd.Timestamp]) -> int:
+    """Return the months between the nearest two dates, if all are on the same day of a month; else 0."""
+    known = dates.dropna().drop_duplicates()
+    gaps = np.diff(np.sort(known.dt.year * 12 + known.dt.month))
+    is_monthly = known.dt.day.nunique() == 1 or known.dt.is_month_end.all()
+    return int(gaps.min()) if len(gaps) and is_monthly else 0

@@ -94,6 +94,8 @@ def _methods(fit: Calibration, config: ExperimentConfig) -> Iterator[Sentence]:
     data = config.calibrate.observed().observations
     metrics = joined(dict.fromkeys(each.metric for each in data))
     yield f"We fitted it to {span_of([len(data)], 'observation')} of {metrics} ({fit.source.rpartition('/')[2]}), with the priors {factors_in_words(config.calibrate.factors)}."
+    if totals := [each.metric for each in data if each.first is not None]:
+        yield f"For {joined(dict.fromkeys(totals))}, we compared the amounts in each period."
     if fit.noise:
         kinds = joined(
             kind.replace("_", " ").replace("poisson", "Poisson")

@@ -18,7 +18,7 @@ import numpy as np
 
 from quorumlab.sim_core.analysis.designs import draw_unit_cube
 from quorumlab.sim_core.config.design import SampledDesign
-from quorumlab.sim_core.config.factors import DIGITS, Bounded, Range, values_at
+from quorumlab.sim_core.config.factors import Bounded, Range, values_at
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.search.trials import Aim, Row, Trial
@@ -103,7 +103,7 @@ def _value(factor: Bounded, param: Any) -> Any:
         return factor[param]
     if factor.integer:
         return int(param)
-    return min(max(float(f"{param:.{DIGITS}g}"), factor.low), factor.high)
+    return factor.rounded(param)
 
 
 def _to_param(factor: Bounded, value: Any) -> Any:

@@ -16,6 +16,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.designs import Design, make_design
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.compat.rounding import as_released
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.row_checks import readable_config
@@ -160,20 +161,24 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
             f"experiment {experiment.name} has design={config.design.kind}; sensitivity needs points "
             "of design=saltelli (indices), design=morris (screening) or design=one_at_a_time, or uncertain inputs"
         )
-    design = make_design(config.design, config.experiment.seed)
-    base = config.model_dump(mode="json")
-    stored = [[part_at(base | p["settings"], key) for key in design.keys] for p in points]
-    pairs = zip(chain(*stored), chain(*design.rows), strict=False)
-    is_same = all(
-        isinstance(mine, Mapping) or mine == drawn or (mine, drawn) == (ABSENT, None)
-        for mine, drawn in pairs
-    )
-    if len(stored) != len(design.rows) or not is_same:
-        raise UserError(
-            f"the design of experiment {experiment.name} cannot be reproduced: it was sampled with "
-            "other versions of scipy or SALib. Use the version of quorumlab that ran it"
+    base, settings = config.model_dump(mode="json"), config.design
+    released = {key: as_released(factor) for key, factor in settings.factors.items()}
+    for factors in (settings.factors, released):
+        design = make_design(
+            settings.model_copy(update={"factors": factors}), config.experiment.seed
         )
-    return config.design, design
+        stored = [[part_at(base | p["settings"], key) for key in design.keys] for p in points]
+        pairs = zip(chain(*stored), chain(*design.rows), strict=False)
+        is_same = all(
+            isinstance(mine, Mapping) or mine == drawn or (mine, drawn) == (ABSENT, None)
+            for mine, drawn in pairs
+        )
+        if len(stored) == len(design.rows) and is_same:
+            return settings, design
+    raise UserError(
+        f"the design of experiment {experiment.name} cannot be reproduced: it was sampled with "
+        "other versions of scipy or SALib. Use the version of quorumlab that ran it"
+    )
 
 
 def complete_replicates(records: Sequence[RunRecord], name: str, n_points: int) -> pd.DataFrame:

@@ -1,0 +1,111 @@
+"""Predict from good runs where the posterior lies. This only steers a round: the weights stay exact.
+
+A regression stands in for the model. Each run then takes the steps of Gauss and Newton towards data
+with fresh noise, which spreads the runs like the posterior (Oliver, He and Reynolds 1996).
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+import numpy as np
+from scipy.special import ndtr, ndtri
+
+from quorumlab.sim_core.methods.calibration.weights import Array, Indices
+
+N_MOVED, N_STEPS = 400, 5
+MAX_CURVED = 8
+"""With more parameters, the regression is linear."""
+REACH = (5.0, 1_000.0)
+"""How far a run may move, in standard deviations of the runs. Each gets its own limit between these."""
+MAX_SCORE, SD_OF_FLAT = 6.0, 12**-0.5
+
+
+def runs_needed(d: int) -> int:
+    """Return how many runs a regression on `d` parameters should have."""
+    return max(30, 3 * _n_terms(d, is_curved=d <= MAX_CURVED))
+
+
+def _n_terms(d: int, *, is_curved: bool) -> int:
+    return 1 + d + is_curved * d * (d + 1) // 2
+
+
+@dataclass(frozen=True)
+class _Surface:
+    """Gaps as a quadratic function of standardised points."""
+
+    level: Array
+    slopes: Array
+    curvature: Array
+    """`[parameters, parameters, gaps]`, symmetric."""
+
+    def at(self, places: Array) -> tuple[Array, Array]:
+        """Return the gaps `[places, gaps]` and their derivatives `[places, parameters, gaps]`."""
+        bend = np.tensordot(places, self.curvature, 1)
+        gaps = self.level + np.einsum("nd,ndg->ng", places, self.slopes + bend)
+        return gaps, self.slopes + 2 * bend
+
+
+def _regression(places: Array, gaps: Array) -> tuple[_Surface, Array, float]:
+    """Return the surface, the runs' distances from it, and the share of their variance that it explains."""
+    n, d = places.shape
+    is_curved = d <= MAX_CURVED and n >= 2 * _n_terms(d, is_curved=True)
+    rows, columns = np.triu_indices(d if is_curved else 0)
+    terms = np.column_stack([np.ones(n), places, places[:, rows] * places[:, columns]])
+    weights = np.linalg.lstsq(terms, gaps, rcond=1e-10)[0]
+    left = gaps - terms @ weights
+    unexplained = (left**2).sum() / (n - terms.shape[1])
+    explained = 1 - unexplained / max(gaps.var(axis=0, ddof=1).sum(), 1e-300)
+    axes = np.linalg.svd(weights[1:], full_matrices=False)[
+        2
+    ].T  # all that the parameters can change
+    weights = weights @ axes
+    curvature = np.zeros((d, d, axes.shape[1]))
+    curvature[rows, columns] += weights[1 + d :] / 2
+    curvature[columns, rows] += weights[1 + d :] / 2
+    return _Surface(weights[0], weights[1 : 1 + d], curvature), left @ axes, float(explained)
+
+
+def moved(points: Array, gaps: Array, rng: np.random.Generator) -> tuple[Array, Indices, float]:
+    """Return predicted draws, the run that each began at, and how well the regression fits, up to 1.
+
+    `points` are in normal scores, and `gaps` in standard deviations of the noise. There must be more
+    than twice as many runs as parameters.
+    """
+    in_scores = _moved(points, gaps, rng)
+    # If priors are flat, the model is smoother in their quantiles.
+    found, runs, explained = _moved((ndtr(points) - 0.5) / SD_OF_FLAT, gaps, rng)
+    if explained <= in_scores[2]:
+        return np.clip(in_scores[0], -MAX_SCORE, MAX_SCORE), *in_scores[1:]
+    reflected = 1 - np.abs((found * SD_OF_FLAT + 0.5) % 2 - 1)
+    return np.clip(ndtri(reflected), -MAX_SCORE, MAX_SCORE), runs, explained
+
+
+def _moved(points: Array, gaps: Array, rng: np.random.Generator) -> tuple[Array, Indices, float]:
+    centre, d = points.mean(axis=0), points.shape[1]
+    sizes, axes = np.linalg.eigh(np.atleast_2d(np.cov(points.T)))
+    sizes = np.sqrt(np.maximum(sizes, 1e-12 * sizes.max() + 1e-24))
+    to_points, places = (axes * sizes).T, (points - centre) @ axes / sizes
+    surface, left, explained = _regression(places, gaps)
+    runs = np.arange(N_MOVED) % len(points)
+    starts, offsets = places[runs], left[runs] + rng.standard_normal((N_MOVED, left.shape[1]))
+    from_prior = rng.standard_normal((N_MOVED, d)) - centre
+
+    def cost(at: Array, damping: Array) -> Array:
+        misfit = ((surface.at(at)[0] + offsets) ** 2).sum(axis=1)
+        prior = ((at @ to_points - from_prior) ** 2).sum(axis=1)
+        return np.asarray(misfit + prior + damping * ((at - starts) ** 2).sum(axis=1))
+
+    reach = np.exp(rng.uniform(*np.log(REACH), N_MOVED))
+    damping, at, share = cost(starts, 0 * reach) / reach**2, starts, np.ones(N_MOVED)
+    for _ in range(N_STEPS):
+        predicted, slopes = surface.at(at)
+        gradient = np.einsum("ndg,ng->nd", slopes, predicted + offsets)
+        gradient += (at @ to_points - from_prior) @ to_points.T + damping[:, None] * (at - starts)
+        stiffness = slopes @ slopes.transpose(0, 2, 1) + to_points @ to_points.T
+        stiffness += damping[:, None, None] * np.eye(d)
+        steps = np.einsum("nde,ne->nd", np.linalg.pinv(stiffness, hermitian=True), gradient)
+        tried = at - share[:, None] * steps
+        is_better = cost(tried, damping) < cost(at, damping)
+        at, share = np.where(is_better[:, None], tried, at), np.where(is_better, share, share / 3)
+    return centre + at @ to_points, runs, explained

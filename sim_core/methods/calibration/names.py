@@ -1,0 +1,59 @@
+"""Names and cells of a table, as they can be typed in an override."""
+
+from __future__ import annotations
+
+import re
+import shlex
+import unicodedata
+from collections.abc import Mapping, Sequence
+
+from quorumlab.sim_core.analysis.tables.cells import Cells
+
+
+def simple(name: str) -> str:
+    """Return a name in small letters, digits and underscores.
+
+    >>> simple("Fälle (neu)"), simple("Country/Region")
+    ('falle_neu', 'country_region')
+    """
+    letters = unicodedata.normalize("NFKD", name).encode("ascii", "ignore").decode()
+    return re.sub(r"[^a-z0-9]+", "_", letters.lower()).strip("_") or name
+
+
+def same_name(asked: str, names: Sequence[str]) -> str | None:
+    """Return the one name that differs from another only in case, spaces or signs."""
+    found = [asked] if asked in names else [name for name in names if simple(name) == simple(asked)]
+    return found[0] if len(found) == 1 else None
+
+
+def column_of(cells: Cells, asked: str) -> str:
+    """Return the column that a setting means.
+
+    Raises:
+        UserError: there is none.
+    """
+    return cells.columns([cells.find(asked) or same_name(asked, cells.names) or asked])[0]
+
+
+def rows_setting(rows: Mapping[str, Sequence[str]]) -> str:
+    """Return `calibrate.rows` as a word for the shell.
+
+    >>> print(rows_setting({"Region": ["north"], "age group": ["0 to 4", "5+"]}))
+    'calibrate.rows={region: north, age_group: ["0 to 4", "5+"]}'
+    """
+    parts = []
+    for column, cells in rows.items():
+        words = ", ".join(map(_typed, cells))
+        parts.append(f"{simple(column)}: {words if len(cells) == 1 else f'[{words}]'}")
+    return shlex.quote(f"calibrate.rows={{{', '.join(parts)}}}")
+
+
+def _typed(cell: str) -> str:
+    is_word = re.fullmatch(r"[A-Za-z]+", cell) and cell.lower() not in (
+        "null",
+        "true",
+        "false",
+        "nan",
+        "inf",
+    )
+    return cell if is_word else '"{}"'.format(cell.replace('"', '\\"'))

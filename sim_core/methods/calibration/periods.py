@@ -1,0 +1,155 @@
+"""Levels, totals per period and running totals: which steps of a run an observation is compared with."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from itertools import pairwise
+
+import numpy as np
+
+from quorumlab.sim_core.config.calibrate import EVERY_METRIC, CalibrateConfig, Observation
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.calibration.times import Times
+from quorumlab.sim_core.methods.calibration.weights import Array
+from quorumlab.sim_core.text.doubts import Doubt
+
+COUNTS = ("poisson", "negative_binomial")
+HEAD_START = 10
+"""A first running total holds earlier times if it is so many times what the next rises suggest."""
+COMPARED = {
+    "total": "each value is compared with the sum of the model's values in its period",
+    "running_total": "each rise from one value to the next is compared with that of the model's running total",
+    "running_total_of_steps": "each rise from one value to the next is compared with the sum of the model's values between them",
+}
+
+
+def in_periods(
+    data: Sequence[Observation], times: Times, settings: CalibrateConfig
+) -> tuple[list[Observation], list[str], list[Doubt]]:
+    """Return the observations of one series as `calibrate.series` means them, with notes and warnings.
+
+    Raises:
+        ConfigurationError: counts could be levels or totals, or the values cannot be of that kind.
+    """
+    metric, noises = data[0].metric, settings.noise or {}
+    kind, noise = settings.kind_of(metric), noises.get(metric, noises.get(EVERY_METRIC))
+    if kind in (None, "level"):
+        note = ["each value is compared with the model's at that one step"] * (times.gap > 1)
+        is_count = noise is not None and noise.kind in COUNTS
+        is_share = noise is not None and noise.kind == "binomial"
+        return (
+            list(data),
+            note,
+            [] if kind or is_share else _asked(metric, times, is_count=is_count),
+        )
+    if noise is not None and noise.kind == "binomial":
+        raise ConfigurationError(
+            f"shares cannot be added up, so {metric} needs calibrate.series=level"
+        )
+    notes = [f"for {metric}, {COMPARED[str(kind)]}"]
+    if kind == "total":
+        spans = dict(zip(times.steps, times.spans, strict=True))
+        found = [
+            each.model_copy(update={"first": span[0], "step": span[1]})
+            for each in data
+            if (span := spans[each.step])
+        ]
+        return found, notes, []
+    rises = _rises(data, is_rise=kind == "running_total")
+    if kind == "running_total_of_steps" and _has_head_start(rises):
+        notes.append(
+            f"its first value, {rises.pop(0).value:,.10g}, holds earlier times, and is only the starting point"
+        )
+    return rises, notes, []
+
+
+def _asked(metric: str, times: Times, *, is_count: bool) -> list[Doubt]:
+    """Ask what a series is, if its rows may stand for periods. Counts of a calendar's periods must say it."""
+    if times.gap == 1 or not (times.period or is_count):
+        return []
+    period = f"a {times.period}" if times.period else f"{times.gap} steps"
+    advice = "Set calibrate.series=level or calibrate.series=total"
+    if times.period and "since" in times.name:
+        advice += (
+            f". If one step of the model is a {times.period}, set calibrate.per_step={times.period}"
+        )
+    question = f"could be the level at one step, or the total of {period}"
+    if times.period and is_count:
+        raise ConfigurationError(f"each value of {metric} {question}", advice=advice)
+    return [
+        Doubt(
+            "level-or-total",
+            f"each value of {{subjects}} {question}, and was taken as a level",
+            (metric,),
+            advice,
+        )
+    ]
+
+
+def _rises(data: Sequence[Observation], *, is_rise: bool) -> list[Observation]:
+    """Return the increments of a running total. Unlike its values, they are independent."""
+    ordered = sorted(data, key=lambda each: each.step or 0)
+    metric = ordered[0].metric
+    if any(each.sd for each in ordered):
+        raise ConfigurationError(
+            f"the sd of a running total does not say how its rises scatter. If each value of {metric} "
+            "was measured anew, set calibrate.series=level. Otherwise remove that column"
+        )
+    if len({each.step for each in ordered}) < len(ordered):
+        raise ConfigurationError(
+            f"a running total has one value at each time, but {metric} has several. Choose with calibrate.rows"
+        )
+    falls = sum(after.value < before.value for before, after in pairwise(ordered))
+    if falls > max(1, len(ordered) / 5):
+        raise ConfigurationError(
+            f"{metric} falls {falls} times, so it is no running total. Set calibrate.series=level or total"
+        )
+    found, first, before = [], 0, 0.0
+    for each in ordered:
+        changes = {
+            "value": float(f"{each.value - before:.12g}"),
+            "first": first,
+            "is_rise": is_rise or None,
+        }
+        found.append(each.model_copy(update=changes))
+        first, before = (each.step or 0) + 1, each.value
+    return found
+
+
+def _has_head_start(rises: Sequence[Observation]) -> bool:
+    first, *later = (each.value / ((each.step or 0) + 1 - (each.first or 0)) for each in rises[:6])
+    return bool(later) and first > HEAD_START * max(*later, 1e-300) and first > HEAD_START
+
+
+class Reader:
+    """Takes the values for some observations from a run's series."""
+
+    def __init__(self, data: Sequence[Observation]) -> None:
+        self._steps = np.array([each.step for each in data])
+        self._firsts = np.array([each.first or 0 for each in data])
+        self._is_period = np.array([each.first is not None for each in data])
+        self._is_rise = np.array([bool(each.is_rise) for each in data])
+
+    def __call__(self, series: Array, last: float) -> Array:
+        """Return a value for each; NaN where a step has none. After step `last`, nothing changes.
+
+        >>> total = Observation(metric="a", value=0, first=1, step=2)
+        >>> rise = total.model_copy(update={"is_rise": True})
+        >>> Reader([total, rise])(np.array([1.0, 3.0, 7.0]), np.inf).tolist()
+        [10.0, 6.0]
+        """
+        padded = np.concatenate([[0.0], series, [np.nan]])
+        ends, starts = (
+            np.minimum(np.minimum(steps, last + 1), len(series) + 1).astype(int)
+            for steps in (self._steps + 1, self._firsts)
+        )
+        found = padded[ends]
+        if not self._is_period.any():
+            return np.asarray(found)
+        is_lacking = ~np.isfinite(padded)
+        sums, n_lacking = np.where(is_lacking, 0.0, padded).cumsum(), is_lacking.cumsum()
+        is_whole = (n_lacking[ends] == n_lacking[starts]) & (ends <= len(series))
+        totals = np.where(is_whole, sums[ends] - sums[starts], np.nan)
+        with np.errstate(invalid="ignore"):  # infinite values have no rise
+            periods = np.where(self._is_rise, found - padded[starts], totals)
+        return np.where(self._is_period, periods, found)

@@ -1,0 +1,189 @@
+"""Choose the rows of one series in a table of observations, or add up those of several."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, replace
+
+import pandas as pd
+
+from quorumlab.sim_core.analysis.tables import layouts
+from quorumlab.sim_core.analysis.tables.cells import TOTAL, Cells
+from quorumlab.sim_core.analysis.tables.dates import are_dates
+from quorumlab.sim_core.analysis.tables.numbers import canonical
+from quorumlab.sim_core.config.calibrate import Observation
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.calibration.names import column_of, rows_setting
+from quorumlab.sim_core.text.messages import expect_known, listed, shown
+
+SUM, EACH = "sum", "each"
+REPEATS = f"{layouts.RUNS}|{layouts.SEEDS}|{layouts.MEMBERS}|(subject|sample|measurement|well|flask|plot)(_id)?"
+"""Columns that number repeated measurements."""
+WHOLE = re.compile(rf"{TOTAL.pattern}|all( \w+)?|world|insgesamt", re.IGNORECASE)
+FEWEST_HEADINGS, MAX_NAMED = 3, 5
+Found = list[tuple[int, Observation]]
+"""Observations, each with the place of its row."""
+
+
+@dataclass(frozen=True)
+class Choice:
+    """What `calibrate.rows` has said, by the names of the table's columns."""
+
+    given: Mapping[str, Sequence[str]]
+    added: tuple[str, ...] = ()
+    repeated: tuple[str, ...] = ()
+
+
+def chosen_rows(cells: Cells, rows: Mapping[str, Sequence[str]]) -> tuple[Cells, Choice]:
+    """Return the rows that the setting asks for.
+
+    Raises:
+        UserError: there is no such column or value.
+    """
+    frame, given = cells.frame, {column_of(cells, name): own for name, own in rows.items()}
+    added, repeated, kept = list[str](), list[str](), []
+    for column, asked in given.items():
+        present = frame[column].unique().tolist()
+        if tuple(asked) in ((SUM,), (EACH,)) and asked[0] not in present:
+            (added if asked[0] == SUM else repeated).append(column)
+            continue
+        values = [cell for text in asked for cell in _cells_like(text, present, column)]
+        frame = frame[frame[column].isin(values)]
+        added += [column] * (len(asked) > 1)
+        kept.append(f"{column} {' or '.join(map(shown, values[:MAX_NAMED]))}")
+    note = [f"{len(frame):,} of {len(cells.frame):,} rows have {' and '.join(kept)}"] * bool(kept)
+    return replace(cells, frame=frame, notes=(*cells.notes, *note)), Choice(
+        given, (*added,), (*repeated,)
+    )
+
+
+def _cells_like(text: str, present: Sequence[str], column: str) -> list[str]:
+    alike = [cell for cell in present if canonical(cell).casefold() == canonical(text).casefold()]
+    if not (found := [text] if text in present else alike):
+        expect_known(column, [text], present, "calibrate.rows")
+    return found
+
+
+def with_a_row_per_time(cells: Cells) -> Cells:
+    """Return a table that has a column for each date or year as one with the column `value`."""
+    years = [name for name in cells.names if re.fullmatch(r"(18|19|20)\d\d", name)]
+    times = years or [
+        n for n in cells.names if re.search(r"\d\W\d|\d{8}|\w{3}\W\d", n) and are_dates([n])
+    ]
+    others, time = [name for name in cells.names if name not in times], "year" if years else "date"
+    if len(times) < FEWEST_HEADINGS or {time, "value"} & set(others):
+        return cells
+    frame = cells.frame.melt(others, times, time, "value", ignore_index=False)
+    if len(fixed := [n for n in others if n in cells.numeric]):  # such as a code or a latitude
+        frame = frame.drop(columns=fixed) if len(fixed) < len(others) else frame
+    note = f"a column for each {time}, whose cells are called value"
+    return replace(cells, frame=frame, notes=(*cells.notes, note))
+
+
+def as_one_series(
+    cells: Cells, found: Found, choice: Choice, unused: Sequence[str]
+) -> tuple[list[Observation], list[str]]:
+    """Return the observations of one metric, added up where that is asked for, and notes.
+
+    Raises:
+        ConfigurationError: times repeat, and one of the `unused` columns explains why.
+    """
+    table = cells.frame.iloc[[place for place, _ in found]].reset_index(drop=True)
+    step = "\0step"
+    table[step] = [-1 if each.step is None else each.step for _, each in found]
+    added = [name for name in choice.added if table.groupby(step)[name].nunique().max() > 1]
+    keys, metric = [step, *choice.repeated], found[0][1].metric
+    apart = _explaining(cells, table, [*keys, *added], unused)
+    if unclear := [name for name in apart if not layouts.named(REPEATS, [name])]:
+        raise _several_series(table, unclear, choice, metric)
+    keys += apart
+    if not added:
+        why = f" (by {listed(keys[1:])})" if keys[1:] else ""
+        note = f"values at the same time count as repeated measurements{why}"
+        return [each for _, each in found], [note] * bool(table.duplicated(step).any())
+    if (twice := table.duplicated([*keys, *added])).any():
+        row = cells.frame.index[found[int(twice.argmax())][0]]
+        raise ConfigurationError(
+            f"data row {row} repeats another, and would be added twice. Remove one"
+        )
+    return _added_up(table, [each for _, each in found], keys, added)
+
+
+def _explaining(
+    cells: Cells, table: pd.DataFrame, keys: Sequence[str], unused: Sequence[str]
+) -> list[str]:
+    """Return the columns that tell apart rows with the same keys: names first, and those with few values."""
+    n_left = n_repeats = int(table.duplicated(keys).sum())
+    sizes = {name: table[name].nunique() for name in unused if n_repeats}
+    has_one_time = table[keys[0]].nunique() == 1
+    groups = [
+        name
+        for name, size in sizes.items()
+        if size > 1 and (2 * size <= len(table) or (has_one_time and name not in cells.numeric))
+    ]
+    found: list[str] = []
+    for name in sorted(groups, key=lambda name: (name in cells.numeric, sizes[name])):
+        if n_left and (n := int(table.duplicated([*keys, *found, name]).sum())) < n_left:
+            found, n_left = [*found, name], n
+    for name in list(found):  # a continent says nothing beside the country
+        if table.duplicated([*keys, *(other for other in found if other != name)]).sum() == n_left:
+            found.remove(name)
+    texts = [name for name in found if name not in cells.numeric]
+    return found if n_left <= n_repeats / 10 else texts
+
+
+def _several_series(
+    table: pd.DataFrame, names: Sequence[str], choice: Choice, metric: str
+) -> ConfigurationError:
+    values = table[names[0]].unique().tolist()
+    some = ", ".join(map(shown, values[:MAX_NAMED])) + ", ..." * (len(values) > MAX_NAMED)
+    first = table[list(names)].iloc[0]
+    ways = {
+        "to fit one": {name: [first[name]] for name in names},
+        "to add them up": {name: [SUM] for name in names},
+        "if they are repeated measurements of one series": {name: [EACH] for name in names},
+    }
+    lines = [f"{way}:\n    {rows_setting({**choice.given, **rows})}" for way, rows in ways.items()]
+    what = f"{metric} has several values at the same time, for each {' and '.join(names)} ({some})."
+    return ConfigurationError("\n  ".join([what, *lines]))
+
+
+def _added_up(
+    table: pd.DataFrame, data: Sequence[Observation], keys: Sequence[str], added: Sequence[str]
+) -> tuple[list[Observation], list[str]]:
+    parts = table[list(added)].agg(" ".join, axis=1)
+    totals = pd.Series([each.value for each in data]).groupby(parts, sort=False).sum()
+    for part, total in totals.items():
+        is_half = len(totals) > 2 and total and math.isclose(2 * total, totals.sum(), rel_tol=1e-4)
+        if is_half or WHOLE.fullmatch(str(part)):
+            raise ConfigurationError(
+                f"{shown(part)} seems to be the total of the other values of {listed(added)}, and would "
+                "count twice. Choose it alone in calibrate.rows, or list the others"
+            )
+    groups = [
+        [data[k] for k in places]
+        for places in table.groupby(list(keys), sort=False).indices.values()
+    ]
+    whole = [own for own in groups if len(own) == len(totals)]
+    if not whole:
+        raise ConfigurationError(
+            f"no time has a value for every {listed(added)}. List those to add up in calibrate.rows"
+        )
+    notes = [f"added up over {len(totals):,} values of {listed(added)}"]
+    if n_left_out := len(groups) - len(whole):
+        notes.append(
+            f"left out: {n_left_out:,} of {len(groups):,} times, at which some of these have no value"
+        )
+    return list(map(_sum, whole)), notes
+
+
+def _sum(parts: Sequence[Observation]) -> Observation:
+    sds, trials = [each.sd or 0.0 for each in parts], [each.trials or 0 for each in parts]
+    changes = {
+        "value": math.fsum(each.value for each in parts),
+        "sd": math.hypot(*sds) if all(sds) else None,
+        "trials": sum(trials) if all(trials) else None,
+    }
+    return parts[0].model_copy(update=changes)
