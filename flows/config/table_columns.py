@@ -158,7 +158,7 @@ def reading_of(
         f"{n:,} {row}{'s' * (n != 1)}" + (f" of {listed(own)}" if own else ""),
         *[listed(sets)] * bool(sets),
     ]
-    parts += [f"{label} only names them"] * bool(label)
+    parts += [f"named by the column {label}"] * bool(label)
     for name, key in keys.items():
         if not isinstance(known.get(key), str | list) and name in cells.numeric:
             example = percent_in(cells.frame[name], cells.decimal)

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import numpy as np
 
-from tests.support.calibration import sbibm
-from tests.support.calibration.fitting import CASES, coverage
+from tests.support.calibration import curves, sbibm
+from tests.support.calibration.fitting import CASES, TOTALS, coverage, coverage_of_totals
 
 
 def with_pyabc(observed, seed):
@@ -50,6 +50,12 @@ def main(folder):
         print(text + (f"; pyABC {np.mean(others):.3f}" if others else ""), flush=True)
     for case in CASES:
         print(f"{case}: coverage, width {coverage(case, 200, 2000)}", flush=True)
+    for series in TOTALS:
+        print(f"{series}: coverage {coverage_of_totals(series, 200, 2000)}", flush=True)
+    print(f"fitted sd: coverage {curves.coverage(200, 2000)}", flush=True)
+    for name in curves.CURVES:
+        for sd in (1, 0.05):
+            print(f"{name}, sd {sd}: widths {curves.widths(name, sd)[1].round(2)}", flush=True)
 
 
 if __name__ == "__main__":

@@ -90,7 +90,7 @@ class Tails:
             if evidence.margin is None and is_seldom and is_often and least < LARGER * largest:
                 how = "nearly always" if own.any() else "always"
                 return Caution(
-                    f"{label} is {how} 0, and {other} is in {n_zero:,} of {len(theirs):,} runs",
+                    f"{label} is {how} 0, and {other} is 0 in {n_zero:,} of {len(theirs):,} runs",
                     f". {unseen_outcome(len(own), evidence.alpha)}, and a large one {OVERTURN}",
                     (label, other),
                 )

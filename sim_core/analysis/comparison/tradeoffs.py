@@ -64,8 +64,9 @@ class TradeOff:
         if math.isinf(high):
             least = f"at least {to_precision(low, low)}, but " if low > 0 else ""
             return f"about {to_precision(price, price)}", f"{level}: {least}there may be no gain"
-        texts = [to_precision(value, (high - low) / 2) for value in (price, low, high)]
-        return texts[0], f"{level} {texts[1]} to {texts[2]}"
+        below, above = (max(gap, 1e-6 * abs(price)) for gap in (price - low, high - price))
+        ends = f"{to_precision(low, below)} to {to_precision(high, above)}"
+        return to_precision(price, min(below, above)), f"{level} {ends}"
 
     @property
     def caution(self) -> str:

@@ -204,7 +204,7 @@ def _calendar(cells: Cells, free: list[str], chosen: list[str], *, is_named: boo
     unit, years = finer[0], parts["year"][1]
     used = ["year", "month", "day"] if unit == "day" and "month" in parts else ["year", unit]
     names, numbers = tuple(parts[each][0] for each in used), parts[unit][1]
-    if len(used) == 2 and (years.nunique() == 1 or not _starts_again(years, numbers)):
+    if unit in ("week", "day") and len(used) == 2 and not _starts_again(years, numbers):
         return Clock(names[1], names, cells.frame[names[1]], unit, numbers)
     texts = (
         cells.frame[list(names)]

@@ -29,7 +29,7 @@ def values_of(priors: Mapping[str, Factor], points: Array) -> dict[str, list[Any
 
 
 class _FineRange(Range):
-    """A posterior may cover only a tiny part of its prior."""
+    """With a likelihood, the posterior may cover only a tiny part of its prior."""
 
     def rounded(self, value: float) -> float:
         return self.with_digits(value, DRAWN_DIGITS + self.lost_digits)
@@ -73,12 +73,14 @@ class Fit:
     ) -> None:
         """`proposals` are the `stored_proposals` of the same calibration. One of 0.3.0 keeps its rounding."""
         self.has_old_rounding = has_old_rounding
-        rounded = as_released if has_old_rounding else _with_more_digits
-        factors = {key: rounded(prior) for key, prior in settings.factors.items()}
-        settings = settings.model_copy(update={"factors": factors})
-        self.settings, self.seed, self.data = settings, seed, settings.observed()
+        self.seed, self.data = seed, settings.observed()
         self.observed: Array = np.array([each.value for each in self.data.observations])
         self.noise = noise_model(self.data.observations, settings.noise)
+        if has_old_rounding or self.noise:
+            rounded = as_released if has_old_rounding else _with_more_digits
+            factors = {key: rounded(prior) for key, prior in settings.factors.items()}
+            settings = settings.model_copy(update={"factors": factors})
+        self.settings = settings
         self.priors = {**settings.factors, **(self.noise.priors if self.noise else {})}
         self.n_fresh = min(MOST_FRESH_RUNS, settings.runs // 10)
         self.sampler = Sampler(

@@ -71,8 +71,8 @@ def times_of(
         numbers = range(n_rows)
         reading = f"its rows are steps 0 to {n_rows - 1}, since it has no column with times"
         return Times("step", [*numbers], [*map(float, numbers)], reading, [(k, k) for k in numbers])
-    is_short = (
-        unit.unit in DAYS or isinstance(settings.per_step, str) or isinstance(settings.start, str)
+    is_short = (unit.unit in DAYS and settings.per_step is None) or any(
+        isinstance(each, str) for each in (settings.per_step, settings.start)
     )
     if clock.dates is not None and (clock.numbers is None or is_short):
         places = _from_dates(clock, clock.dates, settings, unit)

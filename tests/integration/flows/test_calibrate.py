@@ -4,6 +4,7 @@ from pathlib import Path
 
 import numpy as np
 import pytest
+from scipy import stats
 
 import quorumlab
 from tests.support.commands.inline import call
@@ -100,3 +101,49 @@ def test_dry_run_accepts_a_model_without_chance_and_the_option_for_the_workspace
     assert "identical" in call("run", "--model", "exact.py:f", "--dry-run").out
     done = command("exact.py:f", "--workspace", "it's, here")
     assert (done.code, Path("it's, here/ledger.db").exists()) == (0, True), done
+
+
+VISITS = """
+def visits(rate=5.0):
+    return {"visits": [rate] * 42, "so_far": [rate * day for day in range(1, 43)]}
+"""
+
+
+@pytest.mark.parametrize(
+    ("columns", "series"),
+    [
+        ("[Visits]", "total"),
+        ("{total: so_far}", "running_total"),
+        ("{total: visits}", "running_total_of_steps"),
+    ],
+)
+def test_totals_give_the_gamma_posterior_of_their_daily_rate(columns, series):
+    weekly = np.array([66, 75, 71, 62, 78, 68])
+    rows = [
+        f"{7 * k + 7};{ward};{n};{total}"
+        for k, (n, total) in enumerate(zip(weekly, weekly.cumsum(), strict=True))
+        for ward in "AB"
+    ]
+    write({"m.py": VISITS, "data.csv": "\n".join(["Day;ward;Visits;total", *rows])})
+    settings = [
+        *("calibrate.factors={parameters.rate: {low: 1, high: 100}}", "calibrate.noise=poisson"),
+        *(f"calibrate.columns={columns}", "calibrate.rows={ward: B}", "calibrate.runs=600"),
+        *["calibrate.start=1"] * (series != "total"),
+    ]
+    named = (
+        "--model",
+        "m.py:visits",
+        "experiment.name=e",
+        "executor=inline",
+        FIT[0],
+        *FIT[2:],
+        *settings,
+    )
+    if series == "running_total_of_steps":
+        assert series in call("calibrate", *named, "calibrate.series=running_total").err
+    done = call("calibrate", *named, f"calibrate.series={series}", columns=400)
+    assert (done.code, "warning" in done.out) == (0, False), done.err + done.out
+    found = quorumlab.load("e").estimates.iloc[0]
+    assert [found["low"], found["high"]] == pytest.approx(
+        stats.gamma.interval(0.95, 421, scale=1 / 42), abs=0.2
+    )

@@ -74,3 +74,17 @@ def widths(name, sd, seed=0, curves=CURVES, **settings):
     return found, np.array([each.high - each.low for each in found.estimates[: len(low)]]) / (
         high - low
     )
+
+
+def coverage(n_trials, runs):
+    """Return how often the 95 % intervals of a decay with a fitted sd cover a truth from the prior."""
+    (curve, parameters), hits = CURVES["decay"], []
+    priors = {f"p{k}": {"low": low, "high": high} for k, (_, low, high) in enumerate(parameters)}
+    for seed in range(n_trials):
+        rng = np.random.default_rng([seed, 6])
+        truth = [rng.uniform(low, high) for _, low, high in parameters]
+        observed = curve(*truth) + rng.normal(0, 0.2, len(T))
+        settings = {"noise": "normal", "runs": runs, "seed": seed, "draws": 1000}
+        found = fitted(lambda values, _: curve(*values.T[:, :, None]), observed, priors, **settings)
+        hits.append([e.low <= t <= e.high for e, t in zip(found.estimates, truth, strict=False)])
+    return np.mean(hits, axis=0)

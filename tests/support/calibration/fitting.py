@@ -3,8 +3,12 @@
 import numpy as np
 import pandas as pd
 
+from quorumlab.sim_core.analysis.tables.cells import cells_of_frame
 from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation, Observed
+from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.methods.calibration.data import observed_in
 from quorumlab.sim_core.methods.calibration.fit import Fit
+from quorumlab.sim_core.methods.calibration.periods import Reader
 from quorumlab.sim_core.methods.calibration.result import calibration_of
 
 IN_BED = [3, 8, 26, 76, 225, 298, 258, 233, 189, 128, 68, 29, 14, 4]
@@ -65,6 +69,7 @@ def _births(values, rng):
     return np.array(sizes).T
 
 
+TOTALS = ("total", "running_total")
 CASES = {
     "deterministic, with a likelihood": (_growth, "poisson"),
     "stochastic, with a likelihood": (_births, "poisson"),
@@ -85,3 +90,41 @@ def coverage(case, n_trials, runs):
         hits.append([e.low <= t <= e.high for e, t in zip(found.estimates, truth[0], strict=True)])
         widths.append([e.high - e.low for e in found.estimates])
     return np.mean(hits, axis=0), np.mean(widths, axis=0)
+
+
+def coverage_of_totals(series, n_trials, runs):
+    """Return the same for weekly counts of a daily rate, which are read from a table as `series`."""
+    days, hits = np.arange(42), []
+    for seed in range(n_trials):
+        rng = np.random.default_rng([seed, 8])
+        truth = rng.standard_normal((1, 2))
+
+        def daily(values):
+            return 5 * np.exp(values[:, :1] / 2 + values[:, 1:] * days / 42)
+
+        counts = rng.poisson(daily(truth)[0]).reshape(6, 7).sum(axis=1)
+        table = (
+            {"week": range(1, 7), "x": counts}
+            if series == "total"
+            else {"step": days[6::7], "x": counts.cumsum()}
+        )
+        settings = CalibrateConfig(
+            data="data",
+            factors={"a": normal(), "b": normal()},
+            series=series,
+            noise="poisson",
+            runs=runs,
+            draws=1000,
+        )
+        observed = observed_in(
+            cells_of_frame(pd.DataFrame(table)), settings, TimeConfig(unit="day")
+        )
+        fit = Fit(settings.model_copy(update={"content": observed.model_dump_json()}), seed)
+        reader = Reader(observed.observations)
+        while not fit.is_done:
+            rows = daily(pd.DataFrame(fit.ask().draws).to_numpy())
+            rows = rows.cumsum(axis=1) if series == "running_total" else rows
+            fit.tell(np.array([reader(row, np.inf) for row in rows]))
+        found = calibration_of(fit, [])
+        hits.append([e.low <= t <= e.high for e, t in zip(found.estimates, truth[0], strict=True)])
+    return np.mean(hits, axis=0)

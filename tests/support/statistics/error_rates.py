@@ -42,6 +42,11 @@ def event(chance, size=1.0, noise=0.0, *, shared=False):
     )
 
 
+def losses(chance):
+    """Mostly 0, with the mean 1."""
+    return lambda rng, u: (rng.random(len(u)) < chance) * rng.poisson(1 / chance, len(u))
+
+
 def copies(mean, sd):
     return lambda rng, u: np.full(len(u), rng.normal(mean, sd))
 
@@ -68,6 +73,8 @@ EQUAL = {
         event(0.9, 800, 30, shared=True),
     ),
     "always 5, and 100 in 5 %": (copies(5, 0), event(0.05, 100)),
+    "losses in 5 % and in 50 %, otherwise 0": (losses(0.05), losses(0.5)),
+    "100 in 1 % and 1.25 in 80 %, otherwise 0": (event(0.01, 100, 20), event(0.8, 1.25, 0.3)),
     "copies of one run": (copies(100, 10), copies(100, 10)),
     "30 % missing at random": (missing(USUAL, lambda _, u: u < 0.3), USUAL),
     "the worst 30 % missing": (missing(USUAL, lambda values, _: values > 105.24), USUAL),

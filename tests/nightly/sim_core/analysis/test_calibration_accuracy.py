@@ -3,13 +3,25 @@
 import numpy as np
 import pytest
 
-from tests.support.calibration import sbibm
-from tests.support.calibration.fitting import CASES, coverage
+from tests.support.calibration import curves, sbibm
+from tests.support.calibration.fitting import CASES, TOTALS, coverage, coverage_of_totals
 
 
 @pytest.mark.parametrize("case", CASES)
 def test_intervals_cover_the_truth(case):
     assert coverage(case, 200, 2000)[0].min() >= 0.9
+
+
+@pytest.mark.parametrize("series", TOTALS)
+def test_intervals_from_totals_cover_the_truth(series):
+    assert coverage_of_totals(series, 200, 2000).min() >= 0.9
+
+
+@pytest.mark.parametrize("sd", [1, 0.05])
+@pytest.mark.parametrize("name", curves.CURVES)
+def test_posterior_with_a_fitted_sd_is_as_wide_as_the_reference(name, sd):
+    widths = curves.widths(name, sd)[1]
+    assert 0.8 <= widths.min() <= widths.max() <= 1.5
 
 
 @pytest.mark.timeout(3600)

@@ -169,3 +169,19 @@ def test_untidy_numbers_never_change_a_verdict_silently(
     done = call("compare", str(file), "--point", "p", *["--seed", "s"] * (",s," in rows))
     assert done.code == code, done.err
     assert re.search(expected, " ".join((done.out + done.err).split()))
+
+
+def test_advice_for_a_sorted_column_per_strategy_pairs_the_cells_of_a_row(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    rng = np.random.default_rng(4)
+    old = np.sort(rng.normal(900, 200, 60))
+    new = old - 30 + rng.normal(0, 8, 60)
+    pd.DataFrame({"old": old, "new": new}).to_csv("costs.csv", index=False)
+    refusal = call("compare", "costs.csv", "--columns", "old,new", columns=400).err
+    tests = stats.ttest_rel(new, old), stats.ttest_ind(new, old, equal_var=False)
+    for advised, expected in zip(
+        re.findall(r"quorumlab (compare .*)", refusal), tests, strict=True
+    ):
+        assert call(*advised.split(), "--json", "out.json").code == 0
+        (found,) = json.loads(Path("out.json").read_text())["comparisons"]
+        assert (found["ci_low"], found["ci_high"]) == pytest.approx(expected.confidence_interval())

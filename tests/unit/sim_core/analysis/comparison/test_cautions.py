@@ -12,7 +12,7 @@ from quorumlab.sim_core.analysis.comparison.explanations import explanations
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict
 from quorumlab.sim_core.analysis.results import in_words, interval
-from tests.support.statistics.error_rates import coverage, idle_factors, rare_losses, rates
+from tests.support.statistics.error_rates import EQUAL, coverage, idle_factors, rare_losses, rates
 from tests.support.statistics.run_records import records
 
 SLOW, FAST = np.random.default_rng(1).normal([[30], [24]], 1, (2, 20))
@@ -129,3 +129,13 @@ def test_factor_that_only_changes_a_tail_rarely_matters_without_a_caution():
 
 def test_stopping_rule_covers_a_rare_event():
     assert coverage("event in 10 %, `half_width: 0.05`", 5, trials=200) >= 0.9
+
+
+@pytest.mark.parametrize("case", [case for case in EQUAL if case.endswith("otherwise 0")])
+def test_point_that_is_always_zero_gets_a_caution_if_its_rival_often_is(case):
+    found = rates(case, 30, 100)
+    assert found["unwarned"] <= 0.07 < found["false"]
+
+
+def test_clear_case_against_always_zero_gets_none():
+    assert rates("lognormal around 50, and always 0", 30, 50)["caution"] == 0

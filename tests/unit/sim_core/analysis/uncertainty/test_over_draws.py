@@ -133,3 +133,32 @@ def test_simultaneous_band_covers_the_whole_curve(shape, n):
 )
 def test_expressions_within_a_run_that_stopped_early(text, value):
     assert parse_expression(text).evaluate([1, 9, 2, 5], horizon=6) == pytest.approx(value)
+
+
+def _priced(gains, costs):
+    runs = [
+        record(label, k, {"cost": on * cost, "years": 8 + on * gain}, drawn={"gain": gain}, draw=k)
+        for on, label in enumerate("ab")
+        for k, (gain, cost) in enumerate(zip(gains.tolist(), costs.tolist(), strict=True))
+    ]
+    tradeoff = TradeOffConfig(cost="cost", effect="years:higher")
+    return compare(runs, "ab", Question(tradeoff=tradeoff, over_draws=True))
+
+
+def test_means_and_ratios_over_draws_have_their_margins():
+    gains = np.random.default_rng(1).normal(0.1, 0.2, 100)
+    report = _priced(gains, np.full(100, 2000.0))
+    low, high = stats.ttest_1samp(gains, 0).confidence_interval()
+    assert report.tradeoff.intervals["b"] == pytest.approx((2000 / high, 2000 / low))
+    text = " ".join(answer_of(report).texts)
+    assert f"{gains.mean():.3f} ± {(high - low) / 2:.3f}" in text
+    assert f"costs {round(2000 / gains.mean(), -2):,.0f} from a to b (95 % interval " in text
+
+
+def test_interval_of_a_ratio_covers_it_and_is_open_without_a_clear_gain():
+    rng = np.random.default_rng(0)
+    trials = [(rng.normal(0.1, 0.1, 30), rng.normal(0, 300, 30)) for _ in range(100)]
+    ends = [_priced(g, 1000 + 10_000 * g + c).tradeoff.intervals["b"] for g, c in trials]
+    assert 0.9 <= np.mean([low <= 20_000 <= high for low, high in ends]) < 1
+    unclear = _priced(np.array([0.3, -0.2, 0.1, -0.1]), np.full(4, 2000.0))
+    assert "there may be no gain" in answer_of(unclear).texts[0]

@@ -1,0 +1,221 @@
+"""A table of observations has one reading, or is refused with advice that leads to it."""
+
+import re
+import shlex
+from datetime import date, timedelta
+
+import numpy as np
+import pytest
+from hydra.core.override_parser.overrides_parser import OverridesParser
+
+from quorumlab.sim_core.analysis.tables.formats import read_cells
+from quorumlab.sim_core.config.calibrate import CalibrateConfig, Observation
+from quorumlab.sim_core.config.experiment import TimeConfig
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.methods.calibration.data import observed_in
+from quorumlab.sim_core.methods.calibration.periods import Reader
+
+DAYS = [date(2020, 2, 27) + timedelta(days) for days in (0, 1, 3, 4)]
+REGIONS = "day,Region,a|1,north,18|1,New York,31|2,north,22|2,New York,27"
+
+
+def observed(text, unit="step", **settings):
+    config = CalibrateConfig(data="data.csv", factors={"a": [1, 2]}, **settings)
+    cells = read_cells(text.replace("|", "\n").encode()).with_every_row()
+    return observed_in(cells, config, TimeConfig(unit=unit))
+
+
+def read(text, unit="step", **settings):
+    found = observed(text, unit, **settings).observations
+    return [(o.step if o.first is None else (o.first, o.step), o.value) for o in found]
+
+
+def advice(text, unit="step", **settings):
+    """Return the settings that a refusal offers, as Hydra reads them."""
+    with pytest.raises(UserError) as refusal:
+        read(text, unit, **settings)
+    words = re.findall(r"'calibrate\.\w+=\{.*\}'|calibrate\.\w+=[\w.-]*\w", str(refusal.value))
+    parsed = OverridesParser.create().parse_overrides([shlex.split(word)[0] for word in words])
+    return [{each.key_or_group.removeprefix("calibrate."): each.value()} for each in parsed]
+
+
+@pytest.mark.parametrize("heading", ["date", "DATE", "Meldedatum", "reported on"])
+@pytest.mark.parametrize(
+    "form",
+    [
+        *(
+            "%Y-%m-%d",
+            "%Y%m%d",
+            "%Y/%m/%d",
+            "%d.%m.%Y",
+            "%d.%m.%y",
+            "%d/%m/%Y",
+            "%m/%d/%Y",
+            "%m/%d/%y",
+        ),
+        *(
+            "%d-%b-%y",
+            "%d %B %Y",
+            '"%A, %B %d, %Y"',
+            "%d%b%Y",
+            "%Y-%m-%dT18:00:00",
+            "%m/%d/%Y 12:00 AM",
+        ),
+    ],
+)
+def test_spelling_of_dates_changes_nothing(heading, form):
+    rows = [f"{day:{form}},{k}" for k, day in enumerate(DAYS)]
+    expected = [(0, 0), (1, 1), (3, 2), (4, 3)]
+    assert read("|".join([f"{heading},a", *rows])) == expected
+    assert (
+        read(
+            "|".join(
+                ["Cases by day", "", f"{heading},a", *rows[::-1], "", "Total,6", "Source: a clinic"]
+            )
+        )
+        == expected
+    )
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "steps"),
+    [
+        ("year,week,a|2022,51,1|2022,52,2|2023,1,3", {}, [0, 1, 2]),
+        ("year,week,a|2022,51,1|2022,52,2|2023,1,3", {"time": "week", "columns": "a"}, [0, 1, 2]),
+        ("MMWRyear,MMWRweek,a|2020,52,1|2020,53,2|2021,1,3", {"unit": "day"}, [0, 7, 14]),
+        ("year,week,a|2020,104,1|2021,105,2|2021,107,3", {}, [0, 1, 3]),
+        ("year_week,a|2020-52,1|2020-53,2|2021-02,3", {}, [0, 1, 3]),
+        ("week,a|2019-W52,1|2020-W01,2|2020-W02,3", {}, [0, 1, 2]),
+        ("week,a|201952,1|202001,2|202002,3", {}, [0, 1, 2]),
+        ("Year,Month,a|2019,Nov,1|2019,Dec,2|2020,Feb,3", {}, [0, 1, 3]),
+        ("Year,Month,a|2019,11,1|2019,12,2|2020,2,3", {"unit": "day"}, [0, 30, 92]),
+        ("Year,Month,a|2020,1,1|2020,2,2|2020,4,3", {"unit": "day"}, [0, 31, 91]),
+        ("year,month,day,a|2020,2,28,1|2020,2,29,2|2020,3,1,3", {}, [0, 1, 2]),
+        ("year,quarter,a|2019,Q3,1|2019,Q4,2|2020,Q1,3", {}, [0, 1, 2]),
+        ("date,a|2019 Q3,1|2019 Q4,2|2020 Q1,3", {"per_step": "quarter"}, [0, 1, 2]),
+        ("month,a|201912,1|202001,2|202002,3", {"unit": "month"}, [0, 1, 2]),
+        ("date,a|Dec-68,1|Jan-69,2|Feb-69,3", {"unit": "month"}, [0, 1, 2]),
+        ("date,a|1665-06-18,1|1665-07-03,2|1665-07-19,3", {}, [0, 15, 31]),
+        ("Time (h),a|0,1|2,2|6,3", {}, [0, 1, 3]),
+        ("Datum,a|1.3.2020,1|8.3.2020,2|15.3.2020,3", {"columns": "a"}, [0, 1, 2]),
+        ("time,a|1949,1|1949.083,2|1949.167,3", {"per_step": 0.08333}, [0, 1, 2]),
+        ("# by hand, 2020, 3|#|day,a|1,1|#|2,2|3,3|4,-99.99", {}, [0, 1, 2]),
+        ("land,3/1/20,3/2/20,3/13/20|x,1,2,3|y,4,5,6", {"rows": {"Land": "X"}}, [0, 1, 12]),
+        ("Title||land,1990,1991,1992,1993|x,1,2,,3|y,4,5,6,7", {"rows": {"land": "x"}}, [0, 1, 3]),
+    ],
+)
+def test_calendar_is_followed(text, settings, steps):
+    assert read(text, **settings) == list(zip(steps, [1, 2, 3], strict=True))
+
+
+def test_dates_with_two_readings_are_refused():
+    text = "date,a|01/03/2020,1|02/03/2020,2"
+    assert advice(text) == [{"date_order": "day_first"}]
+    assert read(text, date_order="day_first") == [(0, 1), (1, 2)]
+    assert read(text, date_order="month_first") == [(0, 1), (31, 2)]
+
+
+def test_weeks_that_start_again_are_refused():
+    text = "week,a|51,1|52,2|1,3|2,4"
+    assert read(text, **advice(text)[0]) == [(0, 1), (1, 2), (2, 3), (3, 4)]
+
+
+@pytest.mark.parametrize("settings", [{}, {"columns": "a"}])
+def test_regions_are_chosen_or_added_up(settings):
+    assert [read(REGIONS, **settings, **each) for each in advice(REGIONS, **settings)] == [
+        [(0, 18), (1, 22)],
+        [(0, 49), (1, 49)],
+        [(0, 18), (0, 31), (1, 22), (1, 27)],
+    ]
+    assert read(REGIONS, rows={"region": "new york"}) == [(0, 31), (1, 27)]
+
+
+def test_advice_names_every_column_that_tells_series_apart():
+    rows = [
+        f"{day},{land},x,{age},{10 * day + n}"
+        for day in (1, 2)
+        for n, (land, age) in enumerate(
+            [("A, B", "0-4"), ("A, B", "5+"), ("C", "0-4"), ("C", "5+")]
+        )
+    ]
+    text = "|".join(["day,Land (Name),unit,Alter,a", *rows]).replace("A, B", '"A, B"')
+    one, both, _ = advice(text)
+    assert (read(text, **one), read(text, **both)) == ([(0, 10), (1, 20)], [(0, 46), (1, 86)])
+
+
+def test_sum_leaves_out_a_time_that_lacks_a_part_and_refuses_a_total():
+    found = observed(f"{REGIONS}|3,north,5", rows={"region": "sum"})
+    assert [each.value for each in found.observations] == [49, 49]
+    assert "1 of 3 times" in found.account
+    with pytest.raises(UserError, match="'both' seems to be the total"):
+        read(f"{REGIONS}|1,both,49|2,both,49", rows={"region": "sum"})
+
+
+@pytest.mark.parametrize("text", ["day,a|1,5|1,6|2,7|2,8", "day,rep,a|1,1,5|1,2,6|2,1,7|2,2,8"])
+def test_repeated_measurements_stay_such(text):
+    assert read(text, columns="a") == [(0, 5), (0, 6), (1, 7), (1, 8)]
+    assert "repeated measurements" in observed(text, columns="a").account
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "expected"),
+    [
+        ("week,a|1,66|2,75|4,71", {}, [((0, 6), 66), ((7, 13), 75), ((21, 27), 71)]),
+        ("week,a|2,66|3,75", {"start": 1}, [((7, 13), 66), ((14, 20), 75)]),
+        ("day,a|7,66|14,75", {}, [((0, 6), 66), ((7, 13), 75)]),
+        (
+            "week ending,a|2020-03-07,66|2020-03-14,75",
+            {"start": "2020-02-29"},
+            [((1, 7), 66), ((8, 14), 75)],
+        ),
+        ("date,a|2020-01-31,5|2020-02-29,6", {}, [((0, 30), 5), ((31, 59), 6)]),
+        ("month,a|2020-01,5|2020-02,6", {}, [((0, 30), 5), ((31, 59), 6)]),
+        ("date,a|2019-12-31,5|2020-12-31,6", {"per_step": "month"}, [((0, 11), 5), ((12, 23), 6)]),
+        (
+            "day,a|1,5|2,7|4,12",
+            {"series": "running_total"},
+            [((0, 0), 5), ((1, 1), 2), ((2, 3), 5)],
+        ),
+        (
+            "day,a|1,500|2,507|3,512",
+            {"series": "running_total_of_steps"},
+            [((1, 1), 7), ((2, 2), 5)],
+        ),
+    ],
+)
+def test_totals_cover_their_periods(text, settings, expected):
+    assert read(text, "day", **{"series": "total"} | settings) == expected
+
+
+def test_weekly_counts_must_say_what_they_are_and_other_values_get_a_warning():
+    text = "week,a|1,66|2,75"
+    level, total = (read(text, "day", **each) for each in advice(text, "day", noise="poisson"))
+    assert (level, total) == ([(0, 66), (7, 75)], [((0, 6), 66), ((7, 13), 75)])
+    assert [doubt.code for doubt in observed(text, "day").doubts] == ["level-or-total"]
+    assert observed(text, "day", series="level").doubts == observed(text, "week").doubts == ()
+
+
+def test_totals_that_may_end_at_their_step_are_refused():
+    text = "step,a|6,66|13,75"
+    assert read(text, series="total", **advice(text, series="total")[0]) == [
+        ((0, 6), 66),
+        ((7, 13), 75),
+    ]
+
+
+def test_run_that_has_stopped_keeps_its_level_and_adds_nothing():
+    level = Observation(metric="a", value=0, step=4)
+    total = level.model_copy(update={"first": 2})
+    reader = Reader([level, total, total.model_copy(update={"is_rise": True})])
+    series = np.array([1.0, 2.0, 4.0, 8.0])
+    assert reader(series, 3).tolist() == [8, 12, 6]
+    assert np.isnan(reader(series, np.inf)).all()
+
+
+def test_account_names_what_was_converted_and_left_out():
+    found = observed("day;land;a;b|1;x;30 %;0,5|2;x;32 %;1,5", columns="a")
+    assert [each.value for each in found.observations] == [0.3, 0.32]
+    for words in ("30 % is read as 0.3", "left out: land, b", "semicolons"):
+        assert words in found.account
+    with pytest.raises(UserError, match="seems to count in percent"):
+        read("day,a_percent|1,30 %|2,32 %")
