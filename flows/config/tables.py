@@ -108,9 +108,10 @@ def _summaries(cells: Cells, defaults: Mapping[str, Any]) -> list[int]:
             is_whole = cells.frame[name].str.fullmatch(r"\d+(\.0)?|")
             found.update(cells.frame.index[~is_whole])
     for number in cells.restored:
-        name, cell = next(pair for pair in cells.frame.loc[number].items() if pair[1])
+        row = cells.row(number)
+        name, cell = next(pair for pair in row.items() if pair[1])
         is_value = name in defaults and name not in cells.numeric and not is_number(cell)
-        is_whole_row = all(cells.frame.loc[number, list(defaults)])
+        is_whole_row = all(row[name] for name in defaults)
         found.update(() if is_value and is_whole_row else [number])
     return sorted(found)
 
@@ -203,7 +204,7 @@ def _is_remark(cells: Cells, number: int) -> bool:
     """Return whether a last row is a footnote, or the sum of the others. `max` is a good name for a scenario."""
     from quorumlab.sim_core.analysis.tables.numbers import number_in  # imports pandas
 
-    first, *rest = filter(None, cells.frame.loc[number])
+    first, *rest = filter(None, cells.row(number).values())
     if not rest or not re.fullmatch(r"(grand )?total|summe?|gesamt", first, re.IGNORECASE):
         return not rest and bool(NO_SCENARIO.fullmatch(first))
     values = cells.frame[cells.numeric].map(lambda cell: number_in(cell, cells.decimal or ".") or 0)

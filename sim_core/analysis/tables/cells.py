@@ -59,6 +59,10 @@ class Cells:
         notes = tuple(note for note in self.notes if not note.startswith(SKIPPED))
         return replace(self, frame=frame, notes=notes, remarks={}, restored=tuple(self.remarks))
 
+    def row(self, number: int) -> dict[str, str]:
+        """Return the cells of a row by their columns."""
+        return dict(zip(self.names, self.frame.loc[[number]].iloc[0], strict=True))
+
     def without_remarks(self, numbers: Sequence[int]) -> Cells:
         """Return the table without some rows, and with a note on them.
 
@@ -69,7 +73,7 @@ class Cells:
             return self
         if len(numbers) == len(self.frame):
             raise UserError("it has no rows, apart from totals and remarks")
-        rows = {number: self.frame.loc[number].tolist() for number in numbers}
+        rows = {number: list(self.row(number).values()) for number in numbers}
         return replace(
             self, frame=self.frame.drop(index=list(rows)), notes=(*self.notes, _skipped(rows))
         )

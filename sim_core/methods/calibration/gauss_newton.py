@@ -96,7 +96,7 @@ def _moved(points: Array, gaps: Array, rng: np.random.Generator) -> tuple[Array,
         prior = ((at @ to_points - from_prior) ** 2).sum(axis=1)
         return np.asarray(misfit + prior + damping * ((at - starts) ** 2).sum(axis=1))
 
-    reach = np.exp(rng.uniform(*np.log(REACH), N_MOVED))
+    reach = np.exp(rng.uniform(np.log(REACH[0]), np.log(REACH[1]), N_MOVED))
     damping, at, share = cost(starts, 0 * reach) / reach**2, starts, np.ones(N_MOVED)
     for _ in range(N_STEPS):
         predicted, slopes = surface.at(at)

@@ -162,7 +162,8 @@ def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Ar
 
 def _from_numbers(clock: Clock, settings: CalibrateConfig, unit: TimeConfig) -> _Places:
     assert clock.numbers is not None
-    times, start, per_step = clock.numbers.to_numpy(), settings.start, settings.per_step
+    times: Array = np.asarray(clock.numbers, dtype=np.float64)
+    start, per_step = settings.start, settings.per_step
     if isinstance(start, str) or isinstance(per_step, str):
         raise ConfigurationError(
             f"column {shown(clock.name)} has numbers, so give calibrate.start and per_step as numbers"

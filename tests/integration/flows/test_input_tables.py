@@ -69,7 +69,7 @@ def test_scenarios_with_two_readings_are_refused(text, message):
         "draw,share|1,0.1|2,0.3|Mean,0.2|SD,0.14",
         "draw,Share|1,0.1|2,0.3|3,0.1|4,0.3|5,0.1|6,0.3|Variance,0.01|97.5%,0.3",
         "# one chain|draw,share|1,0.1|2,0.3|#|# done after 3 s",
-        "share|0.1|0.3|Source: a sampler",
+        "draw,share|1,0.1|2,0.3|Source: a sampler",
     ],
 )
 def test_summaries_and_comments_are_no_draws(text):
