@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import quote
 
+import yaml  # type: ignore[import-untyped]
+
 from quorumlab.flows.archive.container import (
     CRATE,
     MANIFEST,
@@ -39,6 +41,8 @@ To repeat it, install `quorumlab[all]` of that version or a later one, and run:
 This unpacks it into the new folder `study`, checks it, and repeats a sample of its runs. It asks
 before it runs the model. Add `--all` for every finished run, and `--install` for the libraries in
 `{REQUIREMENTS}`. Afterwards, every command of quorumlab works in that folder."""
+COMPRESSED = {"gzip": "application/gzip", "bzip2": "application/x-bzip2", "xz": "application/x-xz"}
+NAME_PARTS = ("name", "given-names", "name-particle", "family-names", "name-suffix")
 Study = Sequence[tuple[Origin, Outcome]]
 
 
@@ -75,6 +79,40 @@ def _readme(folder: Path, name: str, manifest: Manifest, study: Study) -> str:
     return "\n\n".join(filter(None, parts)) + "\n"
 
 
+def _format_of(file: str) -> str:
+    """Return the media type of a file. That of a compressed one is its compression's.
+
+    >>> _format_of("a.csv"), _format_of("a.csv.gz")
+    ('text/csv', 'application/gzip')
+    """
+    kind, compression = mimetypes.guess_type(file)
+    return (COMPRESSED.get(compression) if compression else kind) or "application/octet-stream"
+
+
+def _citation(file: Path | None) -> tuple[str, list[dict[str, Any]]]:
+    """Return the licence and the authors that a `CITATION.cff` names. One that is no such file names none."""
+    try:
+        stated = yaml.safe_load(file.read_bytes()) if file else None
+    except (yaml.YAMLError, ValueError):
+        stated = None
+    if not isinstance(stated, dict):
+        return "", []
+    licences, people = (
+        part if isinstance(part := stated.get(key) or [], list) else [part]
+        for key in ("license", "authors")
+    )
+    authors = [
+        {
+            "@id": str(person.get("orcid") or f"#author-{number}"),
+            "@type": "Organization" if "name" in person else "Person",
+            "name": " ".join(str(person[part]) for part in NAME_PARTS if part in person),
+        }
+        for number, person in enumerate(people, 1)
+        if isinstance(person, dict)
+    ]
+    return " OR ".join(map(str, licences)), authors
+
+
 def _crate(
     files: Mapping[str, Path], name: str, manifest: Manifest, study: Study
 ) -> dict[str, Any]:
@@ -86,7 +124,7 @@ def _crate(
             "@type": "File",
             "name": path.name,
             "contentSize": str(path.stat().st_size),
-            "encodingFormat": mimetypes.guess_type(file)[0] or "application/octet-stream",
+            "encodingFormat": _format_of(file),
             "identifier": f"sha256:{sha256_of_file(path)}",
         }
         for file, path in files.items()
@@ -112,13 +150,15 @@ def _crate(
         for origin, _ in study
     ]
     licences = [e for e in entities if e["@id"].upper().startswith(f"{PROJECT.upper()}/LICEN")]
+    licence, authors = _citation(files.get(f"{PROJECT}/CITATION.cff"))
     root = {
         "@id": "./",
         "@type": "Dataset",
         "name": name,
         "description": f"Model, settings and results of the simulation experiments {', '.join(manifest.experiments)}",
         "datePublished": manifest.created,
-        "license": _links(licences)[0] if licences else "Not stated by the authors",
+        "license": _links(licences)[0] if licences else licence or "Not stated by the authors",
+        **({"author": _links(authors)} if authors else {}),
         "hasPart": _links(entities),
         "mentions": _links(actions),
     }
@@ -136,7 +176,7 @@ def _crate(
     }
     return {
         "@context": "https://w3id.org/ro/crate/1.1/context",
-        "@graph": [descriptor, root, *entities, *actions, program],
+        "@graph": [descriptor, root, *entities, *actions, *authors, program],
     }
 
 

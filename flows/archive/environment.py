@@ -8,8 +8,13 @@ import shutil
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
 from importlib.metadata import version as installed_version
 from pathlib import Path
+from typing import NamedTuple
+
+from packaging.requirements import InvalidRequirement, Requirement
+from packaging.utils import canonicalize_name
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.ledger.tables import Experiment
@@ -17,7 +22,7 @@ from quorumlab.sim_core.models.external.cluster import RELEASE
 from quorumlab.sim_core.models.external.frozen import executable_of
 from quorumlab.sim_core.models.external.pool import Host, described
 from quorumlab.sim_core.models.external.settings import ExternalSettings
-from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.sim_core.text.messages import listed, without_logins
 from quorumlab.sim_core.versions.store import VersionStore, hold, version_of
 from quorumlab.sim_core.versions.version import Version, library_differences
 from quorumlab.tasks.history.growth import DECISIVE_PACKAGES
@@ -25,23 +30,27 @@ from quorumlab.tasks.history.growth import DECISIVE_PACKAGES
 PYTHON = ".venv/bin/python"
 PIN = re.compile(r"[A-Za-z0-9][\w.-]*==[\w.!+]+")
 LIST_PACKAGES = """
-import json, re
+import json, platform
 from importlib import metadata
-plain = lambda name: re.sub("[-_.]+", "-", name).lower()
-every = {plain(package.metadata["Name"]): package for package in metadata.distributions()}
-found = {}
-for name, package in every.items():
-    names, own = [name], {}
-    for each in names:
-        is_release = every[each].read_text("direct_url.json") is None
-        own[each] = every[each].version if is_release else None
-        needed = [line for line in every[each].requires or () if "extra" not in line and is_release]
-        names += sorted({plain(re.match("[^ ;<>=!~([]+", line)[0]) for line in needed} & set(every) - set(names))
-    for top in {file.parts[0].partition(".")[0] for file in package.files or ()}:
-        found.setdefault(top, {}).update(own)
-print(json.dumps(found))
+print(json.dumps([platform.python_version(), {
+    package.metadata["Name"]: [
+        package.version,
+        package.read_text("direct_url.json") is None or (package.read_text("INSTALLER") or "").strip() == "conda",
+        package.requires or [],
+        sorted({file.parts[0].partition(".")[0] for file in package.files or ()}),
+    ]
+    for package in metadata.distributions() if package.metadata["Name"]
+}]))
 """
-"""Prints the packages behind each module, with those that they need. It runs in the model's Python, which may be old."""
+"""Prints the fields of each `_Package`. It runs in the model's Python, which may be old."""
+UNPINNED = "not from a package index; install it yourself"
+
+
+class _Package(NamedTuple):
+    version: str
+    is_release: bool
+    requires: Sequence[str]
+    modules: Sequence[str]
 
 
 def requirements_of(experiments: Sequence[Experiment], workspace: Path) -> tuple[str, str | None]:
@@ -92,11 +101,53 @@ def _run(*command: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, capture_output=True, text=True, check=False)  # noqa: S603
 
 
+def unpinned_in(requirements: str) -> Iterator[str]:
+    """Yield a warning if the text of `requirements_of` lacks a library."""
+    if names := re.findall(rf"(?m)^# (\S+): {UNPINNED}", requirements):
+        yield (
+            f"`reproduce --install` cannot install {listed(names)}, because it is not from a package "
+            "index. Tell the reviewer where to get it"
+        )
+
+
 def _packages_of(python: str) -> Mapping[str, Mapping[str, str | None]]:
+    """Return the packages behind each module, with those that they need. Only a release has a version."""
     try:
-        return dict(json.loads(_run(python, "-I", "-c", LIST_PACKAGES).stdout))
+        version, listing = json.loads(_run(python, "-I", "-c", LIST_PACKAGES).stdout)
     except (OSError, ValueError):  # it is gone, and the recorded versions remain
         return {}
+    every = {str(canonicalize_name(name)): _Package(*fields) for name, fields in listing.items()}
+    markers = {"python_full_version": version, "python_version": ".".join(version.split(".")[:2])}
+
+    @cache
+    def needs(name: str, extra: str) -> list[tuple[str, str]]:
+        lines = every[name].requires if every[name].is_release else ()
+        return [
+            (needed, part)
+            for each in filter(None, map(_requirement, lines))
+            if each.marker is None or each.marker.evaluate(markers | {"extra": extra})
+            if (needed := str(canonicalize_name(each.name))) in every
+            for part in ("", *each.extras)
+        ]
+
+    found: dict[str, dict[str, str | None]] = {}
+    for name, package in every.items():
+        wanted = [(name, "")]
+        for each in wanted:  # it grows meanwhile
+            wanted += [more for more in dict.fromkeys(needs(*each)) if more not in wanted]
+        own = {n: every[n].version if every[n].is_release else None for n, _ in wanted}
+        for module in package.modules:
+            found.setdefault(module, {}).update(own)
+    return found
+
+
+def _requirement(line: str) -> Requirement | None:
+    """Parse a requirement. Of one in an obsolete form, such as `pytz>dev`, only the name counts."""
+    try:
+        return Requirement(line)
+    except InvalidRequirement:
+        name = re.match(r"[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?", line)
+        return Requirement(name[0]) if name and ";" not in line else None
 
 
 def _pins(module: str, recorded: str, packages: Mapping[str, str | None]) -> dict[str, str]:
@@ -106,7 +157,7 @@ def _pins(module: str, recorded: str, packages: Mapping[str, str | None]) -> dic
         return {re.sub(r"[-_.]+", "-", module).lower(): f"{module}=={recorded}"}
     if packages and all(packages.values()):
         return {}
-    return {module.lower(): f"# {module}: not from a package index; install it yourself"}
+    return {module.lower(): f"# {module}: {UNPINNED}"}
 
 
 def install(

@@ -15,7 +15,7 @@ from quorumlab.flows.archive import container
 from quorumlab.flows.archive.choices import Choices
 from quorumlab.flows.archive.container import PROJECT, WORKSPACE, Manifest
 from quorumlab.flows.archive.description import describe
-from quorumlab.flows.archive.environment import conflicts_among, requirements_of
+from quorumlab.flows.archive.environment import conflicts_among, requirements_of, unpinned_in
 from quorumlab.flows.archive.privacy import LocalPaths, is_secret
 from quorumlab.flows.archive.staging import stage
 from quorumlab.flows.commands.run import stored_config
@@ -86,7 +86,7 @@ def archive_experiments(
         status.update("packing")
         describe(top, target.name, manifest, study)
         warnings = [*_other_posteriors(experiments, study), *_private_content(top, project.paths)]
-        warnings += conflicts_among(experiments, place.folder)
+        warnings += [*conflicts_among(experiments, place.folder), *unpinned_in(text)]
         container.pack(top, target)
     note_own_files(place.folder, [target.absolute()])
     _say(manifest, project.listing, [*project.warnings, *warnings], target, console)

@@ -18,6 +18,7 @@ SIGNS = {
     "–": "--", "—": "---", "−": "$-$", "°": r"$^\circ$", "²": "$^2$", "³": "$^3$", "…": r"\dots{}",
     "‘": "`", "’": "'", "“": "``", "”": "''", "€": r"\texteuro{}",
 }  # fmt: skip
+MARKS = {"<sub>": "_", "<super>": "^"}
 ACCENTS = dict(
     zip(
         "\u0300\u0301\u0302\u0303\u0304\u0306\u0307\u0308\u030a\u030b\u030c\u0327",
@@ -32,14 +33,25 @@ def for_latex(text: str) -> str:
 
     >>> print(for_latex("50 % of β_1 in Köln 北"))
     50 \% of $\beta$\_1 in K\"{o}ln {[}U+5317{]}
+    >>> print(for_latex("R₀ in m⁻¹, with --seed"))
+    R$_{0}$ in m$^{-}$$^{1}$, with -{}-seed
     """
-    return "".join(map(_sign, unicodedata.normalize("NFC", " ".join(text.split()))))
+    signs = unicodedata.normalize("NFC", " ".join(text.split()))
+    following = [*signs[1:], ""]
+    # TeX would join two hyphens into a dash.
+    return "".join(
+        _sign(a) + "{}" * (a == b == "-") for a, b in zip(signs, following, strict=False)
+    )
 
 
 def _sign(sign: str) -> str:
     letter, *accents = list(unicodedata.normalize("NFD", sign))
     if sign in SIGNS:
         return SIGNS[sign]
+    if mark := MARKS.get(unicodedata.decomposition(sign).partition(" ")[0]):
+        plain = unicodedata.normalize("NFKD", sign).replace("−", "-")
+        if plain.isascii():
+            return f"${mark}{{{plain}}}$"
     if letter.isascii() and letter.isprintable() and not accents:
         return letter
     if letter.isascii() and letter.isalpha() and len(accents) == 1 and accents[0] in ACCENTS:

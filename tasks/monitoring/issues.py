@@ -173,6 +173,7 @@ class Alerts:
             text = f"{issue.text} (severity: {issue.severity}); {issue.advice}"
             self._show(text)
             self._old_receivers.send(asdict(issue))
-            if self._receivers and not self._receivers.notify(text, self._title):
+            kind = "failure" if issue.severity in ("high", "critical") else "warning"
+            if self._receivers and not self._receivers.notify(text, self._title, notify_type=kind):
                 LOG.warning("an alert could not be delivered to every receiver in %s", RECEIVERS)
         return new

@@ -57,7 +57,9 @@ def main():
         inside = runs["ended"].clip(upper=began + SECONDS) - runs["began"].clip(lower=began)
         busy = 100 * inside.clip(lower=0).sum() / SECONDS / options.slots
         memory = (used - before) / options.slots
-        print(f"{began - samples[0][0]:6.0f} {busy:9.0f} % {machine:6.0f} % {driver:5.0f} % {memory:12.0f}")
+        print(
+            f"{began - samples[0][0]:6.0f} {busy:9.0f} % {machine:6.0f} % {driver:5.0f} % {memory:12.0f}"
+        )
 
 
 if __name__ == "__main__":

@@ -37,6 +37,7 @@ FILES = {
     "aws.cfg": "aws_secret_access_key = hunter2hunter2\n",
     "private.csv": "hunter2hunter2",
     ".gitignore": "private.csv",
+    "CITATION.cff": "license: CC-BY-4.0\nauthors: [{name: A shop}]\n",
     ".env": "KEY=hunter2hunter2",
 }
 
@@ -183,6 +184,7 @@ def test_public_library_reads_the_metadata(study):
     assert all(Path("crate", entity.id).exists() for entity in crate.data_entities)
     actions = {action["name"]: action for action in crate.get_by_type("CreateAction")}
     assert actions.keys() == {"fit", "staff"}
+    assert (crate.license, crate.root_dataset["author"][0]["name"]) == ("CC-BY-4.0", "A shop")
     assert any(file.id.endswith("posterior.csv") for file in actions["fit"]["result"])
 
 

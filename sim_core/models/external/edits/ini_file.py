@@ -24,6 +24,10 @@ VALUE = re.compile(
     r"""(?:(?=\s+[#;](?:\s|$))|\s*)(?:(?P<quote>["'])(?P<quoted>(?:(?!(?P=quote)).)*)(?P=quote)"""
     r"""|(?P<plain>.*?))(?:\s+[#;].*|\s*)"""
 )
+MORE_VALUES = re.compile(
+    r"(?:(?:[ \t]+;[ \t]*[^\s;]+){2,}|[ \t]+;[ \t]*[-+.\d]+)(?=[ \t]*(?:[\r\n]|\Z))"
+)
+"""What follows a value, if it looks more like the rest of a list than like a comment."""
 INTEGER = re.compile(r"[-+]?(0|[1-9][0-9]{0,99})")
 FLOAT = re.compile(r"[-+]?((0|[1-9][0-9]*)(\.[0-9]*)?|\.[0-9]+)([eE][-+]?[0-9]+)?")
 BOOLEANS = (("false", "true"), ("no", "yes"), ("off", "on"))
@@ -44,6 +48,7 @@ class IniFile(Document):
     def __init__(self, name: str, content: bytes) -> None:
         text = decoded(content)
         self._is_properties = name.lower().endswith(".properties")
+        self._has_sections = any(SECTION.fullmatch(line[2]) for line in LINE.finditer(text.body))
         self._entries: dict[Path, Entry] = {}
         values: Values = {}
         conflicts = {}
@@ -95,6 +100,8 @@ class IniFile(Document):
         return without_markers(value)
 
     def _written(self, edits: Edits) -> str:
+        for path in edits:
+            self._expect_one_reading(path)
         texts = {path: self._spelled(path, value) for path, value in edits.items()}
         new = [(self._entries[path].start, self._entries[path].end, texts[path]) for path in texts]
         body = spliced(self._text.body, new)
@@ -107,6 +114,23 @@ class IniFile(Document):
                     f"Use another, or {USE_TEMPLATE}",
                 )
         return body
+
+    def _expect_one_reading(self, path: Path) -> None:
+        """Refuse a value whose end depends on the program that reads the file."""
+        entry = self._entries[path]
+        if not entry.is_quoted and (more := MORE_VALUES.match(self._text.body, entry.end)):
+            raise self._refusal(
+                path,
+                f"`{more[0].strip()}` could be a comment or more values. Put a comment on a line "
+                f"of its own, or {USE_TEMPLATE}",
+            )
+        below = entry.text.split("\n")[1:]
+        if not self._has_sections and not self._is_properties and any("=" in x for x in below):
+            raise self._refusal(
+                path,
+                "the indented line below it could be another key, or a part of its value. "
+                f"Remove the indent, or {USE_TEMPLATE}",
+            )
 
     def _spelled(self, path: Path, value: Any) -> str:
         old = self._entries[path].text
@@ -123,7 +147,21 @@ class IniFile(Document):
             raise self._refusal(
                 path, f"the model may read {special[0]} as an instruction. Use a value without it"
             )
+        # A file that has such a sign already is not read with configparser's interpolation.
+        others = (entry.text for entry in self._entries.values())
+        if (
+            self._has_sections
+            and _has_single_percent(text)
+            and not any(map(_has_single_percent, others))
+        ):
+            raise self._refusal(
+                path, f"configparser cannot read a single %. Write %%, or {USE_TEMPLATE}"
+            )
         return text
+
+
+def _has_single_percent(text: str) -> bool:
+    return "%" in re.sub(r"%%|%\(\w+\)s", "", text)
 
 
 def _entry(line: str, position: int, offset: int) -> Entry:

@@ -23,6 +23,10 @@ from quorumlab.sim_core.models.external.worker.arguments import key_text
 STANDARD = "tag:yaml.org,2002:"
 MERGE, TUPLE = f"{STANDARD}merge", f"{STANDARD}python/tuple"
 COLON = re.compile(r"\s*:(?:(?:[ \t]+[&!|>]\S*)*(?P<comment>[ \t]+#[^\r\n]*))?")
+TWO_READINGS = re.compile(
+    r"NO|YES|ON|OFF|[-+]?([1-9]\d*(:[0-5]?\d)+(\.\d*)?|0+([1-7]\d+|\d*[89]\d*)|0o[0-7]+)"
+)
+"""YAML 1.1 and 1.2 read these differently. `yes` and `no` in small letters are meant as booleans."""
 SPECIAL_FLOATS = {"inf": ".inf", "-inf": "-.inf", "nan": ".nan"}
 
 
@@ -90,7 +94,7 @@ class YamlFile(Document):
         self._places: dict[Path, Place] = {}
         self._tags: dict[Path, str] = {}
         self._following: set[Path] = set()
-        """Values that change with an anchor, and so have no default of their own."""
+        """Values without a default of their own: they change with an anchor, or with YAML's version."""
         conflicts: dict[Path, str] = {}
         try:
             loader = Loader(text.body)
@@ -126,7 +130,7 @@ class YamlFile(Document):
                     if not isinstance(value, yaml.MappingNode):
                         conflicts[inner] = f"{'.'.join(inner)} {_tagged(value.tag)}"
                 self._following.discard(inner)
-                if key in loader.keys_of_aliases:
+                if key in loader.keys_of_aliases or _has_two_readings(value):
                     self._following.add(inner)
                 else:
                     self._scan(loader, value, inner, conflicts)
@@ -151,6 +155,11 @@ class YamlFile(Document):
             values = None
         self._expect(edits, values)
         return body
+
+
+def _has_two_readings(node: Any) -> bool:
+    is_plain = isinstance(node, yaml.ScalarNode) and node.style is None
+    return is_plain and bool(TWO_READINGS.fullmatch(node.value))
 
 
 def _values(body: str) -> Any:

@@ -12,6 +12,12 @@ from .protocol import Unusable
 
 HARMLESS_MAGICS = {"aimport", "autoreload", "autosave", "colors", "conda", "config", "history", "load_ext", "ls", "lsmagic", "mamba", "matplotlib", "pdoc", "pinfo", "pinfo2", "pip", "precision", "pwd", "reload_ext", "watermark", "who", "whos", "xmode"}  # fmt: skip
 PYTHON_CELLS = {"capture", "time"}
+SKIPPED = "skip-execution"
+"""Jupyter's programs leave out the cells with this tag."""
+STDOUT = '__import__("sys").stdout'
+HIDE_OUTPUT = f'{STDOUT} = type("Hidden", (__import__("io").StringIO,), {{"shown": {STDOUT}}})()'
+SHOW_OUTPUT = f"{STDOUT} = {STDOUT}.shown"
+"""A `with` would indent the cell, and hide its constants. These lines add no name to the notebook."""
 DISPLAY_CELLS = {"HTML", "SVG", "html", "javascript", "js", "latex", "markdown", "svg"}
 HARMLESS_COMMAND = re.compile(
     r"\s*(?:(?:(?:python[\d.]*|\{sys\.executable\})\s+-m\s+|uv\s+)?(?:pip3?|conda|mamba)\s+"
@@ -65,6 +71,7 @@ def _code_cells(content: bytes, name: str) -> list[tuple[int, str]]:
             (number, "".join(cell.get("source", cell.get("input", ""))))
             for number, cell in enumerate(cells, 1)
             if cell["cell_type"] == "code"
+            and SKIPPED not in cell.get("metadata", {}).get("tags", ())
         ]
     except (ValueError, LookupError, TypeError, AttributeError) as error:
         raise Unusable(
@@ -90,6 +97,8 @@ def _cell(code: str, place: str) -> str:
     kind = first[2:].partition(" ")[0]
     if kind in DISPLAY_CELLS:
         return _comment(code)
+    if kind == "capture" and "--no-stdout" not in first.split():
+        return f"{HIDE_OUTPUT}  {_comment(first)}{_cell(body, place)}{SHOW_OUTPUT}\n"
     if kind in PYTHON_CELLS:
         return _comment(first) + _cell(body, place)
     raise _refusal(first, place)

@@ -44,6 +44,7 @@ def test_slowdown_is_reported_with_its_benchmark_and_its_flame_graph(night, monk
         slow = night(walk(0.1))
     assert "walk.py changed" in (message := json.loads(receiver.bodies[-1])["message"])
     assert "is slower: it takes" in message
+    assert json.loads(receiver.bodies[-1])["type"] == "failure"
     assert (slow["status"], len(slow["slower"])) == ("passed", 1)
     folder = Path("workspace/experiments", slow["name"], "speed")
     assert "Walk.__init__" in (folder / "flamegraph.svg").read_text()

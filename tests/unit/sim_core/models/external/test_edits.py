@@ -185,3 +185,32 @@ def test_a_template_is_filled():
 def test_refusals_of_templates(content, values, message):
     with pytest.raises(ConfigurationError, match=message):
         Template("m.c", content).filled(values)
+
+
+@pytest.mark.parametrize(
+    ("text", "value", "message"),
+    [
+        ("[w]\nx = 1\n", "50%", "Write %%"),
+        ("[w]\nx=1 ; 2 ; 3\n", 7, "a comment or more values"),
+        ("w.x = 1\n  y = 2\n", 7, "could be another key"),
+    ],
+)
+def test_edit_that_ini_readers_disagree_on_is_refused(text, value, message):
+    with pytest.raises(ConfigurationError, match=message):
+        parameter_file("a.conf", text.encode()).edited({"w": {"x": value}})
+
+
+@pytest.mark.parametrize(
+    ("text", "value", "options"),
+    [("[w]\nx = 1\n", "50%%", {}), ("[w]\nx = 5%\n", "50%", {"interpolation": None})],
+)
+def test_percent_sign_reaches_configparser(text, value, options):
+    parser = configparser.ConfigParser(**options)
+    parser.read_string(parameter_file("a.ini", text.encode()).edited({"w": {"x": value}}).decode())
+    assert parser["w"]["x"] == "50%"
+
+
+def test_values_that_versions_of_yaml_disagree_on_have_no_default_but_can_be_set():
+    file = parameter_file("a.yaml", b"land: NO\nat: 12:30\ncode: 010\nn: 07\nok: no\nq: '010'\n")
+    assert file.defaults == {"n": 7, "ok": False, "q": "010"}
+    assert yaml.safe_load(file.edited({"land": "SE"}))["land"] == "SE"

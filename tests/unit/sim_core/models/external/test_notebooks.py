@@ -80,3 +80,18 @@ def test_format_3():
 def test_other_files_are_refused(content, message):
     with pytest.raises(Unusable, match=message):
         python_of(content, "a.ipynb")
+
+
+def test_skipped_cells_do_not_run_and_captured_output_is_hidden(capsys):
+    content = json.loads(
+        notebook(
+            "x = 2",
+            "x = 100",
+            "print(x)",
+            "%%capture\nprint(99)",
+            "%%capture --no-stdout\nprint(3)",
+        )
+    )
+    content["cells"][2]["metadata"] = {"tags": ["skip-execution"]}
+    exec(python_of(json.dumps(content).encode(), "a.ipynb"), {})
+    assert capsys.readouterr().out == "2\n3\n"
