@@ -116,7 +116,9 @@ def read_table(
         cells = cells.with_every_row() if every_row else cells
     except UserError as error:
         problem = f"{without_logins(source)}: {error.problem}"
-        raise DataError(problem, code=error.code, advice=error.advice) from error
+        raise DataError(
+            problem, code=error.code, subjects=error.subjects, advice=error.advice
+        ) from error
     except (OSError, ValueError, EOFError, csv.Error, zlib.error) as error:
         reason = getattr(error, "strerror", None) or error
         raise DataError(f"{without_logins(source)}: {reason}") from error

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.config.uncertainty import MAX_TABLE_ROWS
 from quorumlab.sim_core.errors import ConfigurationError, UserError
+from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.read_table import read_table
 
 if TYPE_CHECKING:
@@ -33,5 +34,13 @@ def cells_of_setting(
     try:
         return read_table(str(file), columns, file.parent, sheet, every_row=True, max_rows=max_rows)
     except UserError as error:
-        advice = {TOO_LONG: if_too_long}.get(error.code) or error.advice
+        section = key.partition(".")[0]
+        own = {
+            TOO_LONG: if_too_long,
+            "no-header": "Add a first row with the names of the columns",
+            "several-sheets": "Save the sheet with the draws as CSV"
+            if section == "uncertainty"
+            else f"Set {section}.sheet to one of: {listed(error.subjects)}",
+        }
+        advice = own.get(error.code) or error.advice
         raise ConfigurationError(error.problem, key=key, subjects=(key,), advice=advice) from error

@@ -36,7 +36,7 @@ LABELS = ("label", "scenario", "name", "point")
 COUNTERS = r"Unnamed: 0|\.?(draw|chain|iteration|sample)|id|index|row(names?)?|n[or]\.?|number|#"
 NO_KEYS = re.compile(rf"{COUNTERS}|\w+__|(note|comment|remark|description)s?", re.IGNORECASE)
 """Columns that samplers and people add. They are left out, unless the model has such a key."""
-NO_SCENARIO = re.compile(r"(sources?|notes?|quelle) ?:.*|\*.*", re.IGNORECASE)
+FOOTNOTE = re.compile(r"(sources?|notes?|quelle) ?:.*|\*.*", re.IGNORECASE)
 
 
 class Scenarios(NamedTuple):
@@ -105,8 +105,10 @@ def _summaries(cells: Cells, defaults: Mapping[str, Any]) -> list[int]:
     for name in cells.names:
         is_counter = name not in defaults and re.fullmatch(COUNTERS, name, re.IGNORECASE)
         if is_counter and name in cells.numeric:
-            is_whole = cells.frame[name].str.fullmatch(r"\d+(\.0)?|")
-            found.update(cells.frame.index[~is_whole])
+            is_word = cells.frame[name].map(
+                lambda c: bool(c) and (c[-1] == "%" or not is_number(c))
+            )
+            found.update(cells.frame.index[is_word])
     for number in cells.restored:
         row = cells.row(number)
         name, cell = next(pair for pair in row.items() if pair[1])
@@ -173,7 +175,7 @@ def scenarios_of(design: TableDesign, config: ExperimentConfig) -> Scenarios:
     """
     cells, known = _scenario_cells(design, config), known_keys(config, [{}])
     known |= {group: "" for group in groups() if group in type(config).settings.model_fields}
-    cells = cells.without_remarks([n for n in cells.restored if _is_remark(cells, n)])
+    cells = cells.without_remarks([n for n in cells.restored if _is_footnote(cells, n)])
     label = _label_column(cells, known, design.path)
     names = [
         n for n in cells.names if n != label and (matches(n, known) or not _is_no_key(cells, n))
@@ -200,18 +202,10 @@ def with_reading_of_scenarios(
     return config.model_copy(update={"design": filled})
 
 
-def _is_remark(cells: Cells, number: int) -> bool:
-    """Return whether a last row is a footnote, or the sum of the others. `max` is a good name for a scenario."""
-    from quorumlab.sim_core.analysis.tables.numbers import number_in  # imports pandas
-
+def _is_footnote(cells: Cells, number: int) -> bool:
+    """Return whether a last row is a footnote. `max` and `total` are good names for a scenario."""
     first, *rest = filter(None, cells.row(number).values())
-    if not rest or not re.fullmatch(r"(grand )?total|summe?|gesamt", first, re.IGNORECASE):
-        return not rest and bool(NO_SCENARIO.fullmatch(first))
-    values = cells.frame[cells.numeric].map(lambda cell: number_in(cell, cells.decimal or ".") or 0)
-    own, others = values.loc[number], values.drop(index=number).sum()
-    return len(values) > 2 and bool(
-        own.any() and ((own == 0) | ((own - others).abs() <= 1e-6 * others.abs())).all()
-    )
+    return not rest and bool(FOOTNOTE.fullmatch(first))
 
 
 def _label_column(cells: Cells, known: Mapping[str, Any], path: str) -> str | None:

@@ -269,8 +269,9 @@ def _header_index(rows: Sequence[Row], keys: Sequence[str]) -> int:
             else "If these are the names, pass --point or --columns"
         )
         raise UserError(
-            "its first row has numbers, so it has no header. Save it with a column for each metric, "
-            f"a row for each run, and the names above. {other}"
+            "its first row has numbers, so it has no header",
+            code="no-header",
+            advice=f"Save it with a column for each metric, a row for each run, and the names above. {other}",
         )
     return best
 

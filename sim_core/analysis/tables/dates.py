@@ -29,6 +29,7 @@ FILLERS = re.compile(r"st|nd|rd|th|of|m|(mon|tue|wed|thu|fri|sat|sun)\w*")
 CLOCK = re.compile(
     r"[ t_,]+(\d\d?):(\d\d)(?::(\d\d)(?:\.\d+)?)? ?([ap]m)? ?(?:z|utc|gmt|[+-]\d\d(?::?\d\d)?)?$"
 )
+ZONE = re.compile(r"(?<=:\d\d) ?[+-]\d\d:?\d\d$")
 Day = tuple[int, int, int]
 
 
@@ -49,10 +50,11 @@ def dates_of(
         readings = {str(order): readings[str(order)]}
     elif order and readings:
         raise UserError(f"the dates in {texts.name} cannot be read {order.replace('_', ' ')}")
+    readings = _likely(readings)
     if not readings:
         wrong = next((cell for cell in cells if not _readings([cell])), None)
         what = (
-            f"{shown(wrong)} is neither a number nor a date"
+            f"{shown(wrong)} is neither a number nor a date with a year"
             if wrong
             else "has no dates of one kind"
         )
@@ -82,15 +84,26 @@ def _readings(cells: Sequence[str]) -> dict[str, list[datetime]]:
     if not cells:
         return {}
     if all(re.match(r"\d{4}-\d\d", cell) for cell in cells):  # these may have time zones
-        found = pd.to_datetime(list(cells), format="ISO8601", errors="coerce", utc=True)
+        is_daily = len({cell[:10] for cell in cells}) == len(cells)  # then the local day counts
+        texts = [ZONE.sub("", cell) if is_daily else cell for cell in cells]
+        found = pd.to_datetime(texts, format="ISO8601", errors="coerce", utc=True)
         if not found.isna().any():
             return dict.fromkeys(ORDERS, found.tz_localize(None).to_pydatetime().tolist())
     if all(re.fullmatch(r"(19|20)\d\d(0[1-9]|1[0-2])", cell) for cell in cells):
         cells = [f"{cell}01" for cell in cells]  # years and months
     readings = {order: dates for order in ORDERS if (dates := _in_order(cells, order))}
-    if "day_first" in readings and all(re.match(r"\d\d?\.\d\d?\.\d\d", cell) for cell in cells):
-        return {"day_first": readings["day_first"]}
+    if all(re.match(r"\d\d?\.\d\d?\.\d\d", cell) for cell in cells) and "day_first" in readings:
+        readings.pop("month_first", None)
     return readings
+
+
+def _likely(readings: dict[str, list[datetime]]) -> dict[str, list[datetime]]:
+    """Leave out that a year of two digits comes first, if there would be more years than days."""
+    dates = readings.get("year_first", [])
+    is_far = len({each.year for each in dates}) > len({each.day for each in dates})
+    return {
+        order: own for order, own in readings.items() if order != "year_first" or not is_far
+    } or readings
 
 
 def _in_order(cells: Sequence[str], order: str) -> list[datetime]:
@@ -122,7 +135,8 @@ def _day(text: str, order: str) -> Day | None:
         return int(quarter[1] or quarter[4]), 3 * int(quarter[2] or quarter[3]) - 2, 1
     digits = [word for word in words if word.isdecimal()]
     if names := [word for word in words if word not in digits]:
-        return _with_name(names, digits)
+        is_yearless = len(digits) == 1 and len(digits[0]) <= 2 and words[0] == digits[0]
+        return None if is_yearless else _with_name(names, digits)
     if len(digits) == 1:
         digits = _split(digits[0]) if text == digits[0] else []
     elif len(digits) == 2 and not re.search(r"[.,]", text):  # 2020.5 is a number

@@ -158,7 +158,12 @@ def _workbook(
         if sum(any(is_number(str(cell)) for cell in row) for row in own.to_python(nrows=SAMPLE)) > 1
     ] or list(sheets)
     if len(tables) != 1:
-        raise UserError(f"it has several sheets. Pass --sheet with one of: {listed(tables)}")
+        raise UserError(
+            "it has several sheets",
+            code="several-sheets",
+            subjects=tuple(tables),
+            advice=f"Pass --sheet with one of: {listed(tables)}",
+        )
     check_rows(sheets[tables[0]].height - ROWS_AROUND, max_rows)
     rows = [
         [str(cell).removesuffix(".0") if isinstance(cell, float) else cell for cell in row]

@@ -16,7 +16,7 @@ from quorumlab.sim_core.text.messages import shown
 MISSING = frozenset(
     ["", "-", "--", "–", "—", "?", ".", "na", "n/a", "n.a.", "<na>", "nan", "-nan", "none", "null"]
 )
-ERROR = re.compile(r"#(N/A|NA|NV|[A-ZÄÖÜ/0]+[!?])|<\w*(Exception|Error)>")
+ERROR = re.compile(r"\*{3,}|#(N/A|NA|NV|[A-ZÄÖÜ/0]+[!?])|<\w*(Exception|Error)>")
 """What spreadsheets and NetLogo write if they cannot compute a value."""
 TRUTH = {"true": 1.0, "false": 0.0, "yes": 1.0, "no": 0.0}
 PLAIN = {

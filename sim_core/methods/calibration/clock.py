@@ -3,35 +3,32 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 
 import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.analysis.tables.cells import Cells
-from quorumlab.sim_core.analysis.tables.dates import MONTHS, YEARS, are_dates, dates_of
-from quorumlab.sim_core.analysis.tables.numbers import is_missing, numbers_of
+from quorumlab.sim_core.analysis.tables.dates import are_dates, dates_of
+from quorumlab.sim_core.analysis.tables.numbers import numbers_of
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.methods.calibration.names import column_of, simple
-from quorumlab.sim_core.text.messages import listed, shown
+from quorumlab.sim_core.methods.calibration.calendars import (
+    counted_on,
+    expect_no_new_start,
+    long_years,
+    part_in,
+    starts_again,
+    unit_of,
+)
+from quorumlab.sim_core.methods.calibration.names import column_of
+from quorumlab.sim_core.text.messages import listed
 
 NAMES = ("time", "t", "date", "tick", "hour", "day", "week", "month", "year", "generation")
-UNITS = {
-    "week": "weeks?|wk|epiweek|isoweek|yearweek|woche|kw|semaine|semana",
-    "quarter": "quarter|qtr|quartal",
-    "month": "months?|mo|monat|mois|mes",
-    "day": "days?|tage?|jours?|dias?",
-    "hour": "hours?|hrs?|h|stunden?",
-    "year": "years?|yr|jahr|annee|ano",
-    "": "time|timestamp|zeit|period|date|datum|fecha",
-}
-"""Words in a heading that may mean a time, by its unit."""
-LAST = {"week": 52, "quarter": 4, "month": 12, "day": 28, "hour": 23}
-"""From these values on, a calendar may start again."""
 YEAR_AND_WEEK = r"(?i)((?:19|20)\d\d)[-_/ ]?k?w?(\d\d?)"
 NO_COLUMN = "none"
-ORDER_ADVICE = "Set calibrate.date_order={}"
+DATED = re.compile("date|datum|fecha", re.IGNORECASE)
 
 
 @dataclass(frozen=True, eq=False)
@@ -49,27 +46,18 @@ class Clock:
     """Whether only its cells show that it is a time. Its smallest gap is then one step by default."""
 
 
-def unit_of(name: str) -> str | None:
-    """Return the unit that a heading names; an empty text for a time without one.
-
-    >>> unit_of("Time (h)"), unit_of("MMWRweek"), unit_of("Datum"), unit_of("cases")
-    ('hour', 'week', '', None)
-    """
-    words = simple(re.sub(r"(?<=[A-Z]{2})(?=[a-z])|(?<=[a-z])(?=[A-Z])", " ", name)).split("_")
-    if "per" in words:
-        return None
-    found = (unit for unit, own in UNITS.items() if any(re.fullmatch(own, word) for word in words))
-    return next(found, None)
-
-
-def clock_of(cells: Cells, settings: CalibrateConfig) -> Clock | None:
+def clock_of(
+    cells: Cells, settings: CalibrateConfig, whole: Cells, groups: Collection[str]
+) -> Clock | None:
     """Return the times of the rows, if the table has any.
+
+    `whole` also has the rows that were not chosen. The columns `groups` are known to be no times.
 
     Raises:
         UserError: the chosen column is missing, several could be meant, or a time cannot be read.
     """
     fitted = {column_of(cells, name) for name in settings.columns if not cells.find("metric")}
-    free = [name for name in cells.names if name not in fitted]
+    free = [name for name in cells.names if name not in (*fitted, *groups)]
     if settings.time == NO_COLUMN and not cells.find(NO_COLUMN):
         return None
     if settings.time is not None:
@@ -79,17 +67,17 @@ def clock_of(cells: Cells, settings: CalibrateConfig) -> Clock | None:
     else:
         usual = (cells.find(name + ending) for name in NAMES for ending in ("", "s"))
         chosen = [name for name in usual if name in free and name is not None]
-    if (calendar := _calendar(cells, free, chosen, is_named=settings.time is not None)) is not None:
+    if calendar := _calendar(cells, free, chosen, whole, is_named=settings.time is not None):
         return calendar
     if settings.time is None and (not chosen or _repeats(cells, chosen)):
         guessed = [name for name in free if name not in chosen and _looks_like_times(cells, name)]
         if guessed:  # a column of dates says more than that of their years
             with_dates = [name for name in guessed if _has_dates(cells, name)]
             if with_dates or not chosen:
-                return _one_of(cells, with_dates or guessed, settings)
+                return _one_of(cells, with_dates or guessed, settings, whole)
     if len(chosen) > 1:
         raise _unclear(chosen)
-    return _of_column(cells, chosen[0], settings) if chosen else None
+    return _of_column(cells, chosen[0], settings, whole) if chosen else None
 
 
 def _repeats(cells: Cells, names: list[str]) -> bool:
@@ -104,9 +92,9 @@ def _unclear(names: list[str]) -> ConfigurationError:
     )
 
 
-def _one_of(cells: Cells, names: list[str], settings: CalibrateConfig) -> Clock:
+def _one_of(cells: Cells, names: list[str], settings: CalibrateConfig, whole: Cells) -> Clock:
     """Return the first of some columns, if all put the rows at the same distances."""
-    clocks = [_of_column(cells, name, settings) for name in names]
+    clocks = [_of_column(cells, name, settings, whole) for name in names]
     ranks = [(c.dates if c.numbers is None else c.numbers) for c in clocks]
     orders = {tuple(pd.factorize(each, sort=True)[0]) for each in ranks if each is not None}
     if len(orders) > 1:
@@ -118,11 +106,15 @@ def _has_dates(cells: Cells, name: str) -> bool:
     texts = cells.frame[name]
     given = texts[texts != ""]
     if name in cells.numeric and not given.str.fullmatch(r"\d\d?\.\d\d?\.\d{2,4}").all():
-        is_dated = re.search("date|datum|fecha", name.lower()) or unit_of(name) == "month"
+        is_dated = DATED.search(name) or unit_of(name) == "month"
         form = r"\d{6,8}" if is_dated else r"(19|20)\d\d[01]\d[0-3]\d"
         if not given.str.fullmatch(form).all():
             return False
-    return are_dates(given[:1].tolist()) and are_dates(given.tolist())
+    distinct = given.unique().tolist()
+    tried = distinct[:: 1 + len(distinct) // 12]
+    return 2 * sum(are_dates([cell]) for cell in tried) > len(
+        tried
+    )  # any other cell is then refused
 
 
 def _looks_like_times(cells: Cells, name: str) -> bool:
@@ -154,114 +146,86 @@ def _has_weeks(texts: pd.Series[str]) -> bool:
     )
 
 
-def _of_column(cells: Cells, name: str, settings: CalibrateConfig) -> Clock:
+def _of_column(cells: Cells, name: str, settings: CalibrateConfig, whole: Cells) -> Clock:
     texts, unit = cells.frame[name], unit_of(name) or ""
     if _has_weeks(texts):
-        parts = texts.str.extract(YEAR_AND_WEEK).astype(float)
-        return Clock(name, (name,), texts, "week", _counted_on(parts[0], parts[1], "week"))
-    is_dated = bool(re.search("date|datum|fecha", name.lower()))
+        own, every = (
+            each.frame[name].str.extract(YEAR_AND_WEEK).astype(float) for each in (cells, whole)
+        )
+        long = long_years(
+            every[0], every[1], is_iso=bool(texts.str.contains("w", case=False).any())
+        )
+        return Clock(name, (name,), texts, "week", counted_on(own[0], own[1], "week", long))
     if name.lower() != "step" and (_has_dates(cells, name) or name not in cells.numeric):
-        return Clock(name, (name,), texts, dates=dates_of(texts, settings.date_order, ORDER_ADVICE))
+        return Clock(name, (name,), texts, dates=_dates(texts, settings))
     numbers = numbers_of(texts, cells.decimal)
-    if is_dated and numbers.between(190_001, 219_953).all():
+    if DATED.search(name) and numbers.between(190_001, 219_953).all():
         raise ConfigurationError(
             f"{name} {texts.iloc[0]} could be a week of a year, or a day. Write dates like 2020-03-01, "
             "and weeks like 2020-W09"
         )
-    _expect_no_new_start(numbers.dropna(), name, unit)
+    expect_no_new_start(numbers, name, unit)
     return Clock(name, (name,), texts, unit, numbers)
 
 
-def _expect_no_new_start(numbers: pd.Series[float], name: str, unit: str) -> None:
-    values = numbers.to_numpy()
-    for order in (values, values[::-1]) if unit in LAST and len(values) > 2 else ():
-        before, after = order[:-1], order[1:]
-        turns = (before >= LAST[unit]) & (after <= 1) & (after < order[0])
-        if turns.any() and ((after >= before) | (before >= LAST[unit])).all():
-            raise ConfigurationError(
-                f"{name} starts again at {after[turns][0]:g} after {before[turns][0]:g}. If each row is "
-                f"the next step, set calibrate.time={NO_COLUMN}. Otherwise add a column with the year"
-            )
+def _dates(texts: pd.Series[str], settings: CalibrateConfig) -> pd.Series[pd.Timestamp]:
+    try:
+        return dates_of(texts, settings.date_order, "Set calibrate.date_order={}")
+    except UserError as error:
+        more = f", or remove that row. If each row is the next step, set calibrate.time={NO_COLUMN}"
+        raise ConfigurationError(f"{error}{more * (error.code == 'not-a-date')}") from error
 
 
-def _calendar(cells: Cells, free: list[str], chosen: list[str], *, is_named: bool) -> Clock | None:
+def _calendar(
+    cells: Cells, free: list[str], chosen: list[str], whole: Cells, *, is_named: bool
+) -> Clock | None:
     """Return the times that a column of years gives together with weeks, quarters, months or days."""
-    parts: dict[str, tuple[str, pd.Series[float]]] = {}
+    names, parts = dict[str, str](), dict[str, "pd.Series[float]"]()
     for name in free:
-        if (
-            (unit := unit_of(name))
-            and unit not in parts
-            and (found := _part(cells, name, unit)) is not None
-        ):
-            parts[unit] = name, found
-    if "year" not in parts or not {*chosen} <= {name for name, _ in parts.values()}:
-        return None
-    finer = [unit for unit in ("day", "week", "month", "quarter") if unit in parts]
-    if is_named:
-        finer = [unit for unit in finer if parts[unit][0] in chosen]
-    if not finer or ("day" in finer and "month" not in parts and "week" in parts):
-        return None
-    unit, years = finer[0], parts["year"][1]
-    used = ["year", "month", "day"] if unit == "day" and "month" in parts else ["year", unit]
-    names, numbers = tuple(parts[each][0] for each in used), parts[unit][1]
-    if unit in ("week", "day") and len(used) == 2 and not _starts_again(years, numbers):
-        return Clock(names[1], names, cells.frame[names[1]], unit, numbers)
-    texts = (
-        cells.frame[list(names)]
-        .agg("-".join, axis=1)
-        .where(numbers.notna(), "")
-        .rename("/".join(names))
-    )
-    if unit == "week":
-        return Clock(str(texts.name), names, texts, unit, _counted_on(years, numbers, unit))
-    months = (
-        3 * numbers - 2
-        if unit == "quarter"
-        else parts["month"][1]
-        if "month" in used
-        else 1 + 0 * years
-    )
-    days = numbers if len(used) == 3 else 1 + 0 * years
-    written = [
-        f"{y:.0f}-{m:02.0f}-{d:02.0f}" if y + m + d > 0 else ""
-        for y, m, d in zip(years, months, days, strict=True)
+        unit = unit_of(name)
+        if unit and unit not in parts and (found := part_in(cells.frame[name], unit)) is not None:
+            names[unit], parts[unit] = name, found
+    finer = [
+        u
+        for u in ("day", "week", "month", "quarter")
+        if u in parts and (not is_named or names[u] in chosen)
     ]
-    dates = dates_of(pd.Series(written, index=texts.index, name=texts.name))
-    if used == ["year", "day"]:
-        dates += pd.to_timedelta(numbers - 1, unit="D")
-    counted = None if unit == "day" else _counted_on(years, numbers, unit)
-    return Clock(str(texts.name), names, texts, unit, counted, dates)
-
-
-def _starts_again(years: pd.Series[float], numbers: pd.Series[float]) -> bool:
-    """Return whether numbers begin anew with a year, and do not count on."""
-    own = pd.Series(numbers.to_numpy()).groupby(years.to_numpy())
-    return bool((own.min().to_numpy()[1:] < own.max().to_numpy()[:-1]).any())
-
-
-def _part(cells: Cells, name: str, unit: str) -> pd.Series[float] | None:
-    """Return a column as numbers, if all can be that part of a date."""
-    allowed = {"year": YEARS, "quarter": range(1, 5), "month": range(1, 13)}.get(
-        unit, range(100_000)
-    )
-    values = {}
-    for cell in cells.frame[name].unique():
-        word = cell.lower().removesuffix(".0").strip(".")
-        digits = re.fullmatch(r"(?:q|k?w|m|week )?([0-9]+)", word)
-        value = int(digits[1]) if digits else MONTHS.get(word) if unit == "month" else None
-        if value not in allowed and not is_missing(cell):
-            return None
-        values[cell] = value
-    found = cells.frame[name].map(values).astype(float)
-    return found if unit != "hour" and found.notna().any() else None
-
-
-def _counted_on(years: pd.Series[float], numbers: pd.Series[float], unit: str) -> pd.Series[float]:
-    """Return weeks, months or quarters from the first year on. A year has 53 weeks if the table says so."""
-    if not numbers.dropna().between(1, LAST[unit] + (unit == "week")).all():
-        wrong = numbers[~numbers.between(1, LAST[unit] + 1)].dropna().iloc[0]
-        raise ConfigurationError(
-            f"there is no {unit} {shown(int(wrong))} in a year. Write dates, or count the {unit}s on over the years"
+    if "year" not in parts or not finer or not {*chosen} <= {*names.values()}:
+        return None
+    unit, years, numbers = finer[0], parts["year"], parts[finer[0]]
+    used = ("year", "month", "day") if unit == "day" and "month" in parts else ("year", unit)
+    columns = tuple(names[each] for each in used)
+    recurs = pd.Series(years.to_numpy()).groupby(numbers.to_numpy()).nunique().max() > 1
+    if (is_named and recurs) or (
+        used == ("year", "day") and ("week" in parts or numbers.min() < 1)
+    ):
+        return None  # the years may as well be repetitions
+    if used in (("year", "week"), ("year", "day")) and not starts_again(years, numbers):
+        return Clock(columns[1], columns, cells.frame[columns[1]], unit, numbers)
+    name = "/".join(columns)
+    texts = cells.frame[list(columns)].agg("-".join, axis=1).where(numbers.notna(), "").rename(name)
+    if unit == "week":
+        all_years, all_weeks = (part_in(whole.frame[names[each]], each) for each in used)
+        long = (
+            long_years(years, numbers)
+            if all_years is None or all_weeks is None
+            else long_years(all_years, all_weeks)
         )
-    long = np.unique(years[numbers > LAST[unit]])
-    return numbers + LAST[unit] * (years - years.min()) + np.searchsorted(long, years)
+        return Clock(name, columns, texts, unit, counted_on(years, numbers, unit, long))
+    counted = None if unit == "day" else counted_on(years, numbers, unit)
+    return Clock(
+        name, columns, texts, unit, counted, _first_days({u: parts[u] for u in used}, name)
+    )
+
+
+def _first_days(parts: Mapping[str, pd.Series[float]], name: str) -> pd.Series[pd.Timestamp]:
+    """Return the dates of a year with its quarter, its month, its month and day, or its day."""
+    years, first = parts["year"], 1 + 0 * parts["year"]
+    months = 3 * parts["quarter"] - 2 if "quarter" in parts else parts.get("month", first)
+    days = parts.get("day", first) if "month" in parts else first
+    written = [
+        f"{year:.0f}-{month:02.0f}-{day:02.0f}" if year + month + day > 0 else ""
+        for year, month, day in zip(years, months, days, strict=True)
+    ]
+    dates = dates_of(pd.Series(written, index=years.index, name=name))
+    return dates + pd.to_timedelta(parts.get("day", days) - days, unit="D")

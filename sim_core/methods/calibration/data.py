@@ -16,6 +16,7 @@ from quorumlab.sim_core.methods.calibration.clock import clock_of
 from quorumlab.sim_core.methods.calibration.names import column_of, rows_setting
 from quorumlab.sim_core.methods.calibration.periods import in_periods
 from quorumlab.sim_core.methods.calibration.rows import (
+    VALUE,
     Found,
     as_one_series,
     chosen_rows,
@@ -42,9 +43,14 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
     """
     if not (cells.find("metric") and cells.find("value")):  # there, a row may well be called `max`
         cells = cells.without_remarks(cells.restored)
-    cells, choice = chosen_rows(cells, settings.rows)
-    cells = with_a_row_per_time(cells)
-    clock = clock_of(cells, settings)
+    whole, (chosen, choice) = cells, chosen_rows(cells, settings.rows)
+    if (
+        cells := with_a_row_per_time(chosen)
+    ) is not chosen:  # its other numbers are codes, or means
+        whole = cells
+        if not settings.columns and not cells.find("metric"):
+            settings = settings.model_copy(update={"columns": {VALUE: VALUE}})
+    clock = clock_of(cells, settings, whole, choice.whole)
     taken = [*(clock.columns if clock else ()), *choice.given]
     metric, value = cells.find("metric"), cells.find("value")
     columns: dict[str, Sequence[str | None]]
@@ -59,6 +65,11 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
     )
     times = None
     if clock is not None or (not is_long and len(cells.frame) > 1):
+        if clock is None and (grouped := [*choice.added, *choice.repeated]):
+            raise ConfigurationError(
+                f"it has no column with times, so the rows of each {grouped[0]} cannot be matched. "
+                "Name that column with calibrate.time, or choose one value in calibrate.rows"
+            )
         has_totals = "total" in map(settings.kind_of, names)
         times = times_of(clock, len(cells.frame), settings, unit, has_totals=has_totals)
     notes, doubts, by_metric, in_percent = list[str](), list[Doubt](), dict[str, Found](), []
@@ -154,7 +165,7 @@ def _observations(
     others = {kind: _numbers(cells, name) for kind, name in beside.items()}
     values = _numbers(cells, column)
     negative = {value for value in values if value < 0}
-    if len(negative) == 1 and NO_VALUE.fullmatch(code := f"{min(negative):g}"):
+    if len(negative) == 1 and NO_VALUE.fullmatch(code := f"{min(negative):.15g}"):
         notes.append(f"in {column}, {code} is read as no value")
         values = [math.nan if value < 0 else value for value in values]
     for place, (row, value) in enumerate(zip(cells.frame.index, values, strict=True)):
@@ -184,7 +195,7 @@ def _numbers(cells: Cells, column: str) -> list[float]:
     try:
         return numbers_of(cells.frame[column], cells.decimal).tolist()
     except UserError as error:
-        advice = "Correct or empty the cells with text, or choose other columns with calibrate.columns=[...]"
+        advice = "Correct or empty the cells with text, or leave them out with calibrate.columns or calibrate.rows"
         raise ConfigurationError(
             error.problem, advice=advice if error.code == "not-a-number" else error.advice
         ) from error

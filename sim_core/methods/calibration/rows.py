@@ -11,14 +11,15 @@ import pandas as pd
 
 from quorumlab.sim_core.analysis.tables import layouts
 from quorumlab.sim_core.analysis.tables.cells import TOTAL, Cells
-from quorumlab.sim_core.analysis.tables.dates import are_dates
+from quorumlab.sim_core.analysis.tables.dates import MONTHS, are_dates
 from quorumlab.sim_core.analysis.tables.numbers import canonical
 from quorumlab.sim_core.config.calibrate import Observation
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.methods.calibration.calendars import unit_of
 from quorumlab.sim_core.methods.calibration.names import column_of, rows_setting
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
-SUM, EACH = "sum", "each"
+SUM, EACH, VALUE = "sum", "each", "value"
 REPEATS = f"{layouts.RUNS}|{layouts.SEEDS}|{layouts.MEMBERS}|(subject|sample|measurement|well|flask|plot)(_id)?"
 """Columns that number repeated measurements."""
 WHOLE = re.compile(rf"{TOTAL.pattern}|all( \w+)?|world|insgesamt", re.IGNORECASE)
@@ -34,6 +35,8 @@ class Choice:
     given: Mapping[str, Sequence[str]]
     added: tuple[str, ...] = ()
     repeated: tuple[str, ...] = ()
+    whole: tuple[str, ...] = ()
+    """The columns of which all values count, as `sum` or `each`."""
 
 
 def chosen_rows(cells: Cells, rows: Mapping[str, Sequence[str]]) -> tuple[Cells, Choice]:
@@ -43,20 +46,20 @@ def chosen_rows(cells: Cells, rows: Mapping[str, Sequence[str]]) -> tuple[Cells,
         UserError: there is no such column or value.
     """
     frame, given = cells.frame, {column_of(cells, name): own for name, own in rows.items()}
-    added, repeated, kept = list[str](), list[str](), []
+    added, repeated, whole, kept = list[str](), list[str](), list[str](), []
     for column, asked in given.items():
         present = frame[column].unique().tolist()
         if tuple(asked) in ((SUM,), (EACH,)) and asked[0] not in present:
             (added if asked[0] == SUM else repeated).append(column)
+            whole.append(column)
             continue
         values = [cell for text in asked for cell in _cells_like(text, present, column)]
         frame = frame[frame[column].isin(values)]
         added += [column] * (len(asked) > 1)
         kept.append(f"{column} {' or '.join(map(shown, values[:MAX_NAMED]))}")
     note = [f"{len(frame):,} of {len(cells.frame):,} rows have {' and '.join(kept)}"] * bool(kept)
-    return replace(cells, frame=frame, notes=(*cells.notes, *note)), Choice(
-        given, (*added,), (*repeated,)
-    )
+    choice = Choice(given, tuple(added), tuple(repeated), tuple(whole))
+    return replace(cells, frame=frame, notes=(*cells.notes, *note)), choice
 
 
 def _cells_like(text: str, present: Sequence[str], column: str) -> list[str]:
@@ -67,18 +70,19 @@ def _cells_like(text: str, present: Sequence[str], column: str) -> list[str]:
 
 
 def with_a_row_per_time(cells: Cells) -> Cells:
-    """Return a table that has a column for each date or year as one with the column `value`."""
-    years = [name for name in cells.names if re.fullmatch(r"(18|19|20)\d\d", name)]
-    times = years or [
-        n for n in cells.names if re.search(r"\d\W\d|\d{8}|\w{3}\W\d", n) and are_dates([n])
-    ]
-    others, time = [name for name in cells.names if name not in times], "year" if years else "date"
-    if len(times) < FEWEST_HEADINGS or {time, "value"} & set(others):
+    """Return a table that has a column for each date, year or month as one with the column `value`."""
+    months = [name for name in cells.names if name.lower() in MONTHS]
+    headings = {
+        "year": [name for name in cells.names if re.fullmatch(r"(18|19|20)\d\d", name)],
+        "date": [name for name in cells.names if re.search(r"\d", name) and are_dates([name])],
+        "month": months if "year" in map(unit_of, cells.names) else [],
+    }
+    time, times = max(headings.items(), key=lambda each: len(each[1]))
+    others = [name for name in cells.names if name not in times]
+    if len(times) < FEWEST_HEADINGS or {time, VALUE} & set(others):
         return cells
-    frame = cells.frame.melt(others, times, time, "value", ignore_index=False)
-    if len(fixed := [n for n in others if n in cells.numeric]):  # such as a code or a latitude
-        frame = frame.drop(columns=fixed) if len(fixed) < len(others) else frame
-    note = f"a column for each {time}, whose cells are called value"
+    frame = cells.frame.melt(others, times, time, VALUE, ignore_index=False)
+    note = f"a column for each {time}, whose cells are called {VALUE}"
     return replace(cells, frame=frame, notes=(*cells.notes, note))
 
 
@@ -96,7 +100,15 @@ def as_one_series(
     added = [name for name in choice.added if table.groupby(step)[name].nunique().max() > 1]
     keys, metric = [step, *choice.repeated], found[0][1].metric
     apart = _explaining(cells, table, [*keys, *added], unused)
-    if unclear := [name for name in apart if not layouts.named(REPEATS, [name])]:
+    unclear = [name for name in apart if not layouts.named(REPEATS, [name])]
+    if apart and not unclear and not choice.repeated:  # such as the treatment of each well
+        own = (
+            name
+            for name in unused
+            if not layouts.named(REPEATS, [name]) and table[name].nunique() > 1
+        )
+        unclear = [name for name in own if table.groupby(apart)[name].nunique().max() == 1][:1]
+    if unclear:
         raise _several_series(table, unclear, choice, metric)
     keys += apart
     if not added:
@@ -108,7 +120,7 @@ def as_one_series(
         raise ConfigurationError(
             f"data row {row} repeats another, and would be added twice. Remove one"
         )
-    return _added_up(table, [each for _, each in found], keys, added)
+    return _added_up(table, [each for _, each in found], keys, added, choice)
 
 
 def _explaining(
@@ -121,7 +133,12 @@ def _explaining(
     groups = [
         name
         for name, size in sizes.items()
-        if size > 1 and (2 * size <= len(table) or (has_one_time and name not in cells.numeric))
+        if size > 1
+        and (
+            2 * size <= len(table)
+            or (has_one_time and name not in cells.numeric)
+            or _counts_within(table, name, keys[0])
+        )
     ]
     found: list[str] = []
     for name in sorted(groups, key=lambda name: (name in cells.numeric, sizes[name])):
@@ -132,6 +149,14 @@ def _explaining(
             found.remove(name)
     texts = [name for name in found if name not in cells.numeric]
     return found if n_left <= n_repeats / 10 else texts
+
+
+def _counts_within(table: pd.DataFrame, name: str, step: str) -> bool:
+    """Return whether a column counts the rows of each time, as weeks do those of a year."""
+    numbers = pd.to_numeric(table[name], errors="coerce")
+    moves = numbers.groupby(table[step]).diff().dropna()
+    numbers_all_rows = (numbers.diff().dropna() == 1).all()
+    return len(moves) > 3 and (moves == 1).mean() > 0.8 and not numbers_all_rows
 
 
 def _several_series(
@@ -146,21 +171,32 @@ def _several_series(
         "if they are repeated measurements of one series": {name: [EACH] for name in names},
     }
     lines = [f"{way}:\n    {rows_setting({**choice.given, **rows})}" for way, rows in ways.items()]
+    if any(unit_of(name) == "year" for name in names):
+        lines.append("if each year continues the one before it, leave out calibrate.time")
+    elif (
+        table.iloc[:, -1].is_monotonic_increasing
+        and pd.to_numeric(first, errors="coerce").notna().all()
+    ):
+        lines.append("if each row is the next step:\n    calibrate.time=none")
     what = f"{metric} has several values at the same time, for each {' and '.join(names)} ({some})."
     return ConfigurationError("\n  ".join([what, *lines]))
 
 
 def _added_up(
-    table: pd.DataFrame, data: Sequence[Observation], keys: Sequence[str], added: Sequence[str]
+    table: pd.DataFrame,
+    data: Sequence[Observation],
+    keys: Sequence[str],
+    added: Sequence[str],
+    choice: Choice,
 ) -> tuple[list[Observation], list[str]]:
     parts = table[list(added)].agg(" ".join, axis=1)
     totals = pd.Series([each.value for each in data]).groupby(parts, sort=False).sum()
-    for part, total in totals.items():
-        is_half = len(totals) > 2 and total and math.isclose(2 * total, totals.sum(), rel_tol=1e-4)
+    for part, total in totals.items() if set(added) & set(choice.whole) else ():
+        is_half = len(totals) > 2 and total and math.isclose(2 * total, totals.sum(), rel_tol=0.05)
         if is_half or WHOLE.fullmatch(str(part)):
             raise ConfigurationError(
                 f"{shown(part)} seems to be the total of the other values of {listed(added)}, and would "
-                "count twice. Choose it alone in calibrate.rows, or list the others"
+                "count twice. In calibrate.rows, choose it alone, or list the values to add up"
             )
     groups = [
         [data[k] for k in places]

@@ -131,15 +131,21 @@ def _expect_steps(clock: Clock, places: _Places, tolerance: float) -> None:
         if place < -tolerance or math.isinf(place):
             raise ConfigurationError(f"{where} is before the first step. Set calibrate.start")
         if abs(place - np.round(place)) > (tolerance if is_one_each else EXACT):
-            gaps = np.diff(known)
-            usual = (
-                gaps[gaps < 1.5 * gaps.min()].mean() if len(gaps) and clock.dates is None else None
-            )
-            example = f" (the rows are {usual:.7g} apart)" if usual else ""
+            example = "" if clock.dates is not None else f" (such as {_common_step(known):.7g})"
             raise ConfigurationError(
                 f"{where} falls between two steps ({place:.3g}). Set the length of a step with "
                 f"calibrate.per_step{example}, and the time of the first with calibrate.start"
             )
+
+
+def _common_step(times: Array) -> float:
+    """Return a length of a step on which all of some sorted times fall."""
+    gaps = np.diff(times if len(times) > 1 else np.append(0.0, times))
+    usual = (times[-1] - times[0]) / max((gaps / gaps.min()).round().sum(), 1) or gaps[0]
+    places = (times - times[0]) / usual
+    if np.abs(places - places.round()).max() <= ROUNDED:
+        return float(usual)
+    return float(np.gcd.reduce((gaps * 1e6).round().astype(np.int64))) / 1e6
 
 
 def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Array]:
@@ -150,7 +156,7 @@ def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Ar
             "Add the values up, and set calibrate.series=running_total_of_steps"
         )
     length, steps = gaps.min(), places.steps.round()
-    if re.search(r"(?i:(?<![a-z])end)|End", clock.name):
+    if re.search(r"(?<![a-z])end|(week|period|date|wochen)end", clock.name.lower()):
         return steps + 1 - length, steps + 1
     if places.has_origin and np.nanmin(steps) == length - 1 > 0:
         raise ConfigurationError(

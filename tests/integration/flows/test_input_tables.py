@@ -41,7 +41,7 @@ def scenarios(text):
             "Policy,policy,contact_rate|No masks,none,10|Masks,masks,12",
             "named by the column Policy",
         ),
-        ("name,policy,contact_rate|a,none,10|b,masks,12|Total,,22|Source: a guess", "'Total'"),
+        ("name,policy,contact_rate|a,none,10|b,masks,12|Source: a guess", "Source: a guess"),
         ("policy,contact_rate,share|none,10,50 %|masks,12,50 %", "50 % is read as 0.5"),
     ],
 )
@@ -66,6 +66,7 @@ def test_scenarios_with_two_readings_are_refused(text, message):
 @pytest.mark.parametrize(
     "text",
     [
+        "draw,share|1e+05,0.1|1.000000000000000000e+00,0.3",
         "draw,share|1,0.1|2,0.3|Mean,0.2|SD,0.14",
         "draw,Share|1,0.1|2,0.3|3,0.1|4,0.3|5,0.1|6,0.3|Variance,0.01|97.5%,0.3",
         "# one chain|draw,share|1,0.1|2,0.3|#|# done after 3 s",

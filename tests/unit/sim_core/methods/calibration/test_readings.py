@@ -86,6 +86,27 @@ def test_spelling_of_dates_changes_nothing(heading, form):
         ("year,week,a|2020,104,1|2021,105,2|2021,107,3", {}, [0, 1, 3]),
         ("year_week,a|2020-52,1|2020-53,2|2021-02,3", {}, [0, 1, 3]),
         ("week,a|2019-W52,1|2020-W01,2|2020-W02,3", {}, [0, 1, 2]),
+        ("week,a|2020-W52,1|2021-W01,2|2021-W02,3", {}, [0, 2, 3]),
+        (
+            "year,week,land,a|2014,52,x,1|2015,1,x,2|2015,2,x,3|2014,53,y,9",
+            {"rows": {"land": "x"}},
+            [0, 2, 3],
+        ),
+        ("year,weekofyear,a|2004,52,1|2005,53,2|2005,1,3", {}, [0, 1, 2]),
+        ("day,a|0,1|30,2|60,3", {}, [0, 30, 60]),
+        ("hour,a|0,1|24,2|48,3", {}, [0, 24, 48]),
+        ("a,H,days_lost|1,0,0|2,1,1|3,3,3", {"columns": "a"}, [0, 1, 2]),
+        (
+            "date,a|2020-10-24T00:00+01:00,1|2020-10-25T00:00+01:00,2|2020-10-26T00:00+00:00,3",
+            {},
+            [0, 1, 2],
+        ),
+        ("Year,Jan,Feb,Mar,mean|2019,***,1,2,9|2020,3,,,9", {}, [1, 2, 12]),
+        (
+            "sex,age,2018,2019,2020,2021|f,0,1,1,1,|f,50,0,1,2,|m,0,9,9,9,9",
+            {"rows": {"sex": "f", "age": "sum"}},
+            [0, 1, 2],
+        ),
         ("week,a|201952,1|202001,2|202002,3", {}, [0, 1, 2]),
         ("Year,Month,a|2019,Nov,1|2019,Dec,2|2020,Feb,3", {}, [0, 1, 3]),
         ("Year,Month,a|2019,11,1|2019,12,2|2020,2,3", {"unit": "day"}, [0, 30, 92]),
@@ -219,3 +240,40 @@ def test_account_names_what_was_converted_and_left_out():
         assert words in found.account
     with pytest.raises(UserError, match="seems to count in percent"):
         read("day,a_percent|1,30 %|2,32 %")
+
+
+@pytest.mark.parametrize(
+    ("text", "settings", "message"),
+    [
+        (
+            "reported,a|2020-03-03,1|2020-03-02,2|2020-03-01,3|unknown,38",
+            {},
+            "'unknown' is neither",
+        ),
+        ("date,a|01-Mar,1|02-Mar,2", {}, "nor a date with a year"),
+        ("date,a|20.03.01,1|20.03.02,2", {}, "could be 2020-03-01 or 2001-03-20"),
+        ("week,a|49,1|50,1|51,1|2,1|3,1", {}, "starts again at 2 after 51"),
+        ("year,day,a|2019,1,1|2019,9,2|2020,1,3|2020,9,4", {"time": "day"}, "for each year"),
+        (
+            "year,n,a|2019,50,1|2019,51,1|2019,52,1|2020,1,1|2020,2,1|2020,3,1",
+            {"columns": "a"},
+            "calibrate.time=none",
+        ),
+        ("well,strain,t,a|A1,wt,0,1|A2,blank,0,0|A1,wt,1,2|A2,blank,1,0", {}, "for each strain"),
+        (
+            "day,land,a|1,US,101|1,NY,60|1,CA,39",
+            {"rows": {"land": "sum"}},
+            "'US' seems to be the total",
+        ),
+        ("land,a|x,1|x,2|y,3|y,4", {"rows": {"land": "sum"}}, "no column with times"),
+    ],
+)
+def test_table_that_would_be_misread_is_refused(text, settings, message):
+    with pytest.raises(UserError, match=message):
+        read(text, **settings)
+
+
+def test_advised_step_suits_uneven_times():
+    with pytest.raises(UserError, match=r"such as 0\.01\)"):
+        read(text := "time,a|0,1|0.25,2|0.57,3")
+    assert read(text, per_step=0.01) == [(0, 1), (25, 2), (57, 3)]
