@@ -7,7 +7,12 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from quorumlab.sim_core.analysis.tables.cells import Cells
-from quorumlab.sim_core.analysis.tables.numbers import numbers_of, percent_in
+from quorumlab.sim_core.analysis.tables.numbers import (
+    decimal_signs,
+    is_number,
+    numbers_of,
+    percent_in,
+)
 from quorumlab.sim_core.analysis.tables.structure import Structure
 from quorumlab.sim_core.config.calibrate import EVERY_METRIC, CalibrateConfig, Observation, Observed
 from quorumlab.sim_core.config.experiment import TimeConfig
@@ -78,6 +83,7 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
         taken += [column, *beside.values()]
         for place, each in _observations(cells, column, own, beside, times, notes):
             by_metric.setdefault(each.metric, []).append((place, each))
+        doubts += _points_among_semicolons(cells, column)
         if example := percent_in(cells.frame[column], cells.decimal):
             notes.append(f"in {column}, {example}")
             in_percent += _in_percent(own, cells, column, example)
@@ -212,6 +218,15 @@ def _in_percent(names: Sequence[str | None], cells: Cells, column: str, example:
                 "the values as the model reports them"
             )
     return found
+
+
+def _points_among_semicolons(cells: Cells, column: str) -> list[Doubt]:
+    """Return a warning if each point in a column could mark thousands, in a file that would have decimal commas."""
+    dotted = [cell for cell in cells.frame[column] if "." in cell and is_number(cell)]
+    if cells.usual_decimal != "," or not dotted or decimal_signs(dotted):
+        return []
+    text = f"in {{subjects}}, {dotted[0]} was read with a decimal point, but the point may mark thousands"
+    return [Doubt("thousands", text, (column,), "If it does, save the numbers without it")]
 
 
 def _blocks(cells: Cells, unused: Sequence[str]) -> list[Doubt]:

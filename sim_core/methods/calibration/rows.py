@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import math
 import re
+import unicodedata
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
@@ -48,7 +50,7 @@ def chosen_rows(cells: Cells, rows: Mapping[str, Sequence[str]]) -> tuple[Cells,
     frame, given = cells.frame, {column_of(cells, name): own for name, own in rows.items()}
     added, repeated, whole, kept = list[str](), list[str](), list[str](), []
     for column, asked in given.items():
-        present = frame[column].unique().tolist()
+        present = Counter(frame[column])
         if tuple(asked) in ((SUM,), (EACH,)) and asked[0] not in present:
             (added if asked[0] == SUM else repeated).append(column)
             whole.append(column)
@@ -62,11 +64,20 @@ def chosen_rows(cells: Cells, rows: Mapping[str, Sequence[str]]) -> tuple[Cells,
     return replace(cells, frame=frame, notes=(*cells.notes, *note)), choice
 
 
-def _cells_like(text: str, present: Sequence[str], column: str) -> list[str]:
-    alike = [cell for cell in present if canonical(cell).casefold() == canonical(text).casefold()]
-    if not (found := [text] if text in present else alike):
-        expect_known(column, [text], present, "calibrate.rows")
-    return found
+def _cells_like(text: str, counts: Mapping[str, int], column: str) -> list[str]:
+    """Return the values that a text means. Another spelling is a slip if it is rare, and otherwise another value."""
+
+    def plain(cell: str) -> str:
+        return unicodedata.normalize("NFKC", canonical(cell)).casefold().rstrip(".")
+
+    alike = [cell for cell in counts if plain(cell) == plain(text)]
+    if not alike:
+        expect_known(column, [text], list(counts), "calibrate.rows")
+    return [
+        cell
+        for cell in alike
+        if text not in counts or cell == text or 2 * counts[cell] <= counts[text]
+    ]
 
 
 def with_a_row_per_time(cells: Cells) -> Cells:

@@ -277,3 +277,10 @@ def test_advised_step_suits_uneven_times():
     with pytest.raises(UserError, match=r"such as 0\.01\)"):
         read(text := "time,a|0,1|0.25,2|0.57,3")
     assert read(text, per_step=0.01) == [(0, 1), (25, 2), (57, 3)]
+
+
+def test_slip_in_a_name_loses_no_row_and_points_among_semicolons_get_a_warning():
+    text = "day,land,a|1,north,1|2,North.,2|3,north,3|1,south,9"
+    assert read(text, rows={"land": "north"}) == [(0, 1), (1, 2), (2, 3)]
+    assert [each.code for each in observed("day;a|1;1.355|2;980").doubts] == ["thousands"]
+    assert observed("day;a|1;1.355|2;0.980").doubts == ()
