@@ -29,9 +29,8 @@ def with_observations(config: ExperimentConfig, points: Sized) -> ExperimentConf
             "Run them afterwards, with uncertainty.table=NAME_OF_THE_CALIBRATION"
         )
     file = project_folder() / Path(settings.data).expanduser()
-    cells = cells_of_setting(
-        "calibrate.data", file, settings.sheet, columns=list(settings.rows or settings.columns)
-    )
+    named = [*(settings.rows or settings.columns or filter(None, [settings.time]))]
+    cells = cells_of_setting("calibrate.data", file, settings.sheet, columns=named)
     try:
         observed = observed_in(cells, settings, config.output.time)
     except UserError as error:

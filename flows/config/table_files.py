@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -35,12 +36,14 @@ def cells_of_setting(
         return read_table(str(file), columns, file.parent, sheet, every_row=True, max_rows=max_rows)
     except UserError as error:
         section = key.partition(".")[0]
+        sheets = [shlex.quote(f'{section}.sheet="{name}"') for name in error.subjects]
         own = {
             TOO_LONG: if_too_long,
-            "no-header": "Add a first row with the names of the columns",
+            "no-header": "Add a first row with the names of the columns"
+            + ". If it has them, name one with calibrate.time" * (section == "calibrate"),
             "several-sheets": "Save the sheet with the draws as CSV"
             if section == "uncertainty"
-            else f"Set {section}.sheet to one of: {listed(error.subjects)}",
+            else f"Choose with one of: {listed(sheets)}",
         }
         advice = own.get(error.code) or error.advice
         raise ConfigurationError(error.problem, key=key, subjects=(key,), advice=advice) from error

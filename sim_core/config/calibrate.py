@@ -83,7 +83,11 @@ def _by_metric(given: Any) -> Any:
 
 def _by_column(given: Any) -> Any:
     names = [given] if isinstance(given, str) else given or {}
-    return {name: name for name in names} if isinstance(names, list | tuple) else names
+    if isinstance(names, list | tuple):
+        return {str(name): str(name) for name in names}
+    return (
+        {str(column): name for column, name in names.items()} if isinstance(names, dict) else names
+    )
 
 
 def _for_every_metric(given: Any) -> Any:

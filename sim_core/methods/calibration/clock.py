@@ -158,7 +158,11 @@ def _of_column(cells: Cells, name: str, settings: CalibrateConfig, whole: Cells)
         return Clock(name, (name,), texts, "week", counted_on(own[0], own[1], "week", long))
     if name.lower() != "step" and (_has_dates(cells, name) or name not in cells.numeric):
         return Clock(name, (name,), texts, dates=_dates(texts, settings))
-    numbers = numbers_of(texts, cells.decimal)
+    try:
+        numbers = numbers_of(texts, cells.decimal)
+    except UserError as error:
+        advice = "Correct or remove that row, or name another column with calibrate.time"
+        raise ConfigurationError(error.problem, advice=advice) from error
     if DATED.search(name) and numbers.between(190_001, 219_953).all():
         raise ConfigurationError(
             f"{name} {texts.iloc[0]} could be a week of a year, or a day. Write dates like 2020-03-01, "
@@ -172,8 +176,12 @@ def _dates(texts: pd.Series[str], settings: CalibrateConfig) -> pd.Series[pd.Tim
     try:
         return dates_of(texts, settings.date_order, "Set calibrate.date_order={}")
     except UserError as error:
-        more = f", or remove that row. If each row is the next step, set calibrate.time={NO_COLUMN}"
-        raise ConfigurationError(f"{error}{more * (error.code == 'not-a-date')}") from error
+        if error.code != "not-a-date":
+            raise
+        if any(are_dates([cell]) for cell in texts.unique()[:20]):
+            raise ConfigurationError(f"{error}, or remove that row") from error
+        advice = f"If each row is the next step, set calibrate.time={NO_COLUMN}"
+        raise ConfigurationError(error, advice=advice) from error
 
 
 def _calendar(

@@ -25,6 +25,7 @@ from quorumlab.sim_core.methods.calibration.rows import (
     Found,
     as_one_series,
     chosen_rows,
+    lost_times,
     with_a_row_per_time,
 )
 from quorumlab.sim_core.methods.calibration.times import Times, times_of
@@ -95,13 +96,16 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
                 f"the value {lost[0].value:g} of {lost[0].metric} has no {times.name}"
             )
         series, said = as_one_series(cells, found, choice, unused)
+        doubts += lost_times(found, series)
         data += [each for each in series if each.step is None]
         if times and (series := [each for each in series if each.step is not None]):
             series, more, warnings = in_periods(series, times, settings)
             data, said, doubts = [*data, *series], [*said, *more], [*doubts, *warnings]
         notes += said
     if not 0 < len(data) <= MAX_OBSERVATIONS:
-        raise ConfigurationError(f"it has {len(data):,} values. Give 1 to {MAX_OBSERVATIONS:,}")
+        raise ConfigurationError(
+            f"it has {len(data):,} values. Give 1 to {MAX_OBSERVATIONS:,}, which calibrate.columns and calibrate.rows can choose"
+        )
     if clock is None and times is not None:
         doubts += _blocks(cells, unused)
     if unused:

@@ -19,6 +19,7 @@ from quorumlab.sim_core.config.calibrate import Observation
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.calendars import unit_of
 from quorumlab.sim_core.methods.calibration.names import column_of, rows_setting
+from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 SUM, EACH, VALUE = "sum", "each", "value"
@@ -132,6 +133,14 @@ def as_one_series(
             f"data row {row} repeats another, and would be added twice. Remove one"
         )
     return _added_up(table, [each for _, each in found], keys, added, choice)
+
+
+def lost_times(found: Found, kept: Sequence[Observation]) -> list[Doubt]:
+    """Return a warning if a sum has left out over a tenth of the times."""
+    n_all, n_kept = len({each.step for _, each in found}), len({each.step for each in kept})
+    text = f"the sum of {{subjects}} has only {n_kept:,} of {n_all:,} times, because a part has no value at the others"
+    advice = "If that means 0, add those rows. Otherwise, list fewer parts in calibrate.rows"
+    return [Doubt("incomplete-sum", text, (kept[0].metric,), advice)] * (n_kept < 0.9 * n_all)
 
 
 def _explaining(

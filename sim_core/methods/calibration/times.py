@@ -19,6 +19,8 @@ from quorumlab.sim_core.text.messages import shown
 
 DAYS = {"hour": 1 / 24, "day": 1.0, "week": 7.0}
 MONTHS = {"month": 1, "quarter": 3, "year": 12}
+PARTS = (1, 2, 4, 10, 12, 20, 24, 60, 100, 1_000, 1_440, 3_600, 10**4, 10**5, 10**6, 10**9)
+"""Into how many steps a unit of time is often divided."""
 EXACT, ROUNDED = 1e-6, 0.05
 """How far a time may be from a step. Times such as 1949.083 for a month are rounded."""
 
@@ -131,7 +133,7 @@ def _expect_steps(clock: Clock, places: _Places, tolerance: float) -> None:
         if place < -tolerance or math.isinf(place):
             raise ConfigurationError(f"{where} is before the first step. Set calibrate.start")
         if abs(place - np.round(place)) > (tolerance if is_one_each else EXACT):
-            example = "" if clock.dates is not None else f" (such as {_common_step(known):.7g})"
+            example = "" if clock.dates is not None else f" (such as {_common_step(known):.10g})"
             raise ConfigurationError(
                 f"{where} falls between two steps ({place:.3g}). Set the length of a step with "
                 f"calibrate.per_step{example}, and the time of the first with calibrate.start"
@@ -142,10 +144,14 @@ def _common_step(times: Array) -> float:
     """Return a length of a step on which all of some sorted times fall."""
     gaps = np.diff(times if len(times) > 1 else np.append(0.0, times))
     usual = (times[-1] - times[0]) / max((gaps / gaps.min()).round().sum(), 1) or gaps[0]
-    places = (times - times[0]) / usual
-    if np.abs(places - places.round()).max() <= ROUNDED:
-        return float(usual)
-    return float(np.gcd.reduce((gaps * 1e6).round().astype(np.int64))) / 1e6
+    for length in (usual, *(1 / parts for parts in PARTS)):
+        places = (times - times[0]) / float(f"{length:.10g}")
+        is_one_each = len(np.unique(places.round())) == len(times)
+        if is_one_each and np.abs(places - places.round()).max() <= ROUNDED / (
+            1 if length == usual else 10
+        ):
+            break
+    return float(length)
 
 
 def _even_periods(clock: Clock, places: _Places, gaps: Array) -> tuple[Array, Array]:

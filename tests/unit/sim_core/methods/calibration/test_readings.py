@@ -168,6 +168,7 @@ def test_sum_leaves_out_a_time_that_lacks_a_part_and_refuses_a_total():
     found = observed(f"{REGIONS}|3,north,5", rows={"region": "sum"})
     assert [each.value for each in found.observations] == [49, 49]
     assert "1 of 3 times" in found.account
+    assert [each.code for each in found.doubts] == ["incomplete-sum"]
     with pytest.raises(UserError, match="'both' seems to be the total"):
         read(f"{REGIONS}|1,both,49|2,both,49", rows={"region": "sum"})
 
@@ -248,7 +249,7 @@ def test_account_names_what_was_converted_and_left_out():
         (
             "reported,a|2020-03-03,1|2020-03-02,2|2020-03-01,3|unknown,38",
             {},
-            "'unknown' is neither",
+            "'unknown' is neither.*remove that row$",
         ),
         ("date,a|01-Mar,1|02-Mar,2", {}, "nor a date with a year"),
         ("date,a|20.03.01,1|20.03.02,2", {}, "could be 2020-03-01 or 2001-03-20"),
@@ -277,6 +278,9 @@ def test_advised_step_suits_uneven_times():
     with pytest.raises(UserError, match=r"such as 0\.01\)"):
         read(text := "time,a|0,1|0.25,2|0.57,3")
     assert read(text, per_step=0.01) == [(0, 1), (25, 2), (57, 3)]
+    with pytest.raises(UserError, match=r"such as 0\.01666666667\)"):
+        read(text := "hours,a|0,1|0.75,2|1.983333333,3")
+    assert read(text, per_step=0.01666666667) == [(0, 1), (45, 2), (119, 3)]
 
 
 def test_slip_in_a_name_loses_no_row_and_points_among_semicolons_get_a_warning():
