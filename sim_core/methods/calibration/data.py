@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 
 from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.numbers import (
@@ -34,11 +35,20 @@ from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 BESIDE = ("sd", "trials")
 """Columns that describe a value: with its column's name before them, or alone if there is only one."""
-NO_VALUES = re.compile(r"unnamed: 0|rownames?|id|#|date|year|quarter|month|week|day")
+NOT_FITTED = re.compile(r"unnamed: 0|rownames?|id|#|date|year|quarter|month|week|day")
 """Columns that number the rows or repeat the time. They are fitted only if they are named."""
 NO_VALUE = re.compile(r"-9{2,}(\.9*0*)?")
 """What stands for a missing value among values that are never negative."""
 MAX_OBSERVATIONS, MAX_LEFT_OUT = 20_000, 8
+
+
+@dataclass
+class _Account:
+    """What is said about a table while it is read."""
+
+    notes: list[str] = field(default_factory=list)
+    doubts: list[Doubt] = field(default_factory=list)
+    in_percent: list[str] = field(default_factory=list)
 
 
 def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Observed:
@@ -47,75 +57,89 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
     Raises:
         UserError: a column is missing, a cell cannot be used, or the table has two readings.
     """
-    if not (cells.find("metric") and cells.find("value")):  # there, a row may well be called `max`
+    if not _long_columns(cells):  # there, a row may well be called `max`
         cells = cells.without_remarks(cells.restored)
     whole, (chosen, choice) = cells, chosen_rows(cells, settings.rows)
-    if (
-        cells := with_a_row_per_time(chosen)
-    ) is not chosen:  # its other numbers are codes, or means
+    cells = with_a_row_per_time(chosen)
+    if cells is not chosen:
         whole = cells
-        if not settings.columns and not cells.find("metric"):
+        if not settings.columns and not _long_columns(
+            cells
+        ):  # its other numbers are codes or means
             settings = settings.model_copy(update={"columns": {VALUE: VALUE}})
-    clock = clock_of(cells, settings, whole, choice.whole)
-    taken = [*(clock.columns if clock else ()), *choice.given]
-    metric, value = cells.find("metric"), cells.find("value")
-    columns: dict[str, Sequence[str | None]]
-    if is_long := metric is not None and value is not None:
-        columns, taken = {str(value): _metrics(cells, str(metric), settings)}, [*taken, str(metric)]
+    clock, long = clock_of(cells, settings, whole, choice.whole), _long_columns(cells)
+    taken = [*(clock.columns if clock else ()), *choice.given, *long]
+    columns: Mapping[str, Sequence[str | None]]
+    if long:
+        columns = {long[1]: _metrics(cells, long[0], settings)}
     else:
         fitted = _value_columns(cells, settings, taken)
         columns = {column: [name] * len(cells.frame) for column, name in fitted.items()}
     names = [name for name in dict.fromkeys(n for own in columns.values() for n in own) if name]
-    expect_known(
-        "metric of the data", settings.series.keys() - {EVERY_METRIC}, names, "calibrate.series"
-    )
+    asked = settings.series.keys() - {EVERY_METRIC}
+    expect_known("metric of the data", asked, names, "calibrate.series")
     times = None
-    if clock is not None or (not is_long and len(cells.frame) > 1):
+    if clock is not None or (not long and len(cells.frame) > 1):
         if clock is None and (grouped := [*choice.added, *choice.repeated]):
             raise ConfigurationError(
                 f"it has no column with times, so the rows of each {grouped[0]} cannot be matched. "
                 "Name that column with calibrate.time, or choose one value in calibrate.rows"
             )
-        has_totals = "total" in map(settings.kind_of, names)
-        times = times_of(clock, len(cells.frame), settings, unit, has_totals=has_totals)
-    notes, doubts, by_metric, in_percent = list[str](), list[Doubt](), dict[str, Found](), []
+        times = times_of(clock, len(cells.frame), settings, unit, set(map(settings.kind_of, names)))
+    account, by_metric = _Account(), dict[str, Found]()
     for column, own in columns.items():
         beside = _beside(cells, column, is_alone=len(columns) == 1)
         taken += [column, *beside.values()]
-        for place, each in _observations(cells, column, own, beside, times, notes):
+        for place, each in _observations(cells, column, own, beside, times, account):
+            if times and not long and each.step is None:
+                raise ConfigurationError(
+                    f"the value {each.value:g} of {each.metric} has no {times.name}"
+                )
             by_metric.setdefault(each.metric, []).append((place, each))
-        doubts += _points_among_semicolons(cells, column)
-        if example := percent_in(cells.frame[column], cells.decimal):
-            notes.append(f"in {column}, {example}")
-            in_percent += _in_percent(own, cells, column, example)
     unused = [name for name in cells.names if name not in taken and cells.frame[name].any()]
     data: list[Observation] = []
     for found in by_metric.values():
-        if times and not is_long and (lost := [each for _, each in found if each.step is None]):
-            raise ConfigurationError(
-                f"the value {lost[0].value:g} of {lost[0].metric} has no {times.name}"
-            )
-        series, said = as_one_series(cells, found, choice, unused)
-        doubts += lost_times(found, series)
+        series, notes = as_one_series(cells, found, choice, unused)
+        account.notes += notes
+        account.doubts += lost_times(found, series)
         data += [each for each in series if each.step is None]
         if times and (series := [each for each in series if each.step is not None]):
-            series, more, warnings = in_periods(series, times, settings)
-            data, said, doubts = [*data, *series], [*said, *more], [*doubts, *warnings]
-        notes += said
-    if not 0 < len(data) <= MAX_OBSERVATIONS:
-        raise ConfigurationError(
-            f"it has {len(data):,} values. Give 1 to {MAX_OBSERVATIONS:,}, which calibrate.columns and calibrate.rows can choose"
-        )
-    if clock is None and times is not None:
-        doubts += _blocks(cells, unused)
-    if unused:
-        more_columns = f" and {len(unused) - MAX_LEFT_OUT} more" * (len(unused) > MAX_LEFT_OUT)
-        notes.append(f"columns left out: {listed(unused[:MAX_LEFT_OUT])}{more_columns}")
-    notes += [f"read as: {'; '.join(cells.how)}"] * bool(cells.how)
-    if is_long:  # as in the file, so that a stored calibration of it is recognised
+            series, notes, doubts = in_periods(series, times, settings)
+            data += series
+            account.notes += notes
+            account.doubts += doubts
+    if long:  # as in the file, so that a stored calibration of it is recognised
         places = {id(each): place for found in by_metric.values() for place, each in found}
         data.sort(key=lambda each: places.get(id(each), 0))
-    data.sort(key=lambda each: each.step or 0)
+    if clock is None and times is not None:
+        account.doubts += _blocks(cells, unused)
+    return _observed(data, times, cells, unused, account)
+
+
+def _long_columns(cells: Cells) -> tuple[str, ...]:
+    """Return the columns `metric` and `value`, if the table has both."""
+    metric, value = cells.find("metric"), cells.find(VALUE)
+    return (metric, value) if metric and value else ()
+
+
+def _observed(
+    data: Sequence[Observation],
+    times: Times | None,
+    cells: Cells,
+    unused: Sequence[str],
+    account: _Account,
+) -> Observed:
+    if not 0 < len(data) <= MAX_OBSERVATIONS:
+        raise ConfigurationError(
+            f"it has {len(data):,} values. Give 1 to {MAX_OBSERVATIONS:,}. Choose them with "
+            "calibrate.columns and calibrate.rows"
+        )
+    notes, data = list(account.notes), sorted(data, key=lambda each: each.step or 0)
+    if unused:
+        more = f" and {len(unused) - MAX_LEFT_OUT} more" * (len(unused) > MAX_LEFT_OUT)
+        notes.append(f"columns left out: {listed(unused[:MAX_LEFT_OUT])}{more}")
+    if cells.how:
+        notes.append(f"read as: {'; '.join(cells.how)}")
     metrics = listed(list(dict.fromkeys(each.metric for each in data)))
     how = times.reading if times else "each is compared with the result of a whole run"
     return Observed(
@@ -123,8 +147,8 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
         time=times.name if times else "step",
         reading=f"{len(data):,} value{'s' * (len(data) > 1)} of {metrics}: {how}",
         notes=tuple(dict.fromkeys(notes)),
-        doubts=tuple(merged(doubts)),
-        in_percent=tuple(in_percent),
+        doubts=tuple(merged(account.doubts)),
+        in_percent=tuple(account.in_percent),
     )
 
 
@@ -144,7 +168,7 @@ def _value_columns(
     beside = {cells.find(f"{name}_{kind}") for name in cells.names for kind in BESIDE}
     free = [name for name in cells.names if name not in (*taken, *beside)]
     names = [
-        name for name in free if name in cells.numeric and not NO_VALUES.fullmatch(name.lower())
+        name for name in free if name in cells.numeric and not NOT_FITTED.fullmatch(name.lower())
     ]
     names = names or [name for name in free if name in cells.numeric] or free
     values = [name for name in names if name.lower() not in BESIDE] or names
@@ -169,14 +193,18 @@ def _observations(
     names: Sequence[str | None],
     beside: Mapping[str, str],
     times: Times | None,
-    notes: list[str],
+    account: _Account,
 ) -> Iterator[tuple[int, Observation]]:
     """Yield the values of a column with their places. `names` has the metric of each row."""
     others = {kind: _numbers(cells, name) for kind, name in beside.items()}
     values = _numbers(cells, column)
+    account.doubts += _points_among_semicolons(cells, column)
+    if example := percent_in(cells.frame[column], cells.decimal):
+        account.notes.append(f"in {column}, {example}")
+        account.in_percent += _in_percent(names, cells, column, example)
     negative = {value for value in values if value < 0}
     if len(negative) == 1 and NO_VALUE.fullmatch(code := f"{min(negative):.15g}"):
-        notes.append(f"in {column}, {code} is read as no value")
+        account.notes.append(f"in {column}, {code} is read as no value")
         values = [math.nan if value < 0 else value for value in values]
     for place, (row, value) in enumerate(zip(cells.frame.index, values, strict=True)):
         if math.isnan(value) or (name := names[place]) is None:

@@ -47,15 +47,16 @@ def in_periods(
             f"shares cannot be added up, so {metric} needs calibrate.series=level"
         )
     notes = [f"for {metric}, {COMPARED[str(kind)]}"]
+    spans = {step: span for step, span in zip(times.steps, times.spans, strict=True) if span}
+    found = [
+        each.model_copy(update={"first": span[0], "step": span[1]})
+        if (span := spans.get(each.step))
+        else each
+        for each in data
+    ]
     if kind == "total":
-        spans = dict(zip(times.steps, times.spans, strict=True))
-        found = [
-            each.model_copy(update={"first": span[0], "step": span[1]})
-            for each in data
-            if (span := spans[each.step])
-        ]
         return found, notes, []
-    rises = _rises(data, is_rise=kind == "running_total")
+    rises = _rises(found, is_rise=kind == "running_total")
     if kind == "running_total_of_steps" and _has_head_start(rises):
         notes.append(
             f"its first value, {rises.pop(0).value:,.10g}, holds earlier times, and is only the starting point"

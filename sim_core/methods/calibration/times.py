@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.analysis.tables.dates import dates_of
-from quorumlab.sim_core.config.calibrate import CalibrateConfig
+from quorumlab.sim_core.config.calibrate import CalibrateConfig, SeriesKind
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.clock import Clock
@@ -19,6 +20,10 @@ from quorumlab.sim_core.text.messages import shown
 
 DAYS = {"hour": 1 / 24, "day": 1.0, "week": 7.0}
 MONTHS = {"month": 1, "quarter": 3, "year": 12}
+BY_MONTHS, BY_DAYS = (
+    {n: name for name, n in MONTHS.items()},
+    {1.0: "day", 7.0: "week", 14.0: "week"},
+)
 PARTS = (1, 2, 4, 10, 12, 20, 24, 60, 100, 1_000, 1_440, 3_600, 10**4, 10**5, 10**6, 10**9)
 """Into how many steps a unit of time is often divided."""
 EXACT, ROUNDED = 1e-6, 0.05
@@ -35,7 +40,7 @@ class Times:
     shown: list[float | None]
     reading: str
     spans: list[tuple[int, int] | None]
-    """If asked for, the first and the last step of each row's period."""
+    """For totals, the first and the last step of each row's period."""
     period: str = ""
     """The unit of the calendar that each row may stand for, if that has several steps."""
     gap: int = 1
@@ -61,64 +66,79 @@ def times_of(
     n_rows: int,
     settings: CalibrateConfig,
     unit: TimeConfig,
-    *,
-    has_totals: bool,
+    kinds: Collection[SeriesKind | None],
 ) -> Times:
-    """Return the steps of the rows. Without a clock, the rows are the steps.
+    """Return the steps of the rows, for series of these kinds. Without a clock, the rows are the steps.
 
     Raises:
         UserError: a time falls between two steps or before the first.
     """
     if clock is None:
         numbers = range(n_rows)
-        reading = f"its rows are steps 0 to {n_rows - 1}, since it has no column with times"
+        reading = f"its rows are steps 0 to {n_rows - 1}, since no column gives times"
         return Times("step", [*numbers], [*map(float, numbers)], reading, [(k, k) for k in numbers])
-    is_short = (unit.unit in DAYS and settings.per_step is None) or any(
-        isinstance(each, str) for each in (settings.per_step, settings.start)
-    )
-    if clock.dates is not None and (clock.numbers is None or is_short):
-        places = _from_dates(clock, clock.dates, settings, unit)
-    else:
-        places = _from_numbers(clock, settings, unit)
-    rows = np.flatnonzero(~np.isnan(places.steps))
-    if not len(rows):
-        raise ConfigurationError(f"column {shown(clock.name)} has no times")
-    _expect_steps(clock, places, ROUNDED if isinstance(settings.per_step, float) else EXACT)
+    places = _places(clock, settings, unit)
     steps = places.steps.round()
-    gaps = np.diff(np.unique(steps[rows]))
+    gaps = np.diff(np.unique(steps[~np.isnan(steps)]))
+    is_even = len(gaps) > 0 and np.mean(gaps <= 1.12 * gaps.min()) > 0.7
+    gap = int(gaps.min()) if is_even else 1
+    periods = None
+    if "total" in kinds:
+        periods = places.months or _even_periods(clock, places, gaps)
+    elif gap > 1 and {"running_total", "running_total_of_steps"} & set(kinds):
+        periods = _periods_so_far(clock, places, gap)
     spans: list[tuple[int, int] | None] = [None] * n_rows
-    if has_totals:
-        firsts, ends = places.months or _even_periods(clock, places, gaps)
-        shift = 0.0 if places.has_origin else np.nanmin(firsts)
-        steps, firsts, ends = steps - shift, (firsts - shift).round(), (ends - shift).round()
+    if periods is not None:
+        shift = 0.0 if places.has_origin else np.nanmin(periods[0])
+        steps, firsts, ends = ((each - shift).round() for each in (steps, *periods))
         if np.nanmin(firsts) < 0:
             raise ConfigurationError(
                 "the first period begins before the first step. Set calibrate.start"
             )
-        spans = [
-            None if math.isnan(a) else (int(a), int(b) - 1)
-            for a, b in zip(firsts, ends, strict=True)
-        ]
-    outer = dict.fromkeys(rows[[steps[rows].argmin(), steps[rows].argmax()]].tolist())
-    at = {row: _span(*span) if (span := spans[row]) else f"step {steps[row]:.0f}" for row in outer}
-    reading = ", and ".join(f"{clock.name} {clock.texts.iloc[row]} is {at[row]}" for row in outer)
-    if (
-        clock.name.lower() == "step"
-        and not has_totals
-        and np.array_equal(steps, places.shown, equal_nan=True)
-    ):
-        reading = f"steps {np.nanmin(steps):g} to {np.nanmax(steps):g}"
-    is_even = len(gaps) > 0 and np.mean(gaps <= 1.12 * gaps.min()) > 0.7
-    gap = int(gaps.min()) if is_even else 1
+        pairs = zip(firsts, ends, strict=True)
+        spans = [None if math.isnan(first) else (int(first), int(end) - 1) for first, end in pairs]
     return Times(
         places.name,
         [None if math.isnan(step) else int(step) for step in steps],
         [None if math.isnan(time) else float(time) for time in places.shown],
-        f"{reading}. Step 0 is the model after its first step",
+        f"{_in_words(clock, steps, spans)}. Step 0 is the model after its first step",
         spans,
         places.period if gap > 1 else "",
         gap,
     )
+
+
+def _places(clock: Clock, settings: CalibrateConfig, unit: TimeConfig) -> _Places:
+    has_words = any(isinstance(each, str) for each in (settings.per_step, settings.start))
+    needs_days = has_words or (unit.unit in DAYS and settings.per_step is None)
+    if clock.dates is not None and (clock.numbers is None or needs_days):
+        places = _from_dates(clock, clock.dates, settings, unit)
+    else:
+        places = _from_numbers(clock, settings, unit)
+    if np.isnan(places.steps).all():
+        raise ConfigurationError(f"column {shown(clock.name)} has no times")
+    _expect_steps(clock, places, ROUNDED if isinstance(settings.per_step, float) else EXACT)
+    return places
+
+
+def _in_words(clock: Clock, steps: Array, spans: Sequence[tuple[int, int] | None]) -> str:
+    """Say which steps the earliest and the latest row have."""
+    is_same = clock.numbers is not None and np.array_equal(steps, clock.numbers, equal_nan=True)
+    if clock.name.lower() == "step" and is_same and not any(spans):
+        return f"steps {np.nanmin(steps):g} to {np.nanmax(steps):g}"
+    outer = dict.fromkeys([int(np.nanargmin(steps)), int(np.nanargmax(steps))])
+    at = {row: _span(*(spans[row] or (int(steps[row]), int(steps[row])))) for row in outer}
+    return ", and ".join(f"{clock.name} {clock.texts.iloc[row]} is {at[row]}" for row in outer)
+
+
+def _periods_so_far(clock: Clock, places: _Places, gap: int) -> tuple[Array, Array] | None:
+    """Return the periods whose ends a running total has reached, unless its times are those very steps."""
+    steps = places.steps.round()
+    if places.period and clock.numbers is not None:  # "week 1" holds all of that week
+        return places.months or (steps, steps + gap)
+    if places.has_origin or (clock.numbers is not None and clock.numbers.min() == 0):
+        return None
+    return places.months or (steps + 1 - gap, steps + 1)
 
 
 def _span(first: int, last: int) -> str:
@@ -147,9 +167,8 @@ def _common_step(times: Array) -> float:
     for length in (usual, *(1 / parts for parts in PARTS)):
         places = (times - times[0]) / float(f"{length:.10g}")
         is_one_each = len(np.unique(places.round())) == len(times)
-        if is_one_each and np.abs(places - places.round()).max() <= ROUNDED / (
-            1 if length == usual else 10
-        ):
+        allowed = ROUNDED if length == usual else ROUNDED / 10
+        if is_one_each and np.abs(places - places.round()).max() <= allowed:
             break
     return float(length)
 
@@ -240,12 +259,7 @@ def _from_dates(
             firsts -= pd.DateOffset(months=n_months - 1)
         calendar = places(firsts), places(firsts + pd.DateOffset(months=n_months))
     word = length if isinstance(length, str) else "day" if length == 1 else "step"
-    gap = _smallest_gap(dates)
-    named = {n: name for name, n in MONTHS.items()}.get(n_months) or {
-        7.0: "week",
-        14.0: "week",
-        1.0: "day",
-    }.get(gap, "")
+    named = BY_MONTHS.get(n_months) or BY_DAYS.get(_smallest_gap(dates), "")
     steps = places(dates)
     return _Places(
         f"{word}s since {start:%Y-%m-%d}", steps, steps, named, given is not None, calendar
@@ -263,10 +277,9 @@ def _step_length(
     if settings.per_step is not None:
         return settings.per_step
     if clock.is_guessed and unit == TimeConfig():
-        names = {n: name for name, n in MONTHS.items()}
         days = dates.dt.normalize()
         gap = _smallest_gap(days if days.nunique() == dates.nunique() else dates)
-        return names.get(_months_apart(dates)) or gap
+        return BY_MONTHS.get(_months_apart(dates)) or gap
     is_named = unit.per_step == 1 and unit.unit in (*DAYS, *MONTHS)
     return unit.unit if is_named else unit.per_step * DAYS.get(unit.unit, 1)
 

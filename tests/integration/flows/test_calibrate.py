@@ -128,7 +128,6 @@ def test_totals_give_the_gamma_posterior_of_their_daily_rate(columns, series):
     settings = [
         *("calibrate.factors={parameters.rate: {low: 1, high: 100}}", "calibrate.noise=poisson"),
         *(f"calibrate.columns={columns}", "calibrate.rows={ward: B}", "calibrate.runs=600"),
-        *["calibrate.start=1"] * (series != "total"),
     ]
     named = (
         "--model",
