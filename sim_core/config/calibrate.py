@@ -84,7 +84,7 @@ def _by_metric(given: Any) -> Any:
 def _by_column(given: Any) -> Any:
     names = [given] if isinstance(given, str) else given or {}
     if isinstance(names, list | tuple):
-        return {str(name): str(name) for name in names}
+        return {name: name for name in names}
     return (
         {str(column): name for column, name in names.items()} if isinstance(names, dict) else names
     )
@@ -97,9 +97,12 @@ def _for_every_metric(given: Any) -> Any:
 def _as_cells(given: Any) -> Any:
     if not isinstance(given, dict):
         return given or {}
+    lists = {
+        column: own if isinstance(own, list | tuple) else [own] for column, own in given.items()
+    }
     return {
-        str(column): list(map(str, cells if isinstance(cells, list | tuple) else [cells]))
-        for column, cells in given.items()
+        str(column): [str(cell) if isinstance(cell, int | float) else cell for cell in cells]
+        for column, cells in lists.items()
     }
 
 
