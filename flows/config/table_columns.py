@@ -149,15 +149,11 @@ def reading_of(
     """Say how a table was read. `row` is what one of its rows is, and `label` the column that names them."""
     from quorumlab.sim_core.analysis.tables.numbers import percent_in
 
-    n, own = (
-        len(cells.frame),
-        [name for name, key in keys.items() if key.removeprefix("parameters.") == name],
-    )
-    sets = [*(f"{name} sets {key}" for name, key in keys.items() if name not in own)]
-    parts = [
-        f"{n:,} {row}{'s' * (n != 1)}" + (f" of {listed(own)}" if own else ""),
-        *[listed(sets)] * bool(sets),
-    ]
+    n = len(cells.frame)
+    own = [name for name, key in keys.items() if key in (name, f"parameters.{name}")]
+    parts = [f"{n:,} {row}{'s' * (n != 1)}" + (f" of {listed(own)}" if own else "")]
+    if others := [f"{name} sets {key}" for name, key in keys.items() if name not in own]:
+        parts.append(listed(others))
     parts += [f"named by the column {label}"] * bool(label)
     for name, key in keys.items():
         if not isinstance(known.get(key), str | list) and name in cells.numeric:

@@ -12,11 +12,12 @@ from scipy.stats import rankdata
 
 from quorumlab.sim_core.analysis.comparison.formatting import percent, plain, some
 from quorumlab.sim_core.config.factors import Factor
+from quorumlab.sim_core.methods.calibration import approximate
 from quorumlab.sim_core.methods.calibration.findings import short
 from quorumlab.sim_core.methods.calibration.fit import Fit, values_of
 from quorumlab.sim_core.methods.calibration.noise import NoiseModel
 from quorumlab.sim_core.methods.calibration.sampler import FEWEST_DRAWS, Posterior
-from quorumlab.sim_core.methods.calibration.weights import Array, Indices
+from quorumlab.sim_core.methods.calibration.weights import Array, Indices, have_values
 from quorumlab.sim_core.text.doubts import Doubt
 
 RARE = 0.002
@@ -26,8 +27,8 @@ FAR = 4.5
 FEWEST_IN_GROUP, MAX_DOUBTS_OF_A_KIND = 5, 3
 LITTLE_LEARNT = 0.8
 """The posterior's standard deviation over the prior's, in normal scores."""
-STILL_NARROWING = 1.35
-"""Chance alone seldom makes an interval from half of the runs so many times as wide."""
+TOO_WIDE, FEWEST_FRESH_RUNS = 1.8, 50
+"""A posterior that has converged has a factor of about 1 or less."""
 MORE_SPREAD = {
     "poisson": "calibrate.noise=negative_binomial",
     "binomial": "calibrate.noise=negative_binomial on a series of expected counts",
@@ -121,29 +122,41 @@ def few_draws(fit: Fit) -> Iterator[Doubt]:
             "intervals are probably too wide",
             advice=f"{more}. For a random model, also try calibrate.noise=none",
         )
-    elif fit.noise is None and (narrowing := _still_narrowing(fit)):
-        key = max(narrowing, key=narrowing.__getitem__)
+    elif fit.noise is None and (wide := _too_wide(fit)):
+        key = max(wide, key=wide.__getitem__)
         yield Doubt(
             "not-converged",
-            f"more runs would still narrow the intervals: with half of the runs, that of {key} was "
-            f"{narrowing[key]:.1f} times as wide",
-            tuple(narrowing),
+            "more runs would still narrow the intervals: a run of the model pins "
+            f"{key} down {wide[key]:.1f} times as closely as this fit does",
+            tuple(wide),
             f"{more}. If you know how the data scatter, a noise model needs far fewer runs",
         )
 
 
-def _still_narrowing(fit: Fit) -> dict[str, float]:
-    """Return how much wider the posterior was after half of the runs, where that is much."""
-    if len(fit.sampler.sizes) < 2:
+def _too_wide(fit: Fit) -> dict[str, float]:
+    """Return the parameters that the fresh runs reveal much more closely than the data have, and by what factor.
+
+    The data are like one run. So if the posterior is right, another run can only halve its variance.
+    """
+    has_values = have_values(fit.simulated[-1])
+    if has_values.sum() < FEWEST_FRESH_RUNS:
         return {}
-    before, now = (
-        np.diff(np.quantile(each.draws, [0.05, 0.95], axis=0), axis=0)[0]
-        for each in (fit.posterior_at_half(), fit.posterior)
-    )
+    points = fit.posterior.draws[: fit.n_fresh][has_values]
+    gaps = approximate.scaled(fit.simulated[-1][has_values] - fit.observed)
+    errors = points - approximate.regression(points, gaps, np.ones(len(points))).fitted
+
+    def spreads(values: Array) -> Array:
+        low, high = np.quantile(values, [0.16, 0.84], axis=0)  # a few far runs may hide the others
+        return np.array([values.std(axis=0), high - low])
+
+    ratios = (spreads(points) / np.maximum(spreads(errors), 1e-100)).max(axis=0)
+    factors = np.sqrt(np.maximum(ratios**2 - 1, 0)).tolist()
     return {
-        short(key): float(wide / narrow)
-        for (key, prior), wide, narrow in zip(fit.priors.items(), before, now, strict=True)
-        if not isinstance(prior, list) and wide > STILL_NARROWING * narrow > 0
+        short(key): factor
+        for (key, prior), factor in zip(fit.priors.items(), factors, strict=True)
+        if factor > TOO_WIDE
+        and not isinstance(prior, list)
+        and not getattr(prior, "integer", False)
     }
 
 

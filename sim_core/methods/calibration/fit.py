@@ -138,11 +138,6 @@ class Fit:
         with threadpool_limits(1):
             return self.sampler.posterior(self.settings.draws)
 
-    def posterior_at_half(self) -> Posterior:
-        """Return what about half of the runs would have given."""
-        with threadpool_limits(1):
-            return self.sampler.at_half().posterior(self.settings.draws)
-
 
 def lacks_randomness(simulated: Array) -> bool:
     """Return whether the first runs follow from their parameters alone.

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping, Sequence
-from copy import copy
 from dataclasses import dataclass, field
 
 import numpy as np
@@ -169,16 +168,6 @@ class Sampler:
             choices=self._choices(points),
             is_movable=~np.isin(np.arange(self._d), list(self._lists)),
         )
-
-    def at_half(self) -> Sampler:
-        """Return the sampler as it was after the round that ended nearest to half of its runs."""
-        ends = np.cumsum([len(values) for values in self._simulated])
-        n_rounds = int(np.abs(ends - ends[-1] / 2).argmin()) + 1
-        earlier = copy(self)
-        earlier.sample, earlier._results, earlier._simulated = Sample(self._d), [], []  # noqa: SLF001
-        for end, values in zip(ends[:n_rounds], self._simulated, strict=False):
-            earlier.tell(self.sample.points[end - len(values) : end], values)
-        return earlier
 
     def posterior(self, n: int) -> Posterior:
         """Return `n` draws from the posterior, given the rounds so far."""
