@@ -56,7 +56,7 @@ def study(tmp_path_factory):
         ran("-m", *SHOP, "parameters.staff=1,2", "uncertainty.table=fit", name="staff")
         done = call("archive", "staff", str(archive))
         assert done.code == 0, done.err
-        assert "from your project: base.txt, conf/study/a.yaml, seen.csv, shop.py" in done.out
+        assert "project: CITATION.cff, base.txt, conf/study/a.yaml, seen.csv, shop.py" in done.out
         assert "exists" in call("archive", "staff", str(archive)).err
         assert (
             "as calibrate.data"
