@@ -213,7 +213,7 @@ class Subject:
         return self._scripts[number]
 
     def request(self, number: int) -> Values:
-        """Return what the model's process is told about a run."""
+        """Return the request for a run to the model's process."""
         settings, replicate = self._run(number)
         isolation = fork_or_process(settings, self.host.description)
         return prepared_request(settings, replicate, self.host, isolation)
