@@ -7,6 +7,7 @@ import signal
 import sys
 import threading
 import traceback
+from types import FrameType
 from typing import Any
 
 import typer
@@ -74,8 +75,11 @@ def expect_system(arguments: list[str]) -> None:
         expect_unix(f"`quorumlab {arguments[0]}`")
 
 
-def stop(*_: object) -> None:
+def stop(_: int, frame: FrameType | None) -> None:
     """End the command so that it can be resumed; a second Ctrl-C does not wait for that."""
+    if any(call.f_code is repeat_lost_stop.__code__ for call, _ in traceback.walk_stack(frame)):
+        interrupt_soon()  # Python discards the exceptions of that hook too
+        return
     signal.signal(signal.SIGINT, lambda *_: os._exit(Interrupted.exit_code))
     for number in STOP_SIGNALS:
         signal.signal(number, signal.SIG_IGN)
@@ -88,7 +92,12 @@ def repeat_lost_stop(lost: sys.UnraisableHookArgs) -> None:
         sys.__unraisablehook__(lost)
         return
     signal.signal(signal.SIGINT, stop)
-    threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGINT)).start()  # not within this hook
+    interrupt_soon()
+
+
+def interrupt_soon() -> None:
+    """Send Ctrl-C to this process in a moment."""
+    threading.Timer(0.05, os.kill, (os.getpid(), signal.SIGINT)).start()
 
 
 def warn_of_thread(failure: threading.ExceptHookArgs) -> None:
