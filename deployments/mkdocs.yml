@@ -95,58 +95,54 @@ plugins:
 nav:
   - Start:
       - Contents: index.md
-      - concepts.md
       - tutorial/first-experiment.md
+      - tutorial/your-own-model.md
       - tutorial/your-project.md
-      - tutorial/your-own-agent.md
       - tutorial/whole-study.md
-      - tutorial/as-a-service.md
-  - Guides:
+      - tutorial/your-own-agent.md
+  - Your model:
+      - reference/models.md
+      - guides/reuse-and-checkpoints.md
+      - guides/agents.md
+      - guides/validation.md
+      - guides/project.md
+      - guides/speed.md
+  - Experiments:
       - guides/sweep.md
       - guides/compare.md
       - guides/tables.md
+      - guides/metrics.md
+      - guides/analyse.md
       - guides/uncertainty.md
       - guides/calibrate.md
       - guides/archive.md
-      - guides/metrics.md
-      - guides/analyse.md
       - guides/python.md
-      - guides/your-own-model.md
-      - guides/agents.md
-      - guides/reuse-and-checkpoints.md
-      - guides/model-options.md
-      - guides/validation.md
-      - guides/project.md
-      - guides/traffic.md
-      - guides/plugins.md
-      - guides/speed.md
-      - guides/long-sweeps.md
-      - guides/resume-and-verify.md
+      - explanation/statistics.md
+  - Operation:
       - guides/services.md
       - guides/mlflow.md
       - guides/monitoring.md
+      - guides/troubleshooting.md
       - guides/cluster.md
       - guides/deploy.md
       - guides/upgrade.md
-      - guides/troubleshooting.md
+      - explanation/reliability.md
+      - explanation/performance.md
+  - Built-in model:
+      - explanation/model.md
+      - explanation/studies.md
+      - reference/laws.md
+      - reference/metrics.md
+      - reference/detectors.md
+      - guides/traffic.md
+      - guides/plugins.md
   - Reference:
       - reference/commands.md
       - reference/configuration.md
       - reference/api.md
-      - reference/models.md
-      - reference/metrics.md
-      - reference/detectors.md
       - reference/ledger.md
       - reference/errors.md
       - reference/limits.md
-      - reference/laws.md
-  - Explanation:
-      - explanation/model.md
-      - explanation/determinism.md
-      - explanation/statistics.md
-      - explanation/reliability.md
-      - explanation/performance.md
-      - explanation/studies.md
   - Project:
       - README: project/readme.md
       - Changes: project/changelog.md

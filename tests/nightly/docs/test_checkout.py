@@ -15,7 +15,7 @@ from tests.support.commands.shell import Shell, copy_checkout
 from tests.support.docs.pages import README, ROOT, assert_output_is_shown, blocks_of, text_of
 
 pytestmark = pytest.mark.timeout(3_600)
-GUIDES = ROOT / "docs" / "guides"
+DOCS = ROOT / "docs"
 TARGETS = re.findall(r"(?m)^\| `make (\S+)`", text_of(ROOT / "docs/reference/commands.md"))
 COLLECT = "export PYTEST_ADDOPTS=--collect-only"
 """Targets that start tests only collect them. Otherwise this file would run itself."""
@@ -71,13 +71,13 @@ def test_lowest_versions_of_the_dependencies_work(shell: Shell, tmp_path: Path) 
 
 def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) -> None:
     def save(page: str, path: Path, language: str = "yaml") -> None:
-        blocks = [b for b in blocks_of(GUIDES / page) if b.file in (None, path.name)]
+        blocks = [b for b in blocks_of(DOCS / page) if b.file in (None, path.name)]
         text = next(b.text for b in blocks if b.language == language)
         path.write_text(text)
 
-    save("sweep.md", shell.folder / "conf/study/mine.yaml")
-    save("your-own-model.md", tmp_path / "epidemic.py", "python")
-    save("traffic.md", tmp_path / "firewall.yaml")
+    save("guides/sweep.md", shell.folder / "conf/study/mine.yaml")
+    save("tutorial/your-own-model.md", tmp_path / "epidemic.py", "python")
+    save("guides/traffic.md", tmp_path / "firewall.yaml")
     rows = (f"{n % 7},{n % 11},{n % 13},1,{'accept' if n % 9 else 'drop'}" for n in range(9_000))
     (tmp_path / "log.csv").write_text("\n".join(rows))
     output = shell.run(f"""

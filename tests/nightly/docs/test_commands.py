@@ -94,8 +94,6 @@ def test_all_commands_of_a_page_work(
 def test_commands_of_the_services_page_work(tmp_path: Path) -> None:
     program = Program(tmp_path)
     up, *others, down = (b.text for b in blocks_of(SERVICES) if b.lines and b.mark is None)
-    tutorial = commands_of(ROOT / "docs" / "tutorial" / "as-a-service.md")
-    assert all(argv in commands_of(SERVICES) for argv in tutorial)
     try:
         follow_line(program, up)
         address = Services(program, ()).entries["Prefect"]["address"]  # port 4200 may be in use
@@ -116,7 +114,8 @@ def test_dashboard_starts_alone(tmp_path: Path) -> None:
 
 def test_commands_in_tables_and_sentences_work(program: Program) -> None:
     (program.folder / "sim.py").write_text("import sys; print('beds:', sys.argv[2])")
-    (command,) = re.findall(r"`('python sim.py .+?')`", text_of(GUIDES / "your-own-model.md"))
+    page = text_of(ROOT / "docs" / "tutorial" / "your-own-model.md")
+    (command,) = re.findall(r"`('python sim.py .+?')`", page)
     small = "experiment.replicates=2 tracking=off"
     for line, expected in {
         "run simulation.nodes=7 --cfg job": "nodes: 7",

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from itertools import pairwise
 from pathlib import Path
 
 import pytest
@@ -43,3 +44,18 @@ def test_pages_name_no_folder_of_one_machine() -> None:
     folders = r"(?<![\w.~])/(?:work|tmp|root|home|Users|var)/\S*"
     found = {name_of(page): re.findall(folders, page.read_text("utf-8")) for page in PAGES}
     assert {page: names for page, names in found.items() if names} == {}
+
+
+def test_contents_list_each_page_once() -> None:
+    docs = ROOT / "docs"
+    listed = [target for target, _ in targets_of(docs / "index.md") if target != README]
+    pages = {*docs.rglob("*.md")} - {docs / "index.md", docs / "decisions" / "README.md"}
+    assert sorted(listed) == sorted(pages)
+
+
+def test_each_tutorial_ends_by_naming_the_next() -> None:
+    contents = ROOT / "docs" / "index.md"
+    tutorials = [page for page, _ in targets_of(contents) if page.parent.name == "tutorial"]
+    assert tutorials[0] in {target for target, _ in targets_of(README)}
+    for page, following in pairwise([*tutorials, contents]):
+        assert f"{following.name})" in page.read_text("utf-8").splitlines()[-1], page

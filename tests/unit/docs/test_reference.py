@@ -91,7 +91,7 @@ def test_every_metric_is_described(make_model: Callable[..., NetworkModel]) -> N
     page = reference("metrics", "## Step metrics")
     assert [name for name in of_steps if f"`{name}`" not in page] == []
     guide = (DOCS / "guides" / "monitoring.md").read_text("utf-8")
-    assert [name for name in METRICS if f"| `{name}` |" not in guide] == []
+    assert [name for name in METRICS if f"`{name}`" not in guide] == []
 
 
 def test_every_command_and_exit_code_is_described() -> None:

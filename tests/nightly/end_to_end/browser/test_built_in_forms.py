@@ -1,6 +1,6 @@
 """The wheel in an empty environment and folder: the quick start, `up`, a form, `down`.
 
-With QUORUMLAB_SCREENSHOTS=1 it takes the pictures of docs/tutorial/as-a-service.md.
+With QUORUMLAB_SCREENSHOTS=1 it takes the pictures of docs/guides/services.md.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The cluster of docs/tutorial/your-project.md, from the wheel."""
+"""The cluster of docs/guides/cluster.md, from the wheel."""
 
 import json
 from dataclasses import replace
