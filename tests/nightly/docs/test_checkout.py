@@ -16,7 +16,7 @@ from tests.support.docs.pages import README, ROOT, assert_output_is_shown, block
 
 pytestmark = pytest.mark.timeout(3_600)
 DOCS = ROOT / "docs"
-TARGETS = re.findall(r"(?m)^\| `make (\S+)`", text_of(ROOT / "docs/reference/commands.md"))
+TARGETS = re.findall(r"`make (\S+)`", text_of(DOCS / "reference" / "commands.md"))
 COLLECT = "export PYTEST_ADDOPTS=--collect-only"
 """Targets that start tests only collect them. Otherwise this file would run itself."""
 ACTIVATE = "source .venv/bin/activate"

@@ -29,6 +29,7 @@ from quorumlab.sim_core.network.settings.traffic import TableTraffic
 from quorumlab.sim_core.runs import run_row
 from quorumlab.sim_core.text import yaml_limits
 from quorumlab.sim_core.versions import delivery, fingerprints, freeze, layout
+from quorumlab.tasks.mlflow import content
 from tests.support.docs.pages import ROOT
 
 UNITS = {"": 1, " KiB": 2**10, " MiB": 2**20, " GiB": 2**30}
@@ -65,6 +66,7 @@ def test_page_has_the_limits_of_the_code() -> None:
         ],
         "Archive, unpacked": [container.MAX_MEGABYTES, container.MAX_ENTRIES],
         "Experiment": [LimitsConfig().max_runs],
+        "Points in MLflow": [content.MAX_POINTS],
         "Run": [run_row.MAX_STEPS],
         "Built-in model": [bound(SimulationConfig, key) for key in ("nodes", "flows_per_node")],
         "Its time per run": [LimitsConfig().max_seconds, model.MAX_FLOWS_PER_SECOND],

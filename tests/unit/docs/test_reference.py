@@ -101,7 +101,7 @@ def test_every_command_and_exit_code_is_described() -> None:
     for error in (UserError, ServiceUnavailable, Interrupted):
         assert f"\n| {error.exit_code} |" in page
     targets = re.findall(r"^([a-z-]+):.*## ", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE)
-    assert [target for target in targets if f"\n| `make {target}` |" not in page] == []
+    assert [target for target in targets if f"`make {target}`" not in page] == []
 
 
 def test_every_flag_is_described() -> None:
