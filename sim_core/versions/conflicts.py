@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from quorumlab.sim_core.folders.user_folders import private_folder
@@ -55,3 +55,14 @@ def _mark(*key: str) -> Path:
     folder = private_folder() / "written"
     folder.mkdir(exist_ok=True)
     return folder / content_hash(list(key))
+
+
+def own_tracking(written: Iterable[Path]) -> Iterator[Doubt]:
+    """Yield a warning if a run has written to the places where MLflow logs by default."""
+    if any(path.name == "mlflow.db" or "mlruns" in path.parts for path in written):
+        yield Doubt(
+            "own-tracking",
+            "The model logs to MLflow in its private copy of the project, so MLflow will not show all runs",
+            advice="Start a server, for example with quorumlab up, and give its address to "
+            "mlflow.set_tracking_uri() in the model",
+        )

@@ -21,7 +21,7 @@ from quorumlab.sim_core.records.stored import table_file
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Content
 from quorumlab.sim_core.versions.collection import UNCHECKED, collect_outputs
-from quorumlab.sim_core.versions.conflicts import collisions, missed_outputs
+from quorumlab.sim_core.versions.conflicts import collisions, missed_outputs, own_tracking
 from quorumlab.sim_core.versions.copies import remove
 from quorumlab.sim_core.versions.manifest import Opened, RunInputs
 from quorumlab.sim_core.versions.mentions import absolute
@@ -139,6 +139,7 @@ class RunFolder:
         collected = Collected(warnings=self._inputs.warnings(self.manifest))
         collected.warnings += missed_outputs(checkout, opened)
         collected.warnings += collisions(checkout, opened, self._began_ns)
+        collected.warnings += own_tracking(Path(output.name) for output in found)
         if not self._is_dry:
             self._inputs.record_files(opened, self._host.written)
         if found:

@@ -21,7 +21,8 @@ from quorumlab.tasks.mlflow.groups import VIEW
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
 from tests.integration.tasks.mlflow.test_tracking import KilledError
 from tests.support.commands.inline import call, own_environment, run_inline
-from tests.support.commands.program import kill_everything, start_service
+from tests.support.commands.program import kill_everything
+from tests.support.services.mlflow_server import start_mlflow
 from tests.support.services.ports import free_port
 
 MARK = "quorumlab.workspace"
@@ -31,13 +32,8 @@ SMALL = ("adaptation.enabled=false", "simulation={nodes: 6, flows_per_node: 8, s
 @pytest.fixture(scope="module")
 def address(tmp_path_factory: pytest.TempPathFactory, database: Path) -> Iterator[str]:
     folder, port = tmp_path_factory.mktemp("served"), free_port()
-    argv = ["server", "--host", "127.0.0.1", "--port", str(port), "--workers", "1"]
-    argv += ["--backend-store-uri", f"sqlite:///{shutil.copy(database, folder)}"]
-    argv += ["--artifacts-destination", str(folder / "files")]
-    quiet = {"MLFLOW_SERVER_ENABLE_JOB_EXECUTION": "false", "MLFLOW_DISABLE_TELEMETRY": "true"}
-    url = f"http://127.0.0.1:{port}"
-    process = start_service("mlflow", argv, folder / "log", quiet, f"{url}/health")
-    yield url
+    process = start_mlflow(port, Path(shutil.copy(database, folder)))
+    yield f"http://127.0.0.1:{port}"
     kill_everything(process)
 
 

@@ -17,10 +17,10 @@ from tests.support.commands.program import (
     Program,
     call_prefect,
     kill_everything,
-    start_service,
 )
 from tests.support.faults.experiment import assert_undisturbed, command, is_stopped
 from tests.support.services.deployments import Service
+from tests.support.services.mlflow_server import start_mlflow
 from tests.support.services.ports import free_port
 
 pytestmark = pytest.mark.timeout(1_200)
@@ -241,15 +241,7 @@ def test_mlflow_may_go_away(tmp_path: Path, undisturbed: dict[str, Any], point: 
     """The experiment finishes, and `reconcile` publishes it later."""
     port, database = free_port(), tmp_path / "served.db"
     url = f"http://127.0.0.1:{port}"
-
-    def start_mlflow() -> subprocess.Popen[str]:
-        argv = ["server", "--host", "127.0.0.1", "--port", str(port), "--workers", "1"]
-        argv += ["--backend-store-uri", f"sqlite:///{database}"]
-        argv += ["--artifacts-destination", str(tmp_path / "served")]
-        environment = {"MLFLOW_SERVER_ENABLE_JOB_EXECUTION": "false"}
-        return start_service("mlflow", argv, tmp_path / "log", environment, f"{url}/health")
-
-    mlflow = start_mlflow()
+    mlflow = start_mlflow(port, database)
     try:
         program = Program(tmp_path, {"QUORUMLAB_FAULT": f"{point}:stop:{tmp_path / 'once'}"})
         overrides = ("tracking=mlflow_server", f"tracking.uri={url}", "orchestrator=none")
@@ -257,7 +249,7 @@ def test_mlflow_may_go_away(tmp_path: Path, undisturbed: dict[str, Any], point: 
         kill_everything(mlflow)
         code, output = resume(process)
         assert code == 0, output
-        mlflow = start_mlflow()
+        mlflow = start_mlflow(port, database)
         reconcile(program)
         assert_undisturbed(program, undisturbed, database)
     finally:

@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.commands.program import Program, kill_everything, start_service
+from tests.support.commands.program import Program, kill_everything
 from tests.support.faults.experiment import published
+from tests.support.services.mlflow_server import start_mlflow
 from tests.support.services.ports import free_port
 
 pytestmark = pytest.mark.timeout(900)
@@ -103,24 +104,15 @@ def test_no_stop_leaves_a_run_running(program, gates):
 def test_sweep_outlives_its_mlflow_and_its_driver(program, gates, tmp_path_factory):
     folder, port = tmp_path_factory.mktemp("served"), free_port()
     url, database = f"http://127.0.0.1:{port}", folder / "mlflow.db"
-
-    def start_mlflow():
-        argv = ["server", "--host", "127.0.0.1", "--port", str(port), "--workers", "1"]
-        argv += ["--backend-store-uri", f"sqlite:///{database}"]
-        argv += ["--artifacts-destination", str(folder / "files")]
-        quiet = {"MLFLOW_SERVER_ENABLE_JOB_EXECUTION": "false", "MLFLOW_DISABLE_TELEMETRY": "true"}
-        server = start_service("mlflow", argv, folder / "log", quiet, f"{url}/health")
-        program.started.append(server)
-        return server
-
-    server = start_mlflow()
+    server = start_mlflow(port, database)
+    program.started.append(server)
     process = program.start(*SWEEP, "tracking=mlflow_server", f"tracking.uri={url}")
     await_means(program, process, database, 10)
     runs = states(database)
     kill_everything(server)
     (gates / "2").unlink()
     assert any("no live updates" in line for line in process.stdout)
-    start_mlflow()
+    program.started.append(start_mlflow(port, database))
     await_means(program, process, database, 10, 20)
     copy = shutil.copytree(program.workspace, folder / "copy", symlinks=True)
     assert program.run("status", "--workspace", str(copy)).returncode == 0
