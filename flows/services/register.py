@@ -2,7 +2,7 @@
 
     python -m quorumlab.flows.services.register [--type TYPE] [--template FILE] [--replace]
 
-It also sets up crash detection. You can safely run it again.
+It also sets up crash detection, and skips scheduled runs that were missed. You can safely run it again.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from prefect.settings import get_current_settings
 from typer import BadParameter, Option
 
 from quorumlab.flows.services.heartbeats import register_crash_detection
+from quorumlab.flows.services.missed_runs import skip_missed_runs
 from quorumlab.flows.services.project_deployments import project_deployments
 from quorumlab.flows.services.start_stop import POOL, REPORT, WARNING
 from quorumlab.sim_core.text.messages import MAX_REASON, shortened
@@ -70,6 +71,8 @@ def register(
     _deploy(yaml.safe_dump(built_in))
     register_crash_detection()
     register_project()
+    if n_skipped := skip_missed_runs(POOL):
+        print(f"{REPORT}scheduled runs that were due while no worker ran are skipped: {n_skipped}")
 
 
 def _registered_folder() -> Path | None:

@@ -1,5 +1,6 @@
 """Workspaces that use one Prefect server leave each other's flow runs and deployments alone."""
 
+from datetime import UTC, datetime, timedelta
 from unittest.mock import patch
 
 import psutil
@@ -7,7 +8,7 @@ import pytest
 from prefect.client.orchestration import get_client
 from prefect.client.schemas.actions import WorkPoolCreate
 from prefect.client.schemas.filters import FlowRunFilter
-from prefect.states import Running
+from prefect.states import Late, Running
 from rich.console import Console
 from typer import BadParameter
 
@@ -16,6 +17,7 @@ from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.flows.prefect_flow import call_flow, experiment
 from quorumlab.flows.services import register
 from quorumlab.flows.services.heartbeats import AUTOMATION, register_crash_detection
+from quorumlab.flows.services.missed_runs import skip_missed_runs
 from quorumlab.flows.services.processes import PREFECT, Service, start_time, write_services
 from quorumlab.sim_core.folders.workspace import Workspace
 from tests.support.commands.inline import QUICK
@@ -82,3 +84,22 @@ def test_deployments_of_another_folder_are_replaced_only_on_request(client, tmp_
         register.register(replace=True)
         register.register()
     client.delete_work_pool(register.POOL)
+
+
+def test_scheduled_runs_that_no_worker_could_start_in_time_are_skipped(client):
+    flow, deployments = client.create_flow_from_name("missed"), {}
+    for pool in ("deserted", "busy", "of a colleague"):
+        client.create_work_pool(WorkPoolCreate(name=pool, type="process"))
+        deployments[pool] = client.create_deployment(flow, pool, work_pool_name=pool)
+    client.send_worker_heartbeat("busy", "worker")
+
+    def due(pool, hours_ago, tags=("auto-scheduled",)):
+        state = Late(scheduled_time=datetime.now(UTC) - timedelta(hours=hours_ago))
+        return client.create_flow_run_from_deployment(deployments[pool], state=state, tags=tags).id
+
+    missed = [due("deserted", 30), due("deserted", 1.1)]
+    kept = [due("deserted", 0.9), due("deserted", -5), due("deserted", 30, tags=())]
+    kept += [due("busy", 30), due("of a colleague", 30)]
+    assert (skip_missed_runs("deserted"), skip_missed_runs("busy")) == (2, 0)
+    assert {client.read_flow_run(run).state_name for run in missed} == {"Skipped"}
+    assert {client.read_flow_run(run).state_name for run in kept} == {"Late"}
