@@ -46,7 +46,7 @@ hooks:
 
 exclude_docs: |
   /decisions/
-  *.py
+  /*.py
   __pycache__/
 
 validation:

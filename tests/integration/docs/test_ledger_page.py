@@ -17,7 +17,7 @@ import pytest
 
 from quorumlab.sim_core.models.network.tables import ENTRY_TABLES
 from quorumlab.sim_core.network.settings import NetworkConfig
-from tests.support.docs.pages import ROOT, blocks_of
+from tests.support.docs.pages import ROOT
 from tests.support.ledger.ledger_tools import execute, open_ledger, register, run_specs
 
 PAGE = ROOT / "docs" / "reference" / "ledger.md"
@@ -52,9 +52,9 @@ def connection(database: Path) -> Iterator[sqlite3.Connection]:
 def test_example_recomputes_the_head_and_notices_a_change(
     database: Path, connection: sqlite3.Connection
 ) -> None:
-    (example,) = (block.text for block in blocks_of(PAGE) if block.language == "python")
+    example = ROOT / "docs" / "examples" / "recompute.py"
     # Without any package but Python's own.
-    argv = [sys.executable, "-I", "-S", "-c", example, str(database), ""]
+    argv = [sys.executable, "-I", "-S", str(example), str(database), ""]
     ((head,),) = connection.execute("SELECT head FROM run")
     assert head in subprocess.run(argv, capture_output=True, text=True, check=True).stdout
     connection.execute("UPDATE alert SET flow = flow + 40 WHERE node = 69")

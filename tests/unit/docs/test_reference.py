@@ -111,9 +111,10 @@ def test_every_flag_is_described() -> None:
 
 
 def columns_below(heading: str) -> list[tuple[str, str]]:
-    """Return the first two cells of a table of the page about the ledger."""
+    """Return each name in a table of the page about the ledger, with the cell beside it."""
     text = reference("ledger", f"### {heading}")
-    return re.findall(r"^\| `(\w+)`(?: \*)? \| ([^|]*?) \|", text, flags=re.MULTILINE)
+    rows = re.findall(r"^\| (`[\w`, ]+`)(?: \*)? \| ([^|]*?) \|", text, flags=re.MULTILINE)
+    return [(name, cell) for names, cell in rows for name in re.findall(r"\w+", names)]
 
 
 @pytest.mark.parametrize("table", RECORDS, ids=lambda table: table.name)
