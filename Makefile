@@ -82,9 +82,10 @@ format: setup-dev  ## rewrite the code in the project's format
 	@$(BIN)/ruff format .
 	@$(BIN)/ruff check --fix .
 
+RESOLUTION ?= highest
 LOCK := uv pip compile --quiet $(if $(UPGRADE),--upgrade) --universal --python-version 3.11 --generate-hashes --no-emit-index-url --no-header --no-annotate
-lock: setup  ## update the lock files from pyproject.toml (UPGRADE=1 takes the newest versions)
-	@PATH=$$PATH:.uv/bin $(LOCK) pyproject.toml --extra all --group build -o requirements.lock
+lock: setup  ## update the lock files from pyproject.toml (UPGRADE=1 takes the newest versions, or with RESOLUTION=lowest-direct the oldest)
+	@PATH=$$PATH:.uv/bin $(LOCK) --resolution $(RESOLUTION) pyproject.toml --extra all --group build -o requirements.lock
 	@PATH=$$PATH:.uv/bin $(LOCK) --group dev -c requirements.lock -o requirements-dev.lock
 
 clean-venv:  ## remove .venv

@@ -25,3 +25,22 @@ jobs:
         with:
           python: "3.13"
       - run: make ${{ matrix.target }}
+
+  ranges: # both ends of the versions that pyproject.toml allows
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {python: "3.11", resolution: lowest-direct}
+          - {python: "3.13", resolution: highest}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/prepare
+        with:
+          python: ${{ matrix.python }}
+      - run: make lock UPGRADE=1 RESOLUTION=${{ matrix.resolution }}
+      - run: make test-all

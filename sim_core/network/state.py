@@ -41,7 +41,8 @@ def layout_of(table: Any) -> dict[str, Layout]:
     for name, hint in get_type_hints(table, include_extras=True).items():
         if hasattr(hint, "__metadata__"):  # Annotated[NDArray[type], *lengths]
             array, *lengths = get_args(hint)
-            layout[name] = np.dtype(get_args(get_args(array)[1])[0]), tuple(lengths)
+            scalar = get_args(array)[-1]  # before NumPy 2.5, it is wrapped in `np.dtype[...]`
+            layout[name] = np.dtype(*get_args(scalar) or [scalar]), tuple(lengths)
     return layout
 
 

@@ -76,7 +76,7 @@ files:
 
   simulated_network.py: 8868d65fef4fc73f7a15963eabe6641b
 
-  state.py: 57144711d90b0664b708c32ce037d28e
+  state.py: a426c5506b3a3197562346203a4d0982
 
   state_layout.py: d148b8daa66f69dd84060a39c9d74cb1
 

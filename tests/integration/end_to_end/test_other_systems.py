@@ -25,7 +25,8 @@ def remove(module, names):
             module.__all__.remove(name)
 
 def hide_kernel_files(event, arguments):
-    if event in ("open", "os.listdir") and str(arguments[0]).startswith(("/proc/", "/sys/")):
+    is_read = event in ("open", "os.listdir", "os.scandir")
+    if is_read and str(arguments[0]).startswith(("/proc/", "/sys/")):
         frame = sys._getframe(1)
         while frame and frame.f_globals["__name__"].partition(".")[0] in sys.stdlib_module_names:
             frame = frame.f_back
