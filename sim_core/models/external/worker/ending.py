@@ -82,10 +82,9 @@ def wait_for_threads() -> bool:
     signal.alarm(THREAD_SECONDS)
     try:
         threading._shutdown()  # noqa: SLF001 - also ends pools of threads, which `join` would not
-        signal.alarm(0)
     except TimeoutError:
         return False
-    return True
+    return signal.alarm(0) > 0  # since 3.13, Python only prints that error
 
 
 def end_program() -> None:
