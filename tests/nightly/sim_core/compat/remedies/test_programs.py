@@ -57,8 +57,7 @@ def test_setting_restores_the_earlier_behaviour(v020, model, remedy, right):
 def test_all_runs_add_to_a_database_in_an_ignored_folder(v020):
     def fill(file, release, *more):
         model = f"""
-            import runpy
-import sqlite3
+            import sqlite3
 
             def f(x=1):
                 with sqlite3.connect("{file}") as database:
