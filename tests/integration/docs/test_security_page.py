@@ -23,7 +23,15 @@ def test_every_protection_has_tests_that_ci_collects(capsys: pytest.CaptureFixtu
         for path in (ROOT / folder).rglob("test_*.py")
         if names & set(re.findall(r"def (\w+)", path.read_text("utf-8")))
     ]
-    options = ["--collect-only", "-q", "-s", "-m", "not skip", "-p", "no:faulthandler"]
+    options = [
+        "--collect-only",
+        "-q",
+        "-s",
+        "-m",
+        "not skip and not nightly",
+        "-p",
+        "no:faulthandler",
+    ]
     code = pytest.main([*options, *files])  # in this process, which has imported most of them
     collected = capsys.readouterr().out
     assert code == pytest.ExitCode.OK, collected

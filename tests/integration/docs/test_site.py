@@ -8,12 +8,15 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from tests.support.docs.pages import ROOT
 
 LOADED = re.compile(r"<(?:script|img|iframe|source)\b[^>]*\bsrc=\"([^\"]+)\"")
 STYLES = re.compile(r"<link\b[^>]*\brel=\"(?:stylesheet|preconnect|icon)\"[^>]*>")
 
 
+@pytest.mark.nightly
 def test_site_is_complete_and_loads_nothing_from_elsewhere(tmp_path: Path) -> None:
     config = ["--config-file", "deployments/mkdocs.yml", "--site-dir", str(tmp_path)]
     done = subprocess.run(

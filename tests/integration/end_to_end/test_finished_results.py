@@ -117,6 +117,7 @@ def test_python_returns_the_failed_extension():
     assert [run(steps).state for steps in (5, 10)] == ["finished", "failed"]
 
 
+@pytest.mark.nightly
 def test_experiment_goes_back_after_further_replicates_have_failed():
     ran("--model", "m.py:first_seed_only", "experiment.replicates=1", name="first")
     before = reading("first")
@@ -126,6 +127,7 @@ def test_experiment_goes_back_after_further_replicates_have_failed():
     assert reading("first") == before
 
 
+@pytest.mark.nightly
 def test_experiment_goes_back_after_further_points_have_failed():
     assert stock("first", 5, "-m", "parameters.days=8,9").code == 0
     before = reading("first")
@@ -135,6 +137,7 @@ def test_experiment_goes_back_after_further_points_have_failed():
     assert reading("first") == before
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("every", ["null", "2"])
 def test_each_result_of_a_model_that_ignores_its_seed_is_one_whole_run(every):
     readings = {}
@@ -208,6 +211,7 @@ def test_extension_after_a_failed_one_appends_each_row_once():
     assert Path("log.csv").read_text().split() == list("12345678")
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("other_steps", [10, 50])
 def test_steps_from_an_outdated_outside_file_are_not_taken(other_steps):
     diary("first", 5)
@@ -228,6 +232,7 @@ def test_results_whose_deletion_was_stopped_are_not_reused():
     assert call("clean", "first", "--yes").code == 0
 
 
+@pytest.mark.nightly
 def test_program_may_have_sqlmodel_tables_of_its_own():
     stock("first", 1)
     program = """if True:

@@ -122,6 +122,7 @@ def test_macos_runs_a_sweep_of_a_users_model(macos: Python, tmp_path: Path) -> N
     assert [(each["square"], each["affinity"]) for each in metrics] == [(4, 0), (9, 0)]
 
 
+@pytest.mark.nightly
 def test_macos_runs_the_built_in_model(macos: Python, tmp_path: Path) -> None:
     tiny = ("simulation.nodes=8", "simulation.steps=10", "experiment.replicates=1")
     done = macos(*QUORUMLAB, "run", *tiny, *ALONE)
@@ -155,6 +156,7 @@ def test_windows_compares_a_file_and_replaces_its_reports(windows: Python, tmp_p
     assert all("β" in report.read_text("utf-8") for report in reports[1:])
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("argv", ["run", "up", "compare experiment", "compare mlflow:mine"])
 def test_windows_points_other_commands_to_wsl(windows: Python, argv: str, tmp_path: Path) -> None:
     done = windows(*QUORUMLAB, *argv.split())

@@ -103,6 +103,7 @@ def test_study_is_identical_and_can_be_extended(study):
         assert "(4 reused)" in again.said
 
 
+@pytest.mark.nightly
 def test_changed_model_is_different_or_equal_within_rounding(study, monkeypatch):
     for drift, code, answer in (
         ("1.01", 1, "different"),
@@ -188,6 +189,7 @@ def test_public_library_reads_the_metadata(study):
     assert any(file.id.endswith("posterior.csv") for file in actions["fit"]["result"])
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("low", "high", "instead"),
     [

@@ -96,6 +96,7 @@ def test_observed_runs_get_what_they_used():
     expect_to_work_elsewhere("e", 2)
 
 
+@pytest.mark.nightly
 def test_many_files_do_not_bring_their_neighbours():
     model = "def f(seed=0):\n return {'x': sum(int(open(f'{n}.csv').read()) for n in range(120))}"
     write(used := {"m.py": model} | {f"{n}.csv": str(n) for n in range(120)})
@@ -103,6 +104,7 @@ def test_many_files_do_not_bring_their_neighbours():
     assert archived("e")[0] == sorted(used)
 
 
+@pytest.mark.nightly
 def test_runs_of_another_version_stay_valid():
     write({"m.py": "def f(a='a', seed=0):\n return {'x': int(open(a + '.txt').read())}"})
     write({"a.txt": "1", "b.txt": "hush"})
@@ -113,6 +115,7 @@ def test_runs_of_another_version_stay_valid():
     expect_to_work_elsewhere("first", 1)
 
 
+@pytest.mark.nightly
 def test_command_gets_what_git_tracks_or_else_everything():
     used = {
         "m.sh": "ls >&2; echo x=$(cat data/n.* in.txt | wc -c)",
@@ -132,6 +135,7 @@ def test_command_gets_what_git_tracks_or_else_everything():
     expect_to_work_elsewhere("e", 1)
 
 
+@pytest.mark.nightly
 def test_failed_runs_get_the_files_that_they_were_given():
     model = """
         import os
@@ -144,6 +148,7 @@ def test_failed_runs_get_the_files_that_they_were_given():
     assert archived("e")[0] == sorted(used)
 
 
+@pytest.mark.nightly
 def test_excluded_data_are_named_as_missing_and_can_be_supplied():
     model = """
         import shutil

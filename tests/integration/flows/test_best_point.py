@@ -22,6 +22,7 @@ def model(monkeypatch):
     install(monkeypatch, lambda x, n: {"wait": random.Random(f"{x} {n}").gauss((x - 3) ** 2, 2)})
 
 
+@pytest.mark.nightly
 def test_replicates_go_to_the_points_that_can_win_also_after_an_interruption(tmp_path, monkeypatch):
     outcome = run_inline(tmp_path, *POINTS, UNTIL)
     counts = Counter(record.label for record in outcome.findings.records)

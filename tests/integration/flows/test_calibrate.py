@@ -77,6 +77,7 @@ def test_more_runs_continue_and_give_what_they_would_have_given_at_once():
     assert posterior("once") == before
 
 
+@pytest.mark.nightly
 def test_data_that_does_not_suit_the_model_is_named_before_the_first_round():
     write({"other.csv": "day,z\n0,1\n1,2\n", "long.csv": "day,y\n0,1\n5,2\n"})
     for model, overrides, message in [
@@ -91,6 +92,7 @@ def test_data_that_does_not_suit_the_model_is_named_before_the_first_round():
     assert calibrate("noisy", "fit", "calibrate.runs=200").code == 0
 
 
+@pytest.mark.nightly
 def test_dry_run_accepts_a_model_without_chance_and_the_option_for_the_workspace():
     write(
         {"exact.py": "def f(a=1.0, seed=0): return {'y': a}", "y.csv": "metric,value,sd\ny,2,1\n"}
@@ -109,6 +111,7 @@ def visits(rate=5.0):
 """
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("columns", "series"),
     [

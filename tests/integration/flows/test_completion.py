@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 SCRIPT = """
 eval "$(quorumlab -sc install=bash)"
 complete -p quorumlab > /dev/null || exit 1
@@ -26,6 +28,7 @@ EXPECTED = {
 }
 
 
+@pytest.mark.nightly
 def test_commands_options_choices_and_keys_are_completed(tmp_path: Path) -> None:
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
     environment = os.environ | {"PATH": path, "QUORUMLAB_WORKSPACE": str(tmp_path)}

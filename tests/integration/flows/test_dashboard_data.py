@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from quorumlab.dashboard.page_ledger import proposals, votes
 from quorumlab.dashboard.queries import metric_curves, newest_step, open_ledger, run_table
 from tests.support.commands.inline import run_inline
@@ -16,6 +18,7 @@ SMALL = (
 )  # fmt: skip
 
 
+@pytest.mark.nightly
 def test_postgresql_gives_the_same_answers(postgres: Postgres, tmp_path: Path) -> None:
     url = postgres.create().replace("+psycopg", "")
     run_inline(tmp_path / "postgresql", *SMALL, "ledger=postgresql", f"ledger.url={url}")

@@ -109,6 +109,7 @@ def test_impossible_sweep_is_refused_before_it_starts(
 # --- flows --------------------------------------------------------------------------------
 
 
+@pytest.mark.nightly
 def test_sweep_is_compared_and_reconciled(workspace: Path) -> None:
     reconcile()  # due by the clock before there is an experiment
     assert not workspace.exists()
@@ -130,6 +131,7 @@ def test_sweep_is_compared_and_reconciled(workspace: Path) -> None:
     assert "step 2" in artifact("reconcile")
 
 
+@pytest.mark.nightly
 def test_canary_fails_when_a_result_has_changed(workspace: Path) -> None:
     canary()
     change(workspace, "UPDATE run SET head = replace(head, 'a', 'b')")

@@ -35,6 +35,7 @@ def test_missing_index_is_a_problem_with_a_statement_that_makes_it(
     assert examined(tmp_path, 0)["sound"] is True
 
 
+@pytest.mark.nightly
 def test_what_would_stop_an_experiment_is_found(tmp_path: Path) -> None:
     broken = {
         "QUORUMLAB_WORKSPACE": "/proc/workspace",

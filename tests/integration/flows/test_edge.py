@@ -7,6 +7,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from quorumlab import load
 from quorumlab.flows.config.compose import compose_experiment
 from quorumlab.sim_core.runs.plan import plan_runs
@@ -41,6 +43,7 @@ def packages_of(folder: Path, code: str, *argv: str) -> tuple[int, set[str]]:
     return int(nice), set(json.loads(packages))
 
 
+@pytest.mark.nightly
 def test_edge_reaches_the_same_heads_without_any_service(tmp_path: Path) -> None:
     nice, packages = packages_of(tmp_path, COMMAND, "run", *OVERRIDES)
     assert nice >= 10

@@ -248,6 +248,7 @@ def scene(
     made.close()
 
 
+@pytest.mark.nightly
 def test_publishing_to_a_server_that_is_away_is_an_error(scene: Scene) -> None:
     scene.patch.setenv("MLFLOW_HTTP_REQUEST_MAX_RETRIES", "0")
     scene.run()

@@ -126,7 +126,10 @@ def workspace(tmp_path_factory):
     return tmp_path_factory.mktemp("every_model") / "workspace"
 
 
-@pytest.fixture(scope="module", params=KINDS)
+@pytest.fixture(
+    scope="module",
+    params=["network", "function", pytest.param("mesa", marks=pytest.mark.nightly), "plugin"],
+)
 def name(request, tmp_path_factory, workspace):
     """Run the commands that need the model, delete it, and return the name of its sweep."""
     name, kind = request.param, KINDS[request.param]

@@ -66,6 +66,7 @@ def fail(tmp_path, monkeypatch):
     return run
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("model", "isolation"),
     [("mödel.py:simulate", "process"), (COMMAND, "null")],
@@ -101,6 +102,7 @@ def test_what_is_kept_has_a_limit(fail):
     assert files["written/state.txt"].read_text() == "large"
 
 
+@pytest.mark.nightly
 def test_the_printed_command_stops_the_debugger_at_the_error(fail):
     _, said = fail()
     debugged = subprocess.run(

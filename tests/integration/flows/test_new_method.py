@@ -70,6 +70,7 @@ class Bisection(Method):
         return max(x for x in known if known[x] < 0), min(x for x in known if known[x] >= 0)
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("prefect_here")
 def test_bisection_runs_resumes_and_appears_in_every_output(tmp_path, monkeypatch):
     def model(x, _):

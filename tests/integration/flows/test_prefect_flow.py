@@ -25,6 +25,7 @@ QUICK = (
 )
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("prefect_here")
 def test_run_in_a_deployed_flow_is_a_subflow_whatever_its_size(tmp_path, monkeypatch):
     monkeypatch.setenv("PREFECT__RUNTIME__DEPLOYMENT__ID", "of-the-user")

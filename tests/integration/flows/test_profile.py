@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.support.commands.inline import call, heads, run_inline
 
 SMALL = ("experiment.name=small", "experiment.replicates=2", "simulation={nodes: 8, steps: 20}")
 
 
+@pytest.mark.nightly
 def test_profiled_runs_have_reports_and_the_same_results(tmp_path: Path) -> None:
     done = call("profile", *SMALL, f"workspace={tmp_path / 'single'}")
     assert done.code == 0, done.err

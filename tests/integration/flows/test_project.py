@@ -61,6 +61,7 @@ def test_init_overwrites_nothing():
     assert yaml.safe_load(before[Path("conf/model/shop.yaml")])["program"] == "model.py:shop"
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("prefect_here")
 def test_form_has_the_types_of_the_model_and_sweeps_its_lists():
     form = model_form("shop")
@@ -110,6 +111,7 @@ def night(name, cost, *overrides):
     return found.status, found.reference, found.changes, len(outcome.effort.executions)
 
 
+@pytest.mark.nightly
 def test_night_is_compared_with_the_last_that_passed_or_was_accepted():
     changed = ("cost.txt changed",)
     assert night("a", 100) == ("passed", None, (), 8)
@@ -123,6 +125,7 @@ def test_night_is_compared_with_the_last_that_passed_or_was_accepted():
     assert night("g", "nan", "parameters.name=b") == ("worse", "f", changed, 8)
 
 
+@pytest.mark.nightly
 def test_metric_without_randomness_can_be_worse():
     night("a", 100, "metrics.sum=higher")
     assert night("b", 100, "metrics.sum=higher", "parameters.rate=3")[0] == "passed"
@@ -141,6 +144,7 @@ def test_worse_night_fails_its_flow_and_sends_an_alert(monkeypatch):
     assert "cost.txt changed. default is worse" in json.loads(receiver.bodies[-1])["message"]
 
 
+@pytest.mark.nightly
 @pytest.mark.usefixtures("prefect_here")
 def test_mistake_in_one_deployment_stops_no_other(capsys):
     _, nightly = yaml.safe_load(Path("prefect.yaml").read_text())["deployments"]

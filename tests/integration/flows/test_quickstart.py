@@ -48,6 +48,7 @@ def test_points_share_their_traffic(findings: Any) -> None:
     assert fifty.equals(five)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("label", ["fifty-vote", "five-vote"])
 def test_equal_halves_of_a_point_differ_in_at_most_5_percent(findings: Any, label: str) -> None:
     """An A/A test: all 126 ways to divide ten replicates."""

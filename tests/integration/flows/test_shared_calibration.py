@@ -62,6 +62,7 @@ def fit(tmp_path, monkeypatch):
     return found
 
 
+@pytest.mark.nightly
 def test_more_steps_are_refused_and_another_name_gives_their_posterior(fit):
     for done in call("resume", "fit", "simulation.steps=8"), calibrate("fit", 8):
         assert done.code == 2
@@ -72,6 +73,7 @@ def test_more_steps_are_refused_and_another_name_gives_their_posterior(fit):
     expect_whole(fit)
 
 
+@pytest.mark.nightly
 def test_failed_runs_that_succeed_in_another_calibration_leave_the_posterior(fit, monkeypatch):
     monkeypatch.setenv("STABLE", "1")
     assert calibrate("again", 4).code == 0

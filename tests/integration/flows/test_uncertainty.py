@@ -55,6 +55,7 @@ def test_each_run_is_the_model_by_hand_with_its_draw_and_can_be_repeated():
     assert str(runs["parameters.price"][3]) in call("replay", first.keys[3], "--script").out
 
 
+@pytest.mark.nightly
 def test_table_of_the_tutorial_on_cohort_models_is_reproduced():
     shutil.copy(sick_sicker.__file__, "model.py")
     study = (

@@ -100,6 +100,7 @@ def test_dashboard_answers_health_and_links_to_the_form(services: Services) -> N
     assert str(form).endswith(f"/deployments/deployment/{number}/run")
 
 
+@pytest.mark.nightly
 def test_experiment_is_shown_by_prefect_and_mlflow(services: Services) -> None:
     small = ("experiment.name=shown", "simulation={nodes: 6, steps: 4}", "experiment.replicates=2")
     done = services.program.run("run", *small, "executor=inline", "output.plots=false")
@@ -195,6 +196,7 @@ def test_triggered_sweep_is_carried_out_and_shows_its_results(services: Services
     assert {"results", "verdicts", "summary"} <= {found["key"] for found in artifacts}
 
 
+@pytest.mark.nightly
 def test_second_up_replaces_what_has_died(services: Services) -> None:
     before = {name: entry["pid"] for name, entry in services.entries.items()}
     os.kill(before["Prefect"], signal.SIGKILL)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import fcntl
+import os
+import shutil
 import subprocess
 import sys
 import sysconfig
 import venv
-from functools import cache
 from importlib.metadata import Distribution, distribution, distributions
 from pathlib import Path
 
@@ -19,15 +21,24 @@ from tests.support.docs.pages import ROOT
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return the wheel, built from the source distribution once in each process."""
-    return _built_in(tmp_path_factory.getbasetemp() / "dist")
-
-
-@cache
-def _built_in(folder: Path) -> Path:
-    build = [sys.executable, "-m", "build", "--no-isolation", "--outdir", folder, ROOT]
-    subprocess.run(build, check=True)
-    return next(folder.glob("*.whl"))
+    """Return the wheel, built from the source distribution once for all workers of a session."""
+    own = tmp_path_factory.getbasetemp()
+    shared = own.parent if "PYTEST_XDIST_WORKER" in os.environ else own
+    with (shared / "dist.lock").open("w") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not (shared / "dist").exists():
+            build = [
+                sys.executable,
+                "-m",
+                "build",
+                "--no-isolation",
+                "--outdir",
+                own / "built",
+                ROOT,
+            ]
+            subprocess.run(build, check=True)
+            (own / "built").rename(shared / "dist")
+    return next((shared / "dist").glob("*.whl"))
 
 
 def install(wheel: Path, folder: Path, extra: str = "") -> Program:
@@ -45,6 +56,10 @@ def install(wheel: Path, folder: Path, extra: str = "") -> Program:
         for name in {file.parts[0] for file in package.files or []} - {"..", "__pycache__"}:
             if not (site / name).exists():  # namespace packages share a folder
                 (site / name).symlink_to(str(package.locate_file(name)))
+    for template in Path(sys.prefix).glob(
+        "*.db"
+    ):  # tests/nightly/deployments/test_install.py has none
+        shutil.copy(template, environment)
     empty.mkdir()
     return Program(empty, {"PYTHONPATH": ""}, command=environment / "bin" / "quorumlab")
 

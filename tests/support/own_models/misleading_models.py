@@ -58,7 +58,9 @@ class Counted(mesa.Model):
         pass
 
     def metrics(self):
-        return {"kept": len(mesa.Agent._ids), "x": self.random.random()}
+        import gc
+        gc.collect()
+        return {"kept": sum(type(each) is Counted for each in gc.get_objects()), "x": self.random.random()}
 """
 PLAIN = """
 import random

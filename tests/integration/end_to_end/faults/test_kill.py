@@ -13,6 +13,7 @@ from tests.support.faults.experiment import command, end_with, expected_heads, h
 PLAIN = ("orchestrator=none", "output.plots=false")
 
 
+@pytest.mark.nightly
 def test_killed_experiment_is_published_once(tmp_path: Path) -> None:
     program = Program(tmp_path)
     once = tmp_path / "once"
@@ -28,6 +29,7 @@ def test_killed_experiment_is_published_once(tmp_path: Path) -> None:
     assert {status for status, *_ in runs.values()} == {"FINISHED"}
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("executor", "n_deaths"), [("processes", 0), ("inline", 2)])
 def test_run_that_kills_its_process_fails_alone(
     tmp_path: Path, executor: str, n_deaths: int

@@ -29,6 +29,7 @@ def test_nothing_is_lost_or_doubled_whatever_happens(simulated: Simulator) -> No
     assert n_faults > len(SEEDS)
 
 
+@pytest.mark.nightly
 def test_a_crash_before_each_effect_loses_nothing(simulated: Simulator) -> None:
     """Kills and power losses take turns. The nightly tests try both before each effect."""
     simulated.try_schedule(None)
@@ -37,6 +38,7 @@ def test_a_crash_before_each_effect_loses_nothing(simulated: Simulator) -> None:
         assert simulated.machine.story
 
 
+@pytest.mark.nightly
 def test_the_same_seed_gives_the_same_course_of_events(simulated: Simulator) -> None:
     def story(seed: int) -> object:
         simulated.try_schedule(seed)

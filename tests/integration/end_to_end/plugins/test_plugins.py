@@ -62,6 +62,7 @@ def run(program: Program, name: str, *overrides: str) -> Any:
     return found
 
 
+@pytest.mark.nightly
 def test_own_kinds_run_everywhere_and_changed_code_makes_new_runs(program: Program, package: Path):
     first = run(program, "one", "executor=inline", "simulation.steps=4")
     resumed = run(

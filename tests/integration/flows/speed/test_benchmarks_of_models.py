@@ -25,6 +25,7 @@ def simulate(seed, n=1):
 """
 
 
+@pytest.mark.nightly
 def test_import_and_warm_up_are_apart_from_the_run_and_from_its_exponent():
     Path("start.py").write_text(SLOW_START)
     done, report = benchmark("--model", "start.py:simulate", "parameters.n=1,3", "--repeat", "3")
@@ -85,6 +86,7 @@ def test_slowdown_since_an_experiment_fails_and_the_first_difference_is_named():
     assert (refused.code, "--against" in refused.err) == (2, True)
 
 
+@pytest.mark.nightly
 def test_each_version_has_its_own_defaults_unless_the_command_sets_them():
     commit({"walk.py": walk(size=1)})
     Path("walk.py").write_text(walk(size=2))
@@ -124,6 +126,7 @@ def test_what_cannot_be_compared_gets_a_clear_message(old, new, more, code, mess
     assert message in done.err
 
 
+@pytest.mark.nightly
 def test_version_that_would_run_todays_files_is_refused_and_the_advice_helps(tmp_path):
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", tmp_path / "env"], check=True)
     (packages,) = tmp_path.glob("env/lib/*/site-packages")
@@ -154,6 +157,7 @@ def simulate(seed, n=1):
 """
 
 
+@pytest.mark.nightly
 def test_work_that_a_cache_keeps_counts_for_the_exponent_and_for_the_verdict():
     commit({"cached.py": CACHED.format(pause=0.02)})
     _, report = benchmark("--model", "cached.py:simulate", "parameters.n=1,4", "--repeat", "3")

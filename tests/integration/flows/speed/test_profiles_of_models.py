@@ -48,6 +48,7 @@ def test_function_in_another_environment_has_its_hot_line_and_its_leak_named(tmp
     assert json.loads(report.read_text())["results"][0]["name"] == "flock.py:simulate"
 
 
+@pytest.mark.nightly
 def test_mesa_class_has_its_hot_line_its_leak_and_its_slower_steps_named():
     Path("farm.py").write_text(MESA)
     timed = ("--time", "Wolf.step", "--time", "DataCollector.collect")
@@ -74,6 +75,7 @@ def test_cprofile_takes_over_where_py_spy_may_not_attach(tmp_path, monkeypatch):
     assert "cProfile was used" in done.out
 
 
+@pytest.mark.nightly
 def test_script_is_profiled_with_its_edited_constants():
     source = "import time\nN = 2\ndef rest():\n    time.sleep(0.05)  # hot\nfor _ in range(N):\n    rest()\nprint('n:', N)\n"
     Path("nap.py").write_text(source)

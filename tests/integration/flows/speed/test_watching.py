@@ -37,6 +37,7 @@ def night(monkeypatch):
     return run
 
 
+@pytest.mark.nightly
 def test_slowdown_is_reported_with_its_benchmark_and_its_flame_graph(night, monkeypatch):
     assert night(walk(0.02))["speed"] == []
     with receiving() as receiver:
@@ -54,6 +55,7 @@ def test_slowdown_is_reported_with_its_benchmark_and_its_flame_graph(night, monk
     assert (done.code, report["results"][0]["name"]) == (1, "walk.py:Walk steps=5")
 
 
+@pytest.mark.nightly
 def test_no_version_is_timed_if_it_would_change_a_file_outside_the_project(night, tmp_path):
     outside = tmp_path / "result.txt"
     writing = walk().replace("time.sleep", f"open({str(outside)!r}, 'a').write('x'); time.sleep")
@@ -63,6 +65,7 @@ def test_no_version_is_timed_if_it_would_change_a_file_outside_the_project(night
     assert outside.read_text() == before
 
 
+@pytest.mark.nightly
 def test_change_of_data_alone_starts_no_timing(night):
     reading = walk() + "\nRATES = open('rates.csv').read()\n"
     Path("rates.csv").write_text("rate\n1\n")

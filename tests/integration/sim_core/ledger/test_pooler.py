@@ -48,6 +48,7 @@ def pooled(postgres: Postgres, tmp_path: Path) -> Iterator[str]:
             pooler.kill()
 
 
+@pytest.mark.nightly
 def test_experiments_finish_and_leave_no_lock(pooled: str, tmp_path: Path) -> None:
     (tmp_path / "model.py").write_text("def f(x=1, seed=None):\n    return {'y': x}\n")
     program = Program(tmp_path, {"QUORUMLAB_LEDGER_URL": pooled})

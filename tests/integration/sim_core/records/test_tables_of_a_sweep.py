@@ -178,6 +178,7 @@ def test_verify_finds_a_changed_cell_and_replay_restores_it(results, expected, t
     assert_as_collected(quorumlab.load("e", workspace=copy), expected)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("every", "of_agents", "of_model"),
     [("null", [5], range(6)), ("2", [0, 2, 4, 5], [0, 2, 4, 5]), ("-1", [5], [5])],
@@ -192,6 +193,7 @@ def test_every_nth_collection_and_the_last_are_kept(results, every, of_agents, o
     assert ("only the last step is kept" in done.said) == (every == "null")
 
 
+@pytest.mark.nightly
 def test_extension_has_the_rows_of_an_undisturbed_run():
     settings = (*MODEL, "collect.every=3", "collect.attributes=[agents.age]")
     whole = ran(*settings, "simulation.steps=8", "checkpoints=false", "parameters.people=3")
@@ -206,6 +208,7 @@ def test_extension_has_the_rows_of_an_undisturbed_run():
     assert list(owners["age"]) == list(owners["step"]) == [0, 3, 6, 8] * 2
 
 
+@pytest.mark.nightly
 def test_tables_that_exceed_the_disk_are_refused_before_any_run(monkeypatch):
     usage = shutil.disk_usage(".")._replace(free=20_000)
     monkeypatch.setattr("quorumlab.tasks.disk_space.shutil.disk_usage", lambda _: usage)
@@ -224,6 +227,7 @@ def test_table_beyond_the_limit_of_a_run_is_refused_before_any_run():
     assert "times as large as a run may have" in done.err
 
 
+@pytest.mark.nightly
 def test_archive_is_reproduced_with_its_tables(expected, tmp_path):
     assert call("archive", "e", str(tmp_path / "e.zip")).code == 0
     done = call("reproduce", str(tmp_path / "e.zip"), str(tmp_path / "again"), "--yes")

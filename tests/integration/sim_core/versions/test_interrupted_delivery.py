@@ -27,6 +27,7 @@ def killed_at(fault, *overrides):
     assert done.returncode == -signal.SIGKILL
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("error", "first"), [(KeyboardInterrupt(), 1), (FULL, 2)], ids=["ctrl-c", "full"]
 )
@@ -57,6 +58,7 @@ def test_ctrl_c_or_a_full_disk_in_the_course_of_a_delivery(monkeypatch, error, f
     assert stop > 30
 
 
+@pytest.mark.nightly
 def test_clean_removes_what_a_kill_leaves(tmp_path, monkeypatch):
     (tmp_path / "tmp").mkdir()
     monkeypatch.setenv("TMPDIR", str(tmp_path / "tmp"))
@@ -82,6 +84,7 @@ def test_rows_that_a_kill_has_cut_off_are_completed():
     expect_delivered_once()
 
 
+@pytest.mark.nightly
 def test_edit_after_an_interruption_is_not_taken_for_an_output():
     write(BEFORE)
     killed_at("deliver.end:1")

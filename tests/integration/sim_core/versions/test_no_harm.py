@@ -132,6 +132,7 @@ def test_large_file_is_a_file_also_beside_the_project():
         assert results("sh m.sh {seed}") == ([2], 0)
 
 
+@pytest.mark.nightly
 def test_large_project_is_listed_whole_and_the_dry_run_leaves_it_alone():
     write({f"data/{name}/{n}.csv": "1" for name in "ab" for n in range(1_100)})
     write({"results/1.txt": "last week", "data/scale.txt": "1"})

@@ -53,6 +53,7 @@ def test_changed_input_is_neither_reused_nor_mixed_in(model, code, file):
     assert results(model, TWO) == ([1, 1], 1)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("expression", "file"),
     [

@@ -178,6 +178,7 @@ def test_model_that_cannot_be_restored_starts_over_and_says_why(reason):
     assert record.metrics["x"] == by_hand(20)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("said", OBSTACLES)
 def test_obstacle_is_named_and_its_remedy_works(said):
     parts, remedy = OBSTACLES[said]

@@ -24,6 +24,7 @@ def numbers(name):
     return [summary["result"] for *_, summary in stored(name)]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("model", ["m.py:f", "python m.py {seed}"])
 def test_unused_files_keep_names_keys_and_heads(model):
     write({"m.py": BY_NAME + SCRIPT, "a.txt": "1", "checks.yaml": "[]", "old.csv": ""})

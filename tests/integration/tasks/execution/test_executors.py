@@ -47,6 +47,7 @@ def pool() -> Iterator[ProcessExecutor]:
         yield executor
 
 
+@pytest.mark.nightly
 def test_executors_give_the_same_segments(make_spec: MakeSpec) -> None:
     settings: list[dict[str, Any]] = [
         {"adversary": {"kind": "poisoner", "share": 0.25}},
@@ -140,6 +141,7 @@ def test_closing_interrupts_running_and_waiting_jobs(make_spec: MakeSpec) -> Non
     assert not psutil.pid_exists(pid)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("kind", ["processes", "ray_local"])
 def test_log_contains_each_record_of_a_worker_once(
     make_spec: MakeSpec, tmp_path: Path, kind: str
@@ -154,6 +156,7 @@ def test_log_contains_each_record_of_a_worker_once(
     assert Counter(steps) == Counter((n, step) for n in range(2) for step in (4, 8, 12))
 
 
+@pytest.mark.nightly
 def test_error_in_a_ray_worker_is_described_by_its_cause() -> None:
     with open_executor(ExecutorConfig(kind="ray_local", num_cpus=1)):
         import ray

@@ -70,6 +70,7 @@ def test_additions_survive_more_replicates_a_kill_and_more_steps(folder, monkeyp
     assert len(published(folder)) == 4
 
 
+@pytest.mark.nightly
 def test_replicates_are_children_on_request_and_an_annotated_one_stays(folder):
     run(folder, "tracking.replicates=true")
     client, child = client_of(folder), named(folder, "none / 1").info.run_id
@@ -87,6 +88,7 @@ def test_replicates_are_children_on_request_and_an_annotated_one_stays(folder):
     assert len(published(folder)) == 4
 
 
+@pytest.mark.nightly
 def test_run_with_a_logged_model_stays_beside_its_successor(folder):
     run(folder)
     client, old = client_of(folder), named(folder, "none").info
@@ -110,6 +112,7 @@ def test_curve_has_the_interval_of_its_mean(folder):
     assert last["steps/messages_sent_ci_high"] == pytest.approx(high)
 
 
+@pytest.mark.nightly
 def test_experiment_that_starts_over_leaves_its_runs_to_the_kept_one(folder, monkeypatch):
     run(folder)
     client, old = client_of(folder), named(folder, "none").info.run_id
@@ -123,6 +126,7 @@ def test_experiment_that_starts_over_leaves_its_runs_to_the_kept_one(folder, mon
     assert len(published(folder)) == 6
 
 
+@pytest.mark.nightly
 def test_copied_workspace_uses_its_own_files(folder):
     first, second = folder / "first", folder / "the second"
     run(first)
@@ -142,6 +146,7 @@ def test_runs_of_a_deleted_group_stay_deleted(folder):
     assert {each.data.tags["quorumlab.experiment"] for each in published(folder)} == {"mine"}
 
 
+@pytest.mark.nightly
 def test_files_that_could_not_be_stored_are_published_later(folder, database):
     shutil.copy(database, folder)
     client, store = client_of(folder), folder / "store"

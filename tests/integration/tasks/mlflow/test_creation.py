@@ -24,6 +24,7 @@ def second_processes():
     return [each for each in alive if "quorumlab.tasks.mlflow.creation" in each.cmdline()]
 
 
+@pytest.mark.nightly
 def test_shared_publication_equals_that_of_the_driver(folder, monkeypatch):
     places = []
     monkeypatch.setattr(fault_points, "actions", [places.append])
@@ -40,6 +41,7 @@ def test_shared_publication_equals_that_of_the_driver(folder, monkeypatch):
     assert content(folder) == shared
 
 
+@pytest.mark.nightly
 def test_next_command_publishes_what_a_killed_process_left(folder, monkeypatch, caplog):
     def kill(place):
         if place == "publish.logged":

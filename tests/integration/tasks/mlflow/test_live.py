@@ -121,6 +121,7 @@ def test_live_runs_get_the_results_and_keep_what_users_added(folder, watch):
     assert "live" not in str([whole.data.metrics, whole.data.tags["mlflow.note.content"]])
 
 
+@pytest.mark.nightly
 def test_killed_extension_leaves_the_result_and_is_continued(folder, watch):
     def results():
         return {name: each.to_dictionary() for name, each in by_name(folder, "FINISHED").items()}

@@ -86,6 +86,7 @@ def test_ledger_restored_from_an_sql_dump_is_migrated(unpack):
     expect_whole(path.parent)
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 @pytest.mark.parametrize("release", ["ab4ed16", "5c4aa13", "9c10224"])
 def test_each_release_opens_whole_after_a_kill_in_its_last_revision(unpack, release, database):
@@ -118,6 +119,7 @@ def test_dashboard_opens_an_old_ledger(unpack):
         assert len(ledger.runs_of("sweep")) == 4
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("is_upgraded", [False, True])
 def test_read_only_workspace_is_read_and_stays_as_it_is(unpack, monkeypatch, is_upgraded):
     def files():

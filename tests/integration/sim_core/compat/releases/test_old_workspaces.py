@@ -17,6 +17,10 @@ from quorumlab.flows.commands.reconcile import Repair, repair
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.tasks.mlflow.client import mlflow_client
+from tests.integration.sim_core.compat.releases.environment import (
+    HAS_THEIR_LIBRARIES,
+    in_their_environment,
+)
 from tests.integration.sim_core.compat.releases.write_workspaces import (
     CLINIC,
     COMMON,
@@ -82,7 +86,7 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
     assert any(0 < steps < 24 for _, steps, _ in before)
     said = old.call("resume", "halted")
     expect_numbers(quorumlab.load("halted", workspace=old.folder).runs, runs)
-    if not archive.startswith("ab4ed16"):  # needs the NumPy and Numba that wrote the archive
+    if HAS_THEIR_LIBRARIES and not archive.startswith("ab4ed16"):
         assert [head for *_, head in stored(old, "halted")] == [r["ledger_head"] for r in runs]
         assert any(run["resumed_from_step"] for run in summary(old, "halted")["runs"])
     else:
@@ -92,7 +96,11 @@ def test_interrupted_experiment_ends_as_the_release_would_have_ended_it(unpack, 
 
 @pytest.mark.parametrize(
     ("commit", "name", "is_continued"),
-    [("ab4ed16", "sweep", False), ("5c4aa13", "sweep", True), ("9c10224", "walk", True)],
+    [
+        ("ab4ed16", "sweep", False),
+        ("5c4aa13", "sweep", HAS_THEIR_LIBRARIES),
+        pytest.param("9c10224", "walk", True, marks=in_their_environment),
+    ],
 )
 def test_resume_adds_replicates(unpack, commit, name, is_continued):
     old = unpack(f"{commit}-sqlite")
@@ -130,6 +138,7 @@ def test_abandoned_model_of_a_user_is_resumed_by_reconcile(unpack):
     expect_numbers(results.runs, old.expected["shop-halted"])
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("archive", [f"{commit}-sqlite" for commit in RELEASES])
 def test_notes_and_files_in_the_mlflow_runs_of_a_release_stay(unpack, archive):
     old = unpack(archive)
@@ -148,6 +157,7 @@ def test_notes_and_files_in_the_mlflow_runs_of_a_release_stay(unpack, archive):
 
 
 @pytest.mark.parametrize("archive", ALL)
+@in_their_environment
 def test_replay_agrees_with_the_stored_runs(unpack, archive):
     old = unpack(archive)
     for name, runs in old.expected.items():
@@ -161,6 +171,7 @@ def test_replay_agrees_with_the_stored_runs(unpack, archive):
 @pytest.mark.parametrize(
     ("release", "names"), [("5c4aa13", ["shop"]), ("9c10224", ["shop", "clinic", "walk"])]
 )
+@in_their_environment
 def test_script_of_a_stored_run_gives_its_numbers(unpack, release, names):
     old = unpack(f"{release}-sqlite")
     for name in names:
@@ -168,6 +179,7 @@ def test_script_of_a_stored_run_gives_its_numbers(unpack, release, names):
         assert numbers_of_script(run) == stored_numbers(run)
 
 
+@in_their_environment
 def test_runs_with_twin_streams_say_so_and_are_not_reused(unpack):
     old = unpack("9c10224-sqlite")
     before = stored(old, "clinic")
@@ -182,6 +194,7 @@ def test_runs_with_twin_streams_say_so_and_are_not_reused(unpack):
     assert "starts over" in old.call("resume", "clinic-halted")
 
 
+@in_their_environment
 def test_runs_of_a_model_without_a_seed_are_reused_and_resumed(unpack, monkeypatch):
     old = unpack("9c10224-sqlite")
     monkeypatch.setenv("QUORUMLAB_CHECKPOINT_KEY_FILE", str(Path(KEY_FILE).absolute()))

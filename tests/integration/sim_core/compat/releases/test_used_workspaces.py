@@ -13,6 +13,7 @@ import pytest
 
 import quorumlab
 from quorumlab.sim_core.models.external.request import seed_of
+from tests.integration.sim_core.compat.releases.environment import in_their_environment
 from tests.integration.sim_core.compat.releases.reading import Reading, read
 from tests.integration.sim_core.compat.releases.used_project import (
     ARCHIVED,
@@ -98,6 +99,7 @@ def test_failure_and_quarantine_of_another_experiment_do_not_show(used):
 
 
 @on_both
+@in_their_environment
 def test_stored_runs_are_reused_under_a_new_name(used, database):
     ledger = []
     if database == "postgresql":
@@ -111,6 +113,7 @@ def test_stored_runs_are_reused_under_a_new_name(used, database):
         assert differences(read(f"{name}-again"), results(ended)) == {}, name
 
 
+@in_their_environment
 def test_extension_reuses_the_runs_of_a_longer_experiment(used):
     for name, steps, longer in (("stock-3", 6, "stock-6"), ("diary-3", 6, "diary-6")):
         (ended,) = used.expected["ended"][longer]
@@ -132,6 +135,7 @@ def test_finished_calibration_and_search_are_not_simulated_again(used):
 
 
 @on_both
+@in_their_environment
 def test_interrupted_experiments_go_on_from_their_checkpoints(used):
     for name in INTERRUPTED:
         used.call("resume", name)
@@ -140,6 +144,7 @@ def test_interrupted_experiments_go_on_from_their_checkpoints(used):
         assert 8 in [run["resumed_from_step"] for run in summary["runs"]]
 
 
+@in_their_environment
 def test_resume_brings_back_the_results_that_more_detail_erased(used):
     assert "f1" not in used.expected["last"]["coarse"]["runs"]
     found = quorumlab.load("coarse")
@@ -150,6 +155,7 @@ def test_resume_brings_back_the_results_that_more_detail_erased(used):
         assert differences(read(name), results(used.expected["ended"][name][0])) == {}, name
 
 
+@pytest.mark.nightly
 @on_both
 def test_workspace_opens_whole_after_a_killed_migration(used):
     faults = {

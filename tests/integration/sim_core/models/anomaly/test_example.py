@@ -34,6 +34,7 @@ def test_study_gives_what_the_model_gives_by_hand():
         assert list(votes.ballot) == model.datacollector.tables["votes"]["ballot"]
 
 
+@pytest.mark.nightly
 def test_agent_that_votes_twice_is_quarantined():
     blocks = blocks_of(ROOT / "docs/tutorial/your-own-agent.md")
     with Path("model.py").open("a") as file:

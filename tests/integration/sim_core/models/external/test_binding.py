@@ -62,6 +62,7 @@ def cases(seed):
     return total
 
 
+@pytest.mark.nightly
 def test_binding_is_shown_with_every_run_and_stored():
     write({"flu.py": FLU})
     arguments = "--model", "flu.py:Flu", "simulation.steps=28"

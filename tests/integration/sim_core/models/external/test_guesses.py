@@ -73,6 +73,7 @@ def test_stop_when_decides_what_ends_a_run(stop_when, steps, shown):
     assert found.warnings == []
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(("name", "days", "divisor"), [("Divides", 100, 100), ("Year", 365, 1)])
 def test_own_run_with_other_numbers_is_named_with_both_and_can_be_chosen(name, days, divisor):
     stepped = [sum(draws(seed, 100)) for seed in SEEDS]
@@ -149,6 +150,7 @@ def test_pattern_and_index_name_results_that_the_script_finds_too():
     assert found.warnings == []
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("code", "arguments", "expected"),
     [

@@ -107,6 +107,7 @@ def test_labels_show_the_sign_and_those_without_it_still_resolve():
     assert set(load("a").compare("speed-2-1")["baseline"]) == {"speed--2"}
 
 
+@pytest.mark.nightly
 def test_a_search_learns_to_avoid_where_runs_fail():
     search = "optimise.factors={parameters.x: {low: 0, high: 1}}", "optimise.metric=y:higher"
     sizes = "optimise.trials=81", "experiment.replicates=1", "optimise.constraints='y >= 0'"

@@ -24,9 +24,12 @@ SEEDS = (
     5200149,
 )
 """The later ones have kinds of models that the first ones lack, or a start-up module with `running`."""
+SLOW = (784, 1075, 2794, 5200149)
 
 
-@pytest.mark.parametrize("seed", SEEDS)
+@pytest.mark.parametrize(
+    "seed", [pytest.param(seed, marks=[pytest.mark.nightly] * (seed in SLOW)) for seed in SEEDS]
+)
 def test_generated_model_gives_what_it_gives_by_hand_and_no_file_is_harmed(seed, tmp_path):
     verdict = try_model(seed, tmp_path, keep=True)
     if verdict.differences:

@@ -3,9 +3,11 @@
 import sqlite3
 import textwrap
 from contextlib import closing
+from importlib.metadata import version
 from pathlib import Path
 
 import pytest
+from packaging.version import Version
 
 from quorumlab.sim_core.models.external.detection import trials
 from tests.support.commands.inline import call
@@ -123,6 +125,9 @@ def test_change_that_the_trial_has_missed_gets_a_warning():
     assert (found.values("year"), found.values("output"), found.warnings) == ([2119], [71], [])
 
 
+@pytest.mark.skipif(
+    Version(version("mesa")) >= Version("3.5"), reason="Mesa passes no arguments to step()"
+)
 def test_only_a_collector_that_precedes_all_changes_is_read_again():
     found = ran("--model", "plant.py:Split", "parameters.hours=3", "simulation.steps=4", ONE)
     last = [found.values(name) for name in ("year", "output", "twice")]

@@ -184,6 +184,7 @@ list(simulate(plan.runs[0].spec))
     assert not psutil.wait_procs([model], timeout=60)[1]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("end", ["pass", "os._exit(3)", "1 / 0", "os.kill(engine, 9)"])
 def test_child_in_a_session_of_its_own_ends_with_the_command(run: Run, tmp_path: Path, end) -> None:
     code = f"""
@@ -280,6 +281,7 @@ def test_expectations_are_data() -> None:
         compose_experiment([f"validation.expectations=[{rule}]"])
 
 
+@pytest.mark.nightly
 def test_named_experiment_whose_runs_all_failed_starts_again_with_mended_code(
     program: Program,
 ) -> None:

@@ -37,6 +37,7 @@ for line in sys.stdin:
 """
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize(
     ("odd", "second"),
     [

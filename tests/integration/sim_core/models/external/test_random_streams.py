@@ -125,6 +125,7 @@ def results(runs):
     return [run.metrics["result"] for run in runs]
 
 
+@pytest.mark.nightly
 @pytest.mark.parametrize("name", STARTS)
 def test_mesa_queue_with_two_generators_waits_as_theory_says(project, name):
     """Pollaczek and Khinchine: the mean of the squared treatment over twice the idle share."""

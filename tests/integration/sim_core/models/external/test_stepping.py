@@ -1,8 +1,9 @@
 """Models with steps are driven as their libraries do, and read as of the end of each step."""
 
-import random
+import io
 
 import numpy as np
+import pandas as pd
 import pytest
 
 from tests.support.own_models.mesa_examples import environment_with_mesa
@@ -101,14 +102,17 @@ def test_values_are_those_of_each_step_wherever_the_model_collects(
 
 
 def test_model_without_a_seed_gets_one_and_reading_it_draws_no_numbers(town):
-    rng = random.Random(SEEDS[0])
-    assert list(town("Draws").series["n"]) == [rng.random() for _ in range(8)][1::2]
+    exec(MODELS, names := {})
+    model = names["Town"]("Draws", rng=SEEDS[0])
+    by_hand = [model.step() or model.n for _ in range(4)]
+    assert list(town("Draws").series["n"]) == by_hand
 
 
 def test_agent_reporters_are_summarised_and_kept(town):
     found = town("Wages")
     assert found.metrics == {"cash.mean": 6, "cash.min": 4, "cash.max": 8, "agents": 2}
-    assert found.files["log.agents.csv"].split() == [b"Step,AgentID,cash", b"4,1,4", b"4,2,8"]
+    table = pd.read_csv(io.BytesIO(found.files["log.agents.csv"]))
+    assert table.to_dict("list") == {"Step": [4, 4], "AgentID": [1, 2], "cash": [4, 8]}
 
 
 def test_model_without_reporters_has_its_attributes_read(town):
@@ -128,6 +132,7 @@ def test_grass_grows_by_scheduled_events(tmp_path):
     assert round(np.mean([run.metrics["Sheep"] for run in runs]), 1) == 127.7
 
 
+@pytest.mark.nightly
 def test_agentpy_model_is_set_up_stepped_and_ended(tmp_path):
     python = environment_with_mesa(tmp_path / "environment", "agentpy==0.1.5")
     project = Project(tmp_path / "project", {"m.py": COUNT}, python)
