@@ -142,7 +142,11 @@ class Table:
             return self.numbers(name), False
         column = _quoted(name)
         is_time = self.types[name].startswith("TIMESTAMP")
-        moment = column if is_time else f"TRY_CAST({self._year_first(name)} AS TIMESTAMP)"
+        moment = (  # `epoch_ms` takes no nanoseconds
+            f"CAST({column} AS {self.types[name].removesuffix('_NS')})"
+            if is_time
+            else f"TRY_CAST({self._year_first(name)} AS TIMESTAMP)"
+        )
         found = np.ma.filled(self._column(f"CAST(epoch_ms({moment}) AS DOUBLE)"), np.nan)
         if 2 * np.isnan(found).sum() > self.n_rows:
             example = self._scalar(f"any_value(CAST({column} AS VARCHAR))")

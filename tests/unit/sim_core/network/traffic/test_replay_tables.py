@@ -49,6 +49,15 @@ def write(path: Path, table: pd.DataFrame) -> Path:
     return path
 
 
+@pytest.mark.parametrize("zone", [None, "Europe/Rome"])
+@pytest.mark.parametrize("unit", ["s", "ms", "us", "ns"])
+def test_times_of_a_parquet_file_may_have_any_unit(tmp_path: Path, unit: str, zone: str | None):
+    table = frame()
+    table["when"] = table["when"].dt.as_unit(unit).dt.tz_localize(zone)
+    rows = read_rows(write(tmp_path / "flows.parquet", table), COLUMNS)
+    assert rows.timestamp.tolist() == sorted(1000 * when.timestamp() for when in table["when"])
+
+
 @pytest.mark.parametrize("extension", [".csv", ".parquet"])
 def test_columns_mean_what_the_map_says(tmp_path: Path, extension: str):
     table = frame()
