@@ -40,7 +40,7 @@ class TradeOff:
     options: tuple[Option, ...]
     is_priced: bool
     """Whether the user has named them as cost and effect."""
-    certainty: dict[str, str]
+    certainty: dict[str, str | None]
     """For the first dominated points, words for how sure that is."""
     draws: dict[str, Values] = field(default_factory=dict)
     """With uncertain inputs, each point's values of the two metrics `[2, draws]`."""
@@ -99,14 +99,17 @@ class TradeOff:
             more = f"; and {len(priced) - MAX_STEPS} more steps" if priced[MAX_STEPS:] else ""
             named = tuple(option.label for tied in shown for option in tied)
             yield Claim(f"each unit of {effect} {how} costs {'; then '.join(steps)}{more}", named)
-        for label, winner in dominated[:MAX_DOMINATED]:
+        first = [pair for pair in dominated[:MAX_DOMINATED] if self.certainty[pair[0]] is not None]
+        for label, winner in first:
             yield Claim(
                 f"{label} is dominated: on average, {winner} is at least as good "
                 f"in both {cost} and {effect}{self.certainty[label]}",
                 (label, winner),
             )
         if rest := [label for label, _ in dominated[MAX_DOMINATED:]]:
-            yield Claim(f"also dominated on average: {some(rest)}", first_few(rest))
+            yield Claim(
+                f"{'also ' * bool(first)}dominated on average: {some(rest)}", first_few(rest)
+            )
         left = [option for option in self.options if not option.dominated_by]
         if self.is_priced and (bent := [o.label for o in left if not o.is_on_frontier]):
             yield Claim(f"at no price is the best on average: {some(bent)}", first_few(bent))
@@ -205,14 +208,21 @@ def _price_intervals(
             yield after, ends
 
 
-def _certainty(label: str, winner: str, columns: Sequence[Column], draws: dict[str, Values]) -> str:
+def _certainty(
+    label: str, winner: str, columns: Sequence[Column], draws: dict[str, Values]
+) -> str | None:
+    """Return how sure it is that a point is dominated, or None if the runs show no difference."""
     if draws:
         signs = np.array([[column.sign] for column in columns])
         share = float((signs * (draws[winner] - draws[label]) >= 0).all(axis=0).mean())
         return f". That is so in {percent(share)} of draws"
+    differing, undecided = 0, []
     for column in columns:
         found = column.evidence(winner, label).found
         is_shown = found.p is not None and found.p < column.alpha / len(column.points)
+        differing += bool(found.difference)
         if found.difference and not is_shown and not column.are_facts(winner, label):
-            return f", but the runs leave {column.metric} open"
-    return ""
+            undecided.append(column.metric)
+    if not undecided:
+        return ""
+    return f", but the runs leave {undecided[0]} open" if len(undecided) < differing else None

@@ -95,6 +95,14 @@ def test_two_directions_name_the_dominated_points():
     assert "cheap and good trade x against y" in texts
 
 
+@pytest.mark.parametrize(("gap", "claims"), [(0.1, []), (50, ["the runs leave y open"])])
+def test_point_is_called_dominated_only_if_a_difference_is_shown(gap, claims):
+    noise, other = np.array([0.0, 4, -4, 2, -2]), np.array([3.0, -3, 1, -1, 0])
+    runs = [*records("a", x=noise, y=noise), *records("b", x=other + gap, y=other + 0.1)]
+    texts = answer_of(compare(runs, ["a", "b"], Question(metrics=("x:lower", "y:lower")))).texts
+    assert [text.partition(", but ")[2] for text in texts if "dominated" in text] == claims
+
+
 @pytest.mark.parametrize(("level", "n"), [(50, 10), (95, 72), (95, 300), (10, 50)])
 def test_interval_of_a_percentile_covers_it(level, n):
     truth, rng = stats.lognorm(1).ppf(level / 100), np.random.default_rng(n)
