@@ -205,6 +205,7 @@ def _binding(settings: ExternalSettings) -> dict[str, Any]:
     return {
         "again": str(bool(binding.read_again)).lower() if is_read else "",
         "binding_lines": "\n".join(lines).splitlines(),
+        "takes_steps": binding.is_stepwise,
         "binding": yaml_text(keys) if keys else "",
     }
 

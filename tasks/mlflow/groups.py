@@ -102,10 +102,11 @@ def save_view(
     differing = [key for key in sorted(params) if len({p.params[key] for p in points}) > 1]
     differing.sort(key=lambda key: not key.startswith("parameters."))
     columns = [*(f"metrics.`{key}`" for key in shown), *(f"params.`{key}`" for key in differing)]
+    wholes = (f"tags.`{KIND}` != '{kind}'" for kind in ("experiment", KINDS["experiment"]))
     state = {
         "selectedColumns": columns,
         "columnOrder": columns,
-        "searchFilter": runs_filter(name, owner.mark if owner else None),
+        "searchFilter": " AND ".join([runs_filter(name, owner.mark if owner else None), *wholes]),
         "orderByAsc": True,
     }
     title = _view_name(client, group, owner) if owner else name

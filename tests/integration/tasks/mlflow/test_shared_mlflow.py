@@ -111,9 +111,10 @@ def test_workspaces_replace_tag_and_delete_only_their_own_runs(server, folder, m
     assert sum("regression" in tags for tags in server.runs().values()) == 1
     monkeypatch.setenv("MLFLOW_TRACKING_URI", server.client.tracking_uri)
     view = mlflow_links("baseline", ours)[ALL_POINTS].rpartition("=")[2]
-    assert server.views() == {"baseline": theirs, view: mine}
+    points = {run for run, tags in server.runs().items() if tags["quorumlab.kind"] == "point"}
+    assert server.views() == {"baseline": theirs & points, view: mine & points}
     assert "another workspace's: 2" in clean(ours)
-    assert (server.runs(), server.views()) == (before, {"baseline": theirs})
+    assert (server.runs(), server.views()) == (before, {"baseline": theirs & points})
 
 
 def test_copy_of_a_workspace_leaves_the_runs_of_its_original(store, folder):
