@@ -30,7 +30,7 @@ class Bank(mesa.Model):
 
     def step(self):
         for saver in self.agents:
-            saver.wealth += self.income + self.random.random() / 1_000
+            saver.wealth += self.income * (1 + self.random.random() / 1_000)
         self.datacollector.collect(self)
 """
 
@@ -67,8 +67,7 @@ def test_libraries_stay_and_a_sweep_goes_through_every_service(shell, wheel, sou
         quorumlab run -m --model bank.py:Bank parameters.income=1,3 simulation.steps=10 \
             experiment.replicates=5 executor=ray_local collect.every=1 2>&1
     """)
-    assert re.search(r"income-3 is higher in total: 90\b.* vs 30\b", output), (
-        output
-    )  # 3 x 10 x income
+    assert re.search(r"total +30\.0\d* ± \S+ +90\.0", output), output  # 3 savers, 10 steps
+    assert "income-3 is higher" in output
     assert "warning" not in output
     assert (tmp_path / "workspace/mlflow.db").is_file()
