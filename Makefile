@@ -35,13 +35,12 @@ run: setup  ## run the quick-start experiment on Ray, or in worker processes if 
 	@$(BIN)/quorumlab run +study=quickstart executor.min_nodes=1
 
 test: setup-dev  ## run the unit tests and a smoke test (minutes)
-	@$(PYTEST) -m "not nightly" tests/integration/end_to_end/test_smoke.py tests/unit deployments/package/quorumlab
+	@$(PYTEST) tests/integration/end_to_end/test_smoke.py tests/unit deployments/package/quorumlab
 
 test-all: test  ## also run the tests with services: Prefect, Ray, PostgreSQL, MLflow, browser
 	@$(PYTEST) -m "not nightly" -n $(WORKERS) --durations 15 tests/integration --ignore tests/integration/end_to_end/test_smoke.py
 
 test-nightly: setup-dev  ## run the long tests: documented commands, theory at full size, injected faults (hours)
-	@$(PYTEST) -m nightly tests/unit
 	@$(PYTEST) -m nightly tests/integration
 	@$(PYTEST) tests/nightly
 

@@ -19,7 +19,7 @@ SKIPPED = "No worker ran at the scheduled time, or in the hour after it."
 def skip_missed_runs(pool: str) -> int:
     """Cancel what schedules have planned for a work pool without workers, and return how many runs.
 
-    Runs that somebody has started stay, and so do those that a worker has seen and left waiting.
+    Runs that a user has started stay, and so do those that a worker has seen and left waiting.
     """
     with get_client(sync_client=True) as client:
         workers = client.read_workers_for_work_pool(pool)

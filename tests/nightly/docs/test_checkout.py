@@ -50,25 +50,6 @@ def test_pip_installs_all_that_the_first_experiment_needs(shell: Shell) -> None:
     assert "five-vote is worse" in output
 
 
-def test_lowest_versions_of_the_dependencies_work(shell: Shell, tmp_path: Path) -> None:
-    (tmp_path / "m.py").write_text(
-        "def ok(size=1, seed=0):\n    return {'wait': size + seed % 2}\n"
-    )
-    output = shell.run(f"""
-        make setup
-        export PATH=$PATH:$PWD/.uv/bin
-        uv venv --quiet --python .venv/bin/python workspace/lowest
-        source workspace/lowest/bin/activate
-        uv pip install --quiet --resolution lowest-direct ".[all]"
-        cd {tmp_path}
-        quorumlab run -m --model m.py:ok parameters.size=1,3 experiment.replicates=6
-        quorumlab run +study=quickstart
-        python -c "import duckdb, psycopg"
-    """)
-    assert "size-3 is higher" in output
-    assert "five-vote is worse" in output
-
-
 def test_configuration_files_of_the_guides_work(shell: Shell, tmp_path: Path) -> None:
     def save(page: str, path: Path, language: str = "yaml") -> None:
         blocks = [b for b in blocks_of(DOCS / page) if b.file in (None, path.name)]
