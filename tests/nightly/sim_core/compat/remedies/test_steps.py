@@ -14,6 +14,7 @@ from mlflow.store.db.utils import _get_alembic_config, _verify_schema
 from sqlalchemy import NullPool, create_engine
 
 from tests.nightly.sim_core.compat.remedies.commands import ONCE, today, values, words_of
+from tests.support.commands.installed import install, wheel
 from tests.support.commands.program import Program, call_prefect, prefect_server
 from tests.support.commands.projects import write
 from tests.support.commands.shell import Shell
@@ -21,6 +22,7 @@ from tests.support.docs.pages import ROOT
 from tests.support.services.ports import free_port
 from tests.support.services.workspace_services import Services
 
+__all__ = ["wheel"]
 MODEL = {"m.py": "def f(x=7): return {'y': x}"}
 RUN = f"run --model m.py:f {ONCE}"
 REGISTER = ("-m", "quorumlab.flows.services.register")
@@ -84,6 +86,23 @@ def test_pull_and_setup_upgrade_a_checkout(tmp_path):
     assert "(0 reused)" in shell.run(command)
     shell.run(f"cd checkout; git pull --ff-only {ROOT} HEAD; make setup")
     assert "(1 reused)" in shell.run(command)
+    assert Path("workspace/ledger.schema-9.db").exists()
+    assert values("y") == [7]
+
+
+@pytest.mark.usefixtures("v030")
+def test_pip_upgrades_an_installed_release(wheel, tmp_path):
+    write(MODEL)
+    shell = Shell(tmp_path)
+    shell.run(f"""
+        mkdir release; git -C {ROOT} archive cb6c1a75 | tar -x -C release
+        python -m build --wheel --no-isolation --outdir old release
+    """)
+    program = install(tmp_path / "old/quorumlab-0.3.0-py3-none-any.whl", tmp_path, "all")
+    program.folder = Path.cwd()
+    assert "(0 reused)" in program.run(*words_of(RUN)).stdout
+    shell.run(f"python -m pip --python environment install '{wheel}[all]'")
+    assert "(1 reused)" in program.run(*words_of(RUN)).stdout
     assert Path("workspace/ledger.schema-9.db").exists()
     assert values("y") == [7]
 
