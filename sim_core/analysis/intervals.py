@@ -92,8 +92,8 @@ def in_words(found: Interval | None) -> str:
     if size and not SMALLEST_PLAIN <= size < LARGEST_PLAIN:
         margin = "" if found.half_width is None else f" ± {found.half_width:.2g}"
         return f"{found.mean:.4g}{margin}"
-    digits = 3 if abs(found.mean) < 10 else 1 if abs(found.mean) < 1000 else 0
     half = found.half_width or 0.0
+    digits = 3 if abs(found.mean) < 10 and half < 1 else 1 if abs(found.mean) < 1000 else 0
     smallest = half if half > ROUNDING * abs(found.mean) else abs(found.mean)
     if smallest > 0:
         digits = min(MAX_DIGITS, max(digits, -math.floor(math.log10(smallest))))

@@ -205,8 +205,8 @@ def test_one_point_gets_its_mean_and_interval():
     found, out = compared(FILES / "single.csv", "--html=page.html")
     ends = found["means"]["cost"]["ci_low"], found["means"]["cost"]["ci_high"]
     assert ends == pytest.approx(stats.ttest_1samp(costs, 0).confidence_interval())
-    assert "cost is 5.568 ± 1.221" in out
-    assert "cost is 5.568 ± 1.221" in Path("page.html").read_text()
+    assert "cost is 5.6 ± 1.2" in out
+    assert "cost is 5.6 ± 1.2" in Path("page.html").read_text()
 
 
 def test_own_table_of_runs_needs_no_options():
