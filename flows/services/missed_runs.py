@@ -10,7 +10,7 @@ from datetime import UTC, datetime, timedelta
 
 from prefect.client.orchestration import get_client
 from prefect.client.schemas.filters import FlowRunFilter, WorkPoolFilter
-from prefect.states import Cancelled
+from prefect.states import Cancelled, State
 
 MAX_DELAY = timedelta(hours=1)
 SKIPPED = "No worker ran at the scheduled time, or in the hour after it."
@@ -36,7 +36,7 @@ def skip_missed_runs(pool: str) -> int:
         n_skipped = 0
         while runs := client.read_flow_runs(work_pool_filter=in_pool, flow_run_filter=missed):
             for run in runs:
-                state = Cancelled(name="Skipped", message=SKIPPED)
+                state: State[None] = Cancelled(name="Skipped", message=SKIPPED)
                 client.set_flow_run_state(run.id, state, force=True)
             n_skipped += len(runs)
     return n_skipped
