@@ -10,7 +10,8 @@ from datetime import UTC, datetime, timedelta
 
 from prefect.client.orchestration import get_client
 from prefect.client.schemas.filters import FlowRunFilter, WorkPoolFilter
-from prefect.states import Cancelled, State
+from prefect.client.schemas.objects import State
+from prefect.states import Cancelled
 
 MAX_DELAY = timedelta(hours=1)
 SKIPPED = "No worker ran at the scheduled time, or in the hour after it."
