@@ -5,11 +5,13 @@ from __future__ import annotations
 from pathlib import Path
 
 from sqlalchemy.exc import DBAPIError
+from starlette.middleware import Middleware
 from starlette.requests import Request
 from starlette.responses import JSONResponse
 from starlette.routing import Route
 from streamlit import App
 
+from quorumlab.dashboard.origins import refuse_foreign_origins
 from quorumlab.dashboard.queries import experiments, open_ledger
 from quorumlab.flows.environment import workspace_folder
 from quorumlab.sim_core.errors import QuorumlabError
@@ -37,4 +39,5 @@ def ready(_: Request) -> JSONResponse:
 app = App(
     Path(__file__).with_name("pages.py"),
     routes=[Route("/health", health), Route("/ready", ready)],
+    middleware=[Middleware(refuse_foreign_origins)],
 )

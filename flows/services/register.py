@@ -7,6 +7,7 @@ It also sets up crash detection, and skips scheduled runs that were missed. You 
 
 from __future__ import annotations
 
+import json
 import sys
 from contextlib import redirect_stdout
 from io import StringIO
@@ -18,7 +19,7 @@ import typer
 import yaml  # type: ignore[import-untyped]
 from prefect.cli import app
 from prefect.client.orchestration import get_client
-from prefect.client.schemas.actions import WorkPoolUpdate
+from prefect.client.schemas.actions import WorkPoolCreate
 from prefect.exceptions import ObjectNotFound
 from prefect.settings import get_current_settings
 from typer import BadParameter, Option
@@ -61,10 +62,7 @@ def register(
             f"this Prefect server runs the project in {other}, whose work pool and deployments "
             "would be replaced. Use another server. If that project has moved here, add --replace"
         )
-    pool = ("--type", kind, "--base-job-template", str(template), "--overwrite")
-    _prefect("work-pool", "create", POOL, *pool)
-    with get_client(sync_client=True) as client:
-        client.update_work_pool(POOL, WorkPoolUpdate(description=f"{ORIGIN}{Path.cwd()}"))
+    _create_pool(kind, template)
     built_in = yaml.safe_load((PACKAGE / "prefect.yaml").read_bytes())
     if shared_ray:  # the deployments refer to this very object
         built_in["definitions"]["one_at_a_time"]["limit"] = AT_ONCE_ON_SHARED_RAY
@@ -73,6 +71,18 @@ def register(
     register_project()
     if n_skipped := skip_missed_runs(POOL):
         print(f"{REPORT}scheduled runs that were due while no worker ran are skipped: {n_skipped}")
+
+
+def _create_pool(kind: str, template: Path) -> None:
+    """Create or update the work pool. `prefect work-pool create` would make the server ask GitHub."""
+    pool = WorkPoolCreate(
+        name=POOL,
+        type=kind,
+        base_job_template=json.loads(template.read_bytes()),
+        description=f"{ORIGIN}{Path.cwd()}",
+    )
+    with get_client(sync_client=True) as client:
+        client.create_work_pool(pool, overwrite=True)
 
 
 def _registered_folder() -> Path | None:

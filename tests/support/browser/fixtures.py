@@ -17,6 +17,10 @@ from tests.support.services.ports import free_port
 
 PROGRAMS = ("chromium", "chromium-browser", "google-chrome")
 HOW_TO_INSTALL = "Chromium is not installed (Debian: apt-get install chromium), or set CHROMIUM"
+ONLY_LOOPBACK = [
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost",
+    "--no-proxy-server",  # a proxy would resolve the names instead
+]
 PATIENCE_MS = 120_000
 MAX_BYTES = 150_000
 N_COLOURS = 128
@@ -39,7 +43,7 @@ def page(chromium: str) -> Iterator[Page]:
     """Return an empty page of a new browser."""
     expect.set_options(timeout=PATIENCE_MS)
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=chromium, args=["--no-sandbox"])
+        browser = playwright.chromium.launch(executable_path=chromium, args=ONLY_LOOPBACK)
         context = browser.new_context(
             viewport={"width": 1280, "height": 950},
             locale="en-GB",

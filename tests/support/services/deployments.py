@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 import time
@@ -38,8 +39,13 @@ class Service:
 
     def deploy(self, *names: str) -> None:
         """Create the work pool and deployments of prefect.yaml; the default is `experiment`."""
-        argv = ("--type", "process", "--base-job-template", str(TEMPLATE), "--overwrite")
-        self._call("prefect", "work-pool", "create", POOL, *argv)
+        pool = {
+            "name": POOL,
+            "type": "process",
+            "base_job_template": json.loads(TEMPLATE.read_text()),
+        }
+        created = call_prefect(f"{self.api}/work_pools/", json=pool)
+        assert created.status_code in (httpx.codes.CREATED, httpx.codes.CONFLICT), created.text
         chosen = [word for name in names or ["experiment"] for word in ("--name", name)]
         self._call("prefect", "--no-prompt", "deploy", *chosen)
 
