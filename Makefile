@@ -13,8 +13,11 @@ SEQUENCES ?= 2000
 PYTEST    := $(BIN)/python -m pytest -n auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 # Integration tests wait for servers a third of their time, so they get one more worker.
 WORKERS   ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 1)
+WITH_SERVICES = $(PYTEST) -n $(WORKERS) tests/integration tests/nightly
+COMMIT    ?= $(shell git rev-parse HEAD 2>/dev/null)
+PART      ?= 1/1
 
-.PHONY: help setup setup-dev run test test-all test-nightly soak faults planted-faults oracle sequences check docs audit format lock clean-venv
+.PHONY: help setup setup-dev run test test-all test-share test-nightly soak faults planted-faults oracle sequences check docs audit format lock clean-venv
 
 help:  ## show this list
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed 's/:.*## /\t/' | awk -F'\t' '{printf "  make %-15s %s\n", $$1, $$2}'
@@ -37,12 +40,15 @@ run: setup  ## run the quick-start experiment on Ray, or in worker processes if 
 test: setup-dev  ## run the unit tests and a smoke test (minutes)
 	@$(PYTEST) tests/integration/end_to_end/test_smoke.py tests/unit deployments/package/quorumlab
 
-test-all: test  ## also run the tests with services: Prefect, Ray, PostgreSQL, MLflow, browser
-	@$(PYTEST) -m "not nightly" -n $(WORKERS) --durations 15 tests/integration --ignore tests/integration/end_to_end/test_smoke.py
+test-all: test  ## also run the tests with services (Prefect, Ray, PostgreSQL, MLflow, browser), and test-share
+	@echo "To repeat the nightly tests among these: make test-share COMMIT=$(COMMIT)"
+	@$(WITH_SERVICES) --share=$(COMMIT) --durations 15 --ignore tests/integration/end_to_end/test_smoke.py
 
-test-nightly: setup-dev  ## run the long tests: documented commands, theory at full size, injected faults (hours)
-	@$(PYTEST) -m nightly tests/integration
-	@$(PYTEST) tests/nightly
+test-share: setup-dev  ## run the few nightly tests that COMMIT (the current one) draws
+	@$(WITH_SERVICES) -m nightly --share=$(COMMIT) --verbose
+
+test-nightly: setup-dev  ## run the long tests (hours), or one PART of them, such as PART=3/12
+	@$(WITH_SERVICES) -m nightly --part=$(PART)
 
 soak: setup-dev  ## break experiments at random for MINUTES (10): nothing may be lost or doubled
 	@QUORUMLAB_SOAK_MINUTES=$(MINUTES) $(BIN)/python -m pytest tests/nightly/end_to_end/faults/test_soak.py

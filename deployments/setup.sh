@@ -29,7 +29,8 @@ echo "set-up 3/4: packages (about 2 GB, once; this takes a few minutes)"
 "$uv" pip sync --quiet --python .venv/bin/python --require-hashes "$@"
 "$uv" pip install --quiet --python .venv/bin/python --no-deps --no-build-isolation --editable .
 # If Python may not write bytecode, it would compile every import at each start.
-[ -z "${PYTHONDONTWRITEBYTECODE:-}" ] || .venv/bin/python -W ignore::SyntaxWarning -m compileall -q -j 0 -x /tests/ .venv/lib flows tasks sim_core deployments >/dev/null || true
+unused="ray/(air|data|llm|rllib|serve|train|tune)|debugpy|fontTools|mypyc|textual"
+[ -z "${PYTHONDONTWRITEBYTECODE:-}" ] || .venv/bin/python -W ignore::SyntaxWarning -m compileall -q -j 0 -x "/(tests|$unused)/" .venv/lib flows tasks sim_core deployments >/dev/null || true
 echo "set-up 4/4: database templates for Prefect and MLflow"
 rm -f .venv/prefect.db .venv/prefect.new.db .venv/mlflow.db* .venv/mlflow.new.db
 PREFECT_HOME=$PWD/.venv/prefect PREFECT_SERVER_DATABASE_CONNECTION_URL=sqlite+aiosqlite:///$PWD/.venv/prefect.new.db \

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import atexit
 import gc
 import os
 import signal
@@ -13,6 +14,8 @@ from typing import Any
 import psutil
 import pytest
 from hypothesis import settings
+from hypothesis.internal.conjecture import providers
+from threadpoolctl import threadpool_limits
 
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.store import Ledger
@@ -23,6 +26,8 @@ from quorumlab.sim_core.network.traffic.datasets import DATASETS
 from quorumlab.sim_core.runs.checkpoints import CheckpointFolder, decode
 from quorumlab.sim_core.runs.plan import run_key
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
+from tests.support.commands import warm
+from tests.support.commands.library_caches import install_caches
 from tests.support.commands.program import PrefectServer, Program
 from tests.support.network.cases import small_config
 from tests.support.network.real_data import FOLDER, data_set
@@ -38,6 +43,12 @@ os.environ.setdefault("PREFECT_SERVER_EPHEMERAL_STARTUP_TIMEOUT_SECONDS", "180")
 
 # As in the program: with all libraries loaded, collecting garbage would take a tenth of the time.
 gc.set_threshold(100_000, 20, 20)
+# Also as in the program: idle threads of OpenBLAS spin, and slow down the other tests.
+os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
+threadpool_limits(1, "blas")
+install_caches()
+# `profile=edge` lowers the priority of its process for good, which would starve all later tests.
+os.setpriority = lambda *_: None
 
 # Subprocesses inject the faults listed in QUORUMLAB_FAULT.
 SITE = str(Path(__file__).parent / "support/faults/startup")
@@ -47,6 +58,21 @@ os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [SITE, os.environ.get("P
 settings.register_profile("repeat", deadline=None, derandomize=True, database=None, max_examples=50)
 settings.register_profile("explore", deadline=None, max_examples=2_000, database=None)
 settings.load_profile("repeat")
+# Hypothesis would parse every imported module for constants. That is slow, and makes the examples
+# depend on which other tests have run.
+providers.is_local_module_file = lambda _: False
+
+
+def pytest_sessionstart() -> None:
+    warm.USUAL.update(os.environ)
+
+
+def pytest_collection_finish() -> None:
+    gc.freeze()  # modules and tests stay, so no collection of garbage needs to visit them
+
+
+def pytest_unconfigure() -> None:
+    atexit.register(gc.freeze)  # the last one would take seconds
 
 
 @pytest.fixture(scope="session")

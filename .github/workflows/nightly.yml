@@ -15,7 +15,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-nightly, planted-faults]
+        target:
+          - test-nightly PART=1/4
+          - test-nightly PART=2/4
+          - test-nightly PART=3/4
+          - test-nightly PART=4/4
+          - planted-faults
     steps:
       - uses: actions/checkout@v5
         with:

@@ -32,6 +32,15 @@ def _refuse_start(process: BaseProcess) -> None:
 sys.addaudithook(_refuse)
 
 
+def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+    """Keep two workers from compiling the same kernels at once, which takes each of them a minute.
+
+    One begins with the tests that compile, and the others with long tests that need no kernel.
+    """
+    first = ("test_smoke.py", "test_posteriors.py", "test_detector_contract.py", "/analysis/")
+    items.sort(key=lambda item: [part not in item.nodeid for part in first])
+
+
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
     """Refuse new processes and servers while a test of this folder runs, and its fixtures."""

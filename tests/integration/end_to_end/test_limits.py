@@ -18,6 +18,7 @@ import pytest
 
 from tests.support.commands.capped import call_capped
 from tests.support.commands.inline import QUICK, Done
+from tests.support.commands.library_caches import install_caches
 from tests.support.docs.pages import ROOT
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces the caps")
@@ -113,7 +114,7 @@ TABLES = {
 
 @pytest.fixture(scope="module")
 def process() -> Iterator[ProcessPoolExecutor]:
-    with ProcessPoolExecutor(1, get_context("spawn")) as pool:
+    with ProcessPoolExecutor(1, get_context("spawn"), install_caches) as pool:
         yield pool
 
 

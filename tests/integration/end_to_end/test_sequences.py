@@ -3,12 +3,9 @@
 import subprocess
 import sys
 
-import pytest
-
 from tests.support.docs.pages import ROOT
 
 
-@pytest.mark.nightly
 def test_finished_results_stay_and_commands_answer_as_in_an_empty_workspace():
     command = [sys.executable, "-m", "tests.support.command_oracle", "8", "1", "--processes", "2"]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)

@@ -13,8 +13,8 @@ EXPERIMENT = [
 
 
 def test_a_killed_experiment_resumes_and_ends_as_if_undisturbed(tmp_path: Path) -> None:
-    undisturbed = Program(tmp_path / "undisturbed")
-    killed = Program(tmp_path / "killed")
+    undisturbed = Program(tmp_path / "undisturbed", is_cold=True)
+    killed = Program(tmp_path / "killed", is_cold=True)
     for program in (undisturbed, killed):
         program.folder.mkdir()
     try:

@@ -17,6 +17,7 @@ from quorumlab.flows.environment import prepare_environment
 from quorumlab.flows.services import prefect_server
 from quorumlab.flows.services.prefect_server import begin_server, logged_in, use_server
 from tests.support.commands.program import Program, call_prefect
+from tests.support.faults.experiment import is_stopped
 
 
 @pytest.fixture
@@ -48,7 +49,7 @@ def test_temporary_server_refuses_others_and_ends_with_a_killed_command(
     small = ("simulation={nodes: 6, steps: 4}", "executor=inline", "tracking=off")
     process = program.start("run", *small, "output={tables: false, plots: false}")
     command = psutil.Process(process.pid)
-    program.wait_for(process, lambda: command.status() == psutil.STATUS_STOPPED)
+    program.wait_for(process, lambda: is_stopped(process))
     servers = command.children(recursive=True)
     (server,) = (p for p in servers if "quorumlab.flows.services.temporary_server" in p.cmdline())
     expect_closed(server)

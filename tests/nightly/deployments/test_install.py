@@ -10,7 +10,7 @@ from tests.support.commands.installed import wheel
 from tests.support.commands.shell import copy_checkout
 
 __all__ = ["wheel"]
-pytestmark = pytest.mark.timeout(3_600)
+pytestmark = [pytest.mark.timeout(3_600), pytest.mark.usefixtures("package_index")]
 OWN = {"numpy": "2.2.6", "pandas": "2.3.3", "mesa": "3.3.1", "scipy": "1.15.3", "numba": "0.61.2"}
 ACTIVATE = "source ../own/bin/activate; unset PYTHONPATH"
 MODEL = """

@@ -14,7 +14,7 @@ import yaml
 from tests.support.commands.shell import Shell, copy_checkout
 from tests.support.docs.pages import README, ROOT, assert_output_is_shown, blocks_of, text_of
 
-pytestmark = pytest.mark.timeout(3_600)
+pytestmark = [pytest.mark.timeout(3_600), pytest.mark.usefixtures("package_index")]
 DOCS = ROOT / "docs"
 TARGETS = re.findall(r"`make (\S+)`", text_of(DOCS / "reference" / "commands.md"))
 COLLECT = "export PYTEST_ADDOPTS=--collect-only"
@@ -109,4 +109,4 @@ def test_make_target_works(shell: Shell, target: str) -> None:
     if target == "planted-faults":
         shell.require("hash bwrap")
     collect = COLLECT if target.startswith(("test", "soak")) else ""
-    shell.run(f"{collect}\nmake {target} SCHEDULES=2 FAULTS=1 MODELS=2")
+    shell.run(f"{collect}\nmake {target} SCHEDULES=2 FAULTS=1 MODELS=2 SEQUENCES=2")

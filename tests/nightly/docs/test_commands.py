@@ -131,6 +131,7 @@ def test_commands_in_tables_and_sentences_work(program: Program) -> None:
     assert (program.folder / "other.db").exists()
 
 
+@pytest.mark.usefixtures("package_index")
 def test_uvx_compares_a_csv_file_from_the_checkout(tmp_path: Path) -> None:
     uvx = shutil.which("uvx") or shutil.which("uvx", path=ROOT / ".uv" / "bin")
     if uvx is None:

@@ -1,4 +1,4 @@
-"""Many random sequences of commands in one workspace, and some long ones."""
+"""Random sequences of commands in one workspace: others every day, and those that have failed before."""
 
 import subprocess
 import sys
@@ -6,11 +6,18 @@ import sys
 import pytest
 
 from tests.support.docs.pages import ROOT
+from tests.support.nightly import seed_of_today
+
+SEQUENCES = {
+    "short": f"90 {seed_of_today()}",
+    "long": f"9 {seed_of_today() + 500} --length 12",
+    "a sweep of one point": "1 61231010",
+}
 
 
 @pytest.mark.timeout(7_200)
-@pytest.mark.parametrize("arguments", ["1000 2001", "100 5001 --length 12"])
-def test_finished_results_stay_and_commands_answer_as_in_an_empty_workspace(arguments):
-    command = [sys.executable, "-m", "tests.support.command_oracle", *arguments.split()]
+@pytest.mark.parametrize("kind", SEQUENCES)
+def test_finished_results_stay_and_commands_answer_as_in_an_empty_workspace(kind):
+    command = [sys.executable, "-m", "tests.support.command_oracle", *SEQUENCES[kind].split()]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout[-20_000:] + done.stderr

@@ -14,6 +14,7 @@ import pytest
 from tests.support.commands.program import COMMAND
 from tests.support.docs.pages import ROOT
 from tests.support.services.ports import free_port
+from tests.support.services.refusing_proxy import proxy_variables
 
 pytestmark = pytest.mark.timeout(1_600)
 ADDRESS_CHANGES = """
@@ -37,6 +38,7 @@ def run_isolated(script: str, folder: Path, *namespaces: str) -> str:
     environment = {
         "PATH": f"{COMMAND.parent}:/usr/bin:/usr/sbin",
         "PYTHONPATH": os.environ["PYTHONPATH"],
+        **proxy_variables(),
     }
     (folder / "script.sh").write_text(script)
     done = subprocess.run(

@@ -26,6 +26,7 @@ STUDY = {
 
 
 @pytest.mark.timeout(1800)
+@pytest.mark.usefixtures("package_index")
 def test_stranger_repeats_and_extends_the_study(program, postgres, tmp_path_factory):
     shutil.copytree(ROOT / "docs/examples/flu", program.folder, dirs_exist_ok=True)
     program.environment["QUORUMLAB_LEDGER_URL"] = postgres.create()

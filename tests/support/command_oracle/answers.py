@@ -12,6 +12,8 @@ from tests.support.command_oracle.terminal import Terminal, empty_folder
 from tests.support.commands.inline import call
 from tests.support.model_oracle.cases import seed_of
 
+SWEPT = "simulation.nodes"
+
 
 def mistakes(study, reading, stored=()):
     """Yield what is wrong in a reading. No time limit may fail the runs that were `stored` before."""
@@ -88,10 +90,12 @@ def _of_run(study, key, run, may_time_out):
 
 def _of_network(study, key, run):
     right = _in_empty_workspace(study.project, study.steps, study.detail)[key]
-    # Only a parameter that differs between the points has a column.
-    skipped = {*COSTS, "state", "error", "ledger_rows", "simulation.nodes"}
-    for column in sorted(right.keys() - skipped):
+    for column in sorted(right.keys() - {*COSTS, "state", "error", "ledger_rows", "series", SWEPT}):
         yield from differences(right[column], run.get(column), column)
+    # Only a parameter that differs between the points has a column, among runs and among steps.
+    same = {SWEPT: right[SWEPT]} if len(set(study.runs.values())) == 1 else {}
+    yield from differences(right[SWEPT], (same | run).get(SWEPT), SWEPT)
+    yield from differences(right["series"], [same | step for step in run["series"]], "series")
     if run["ledger_rows"] < right["ledger_rows"]:  # a run with more detail may be reused
         yield f"has too few rows for ledger.detail={study.detail}"
 

@@ -7,7 +7,6 @@ import os
 import signal
 import sqlite3
 import subprocess
-import sys
 import time
 import urllib.request
 from collections.abc import Callable, Iterator
@@ -21,9 +20,9 @@ import psutil
 import psycopg
 
 from quorumlab.flows.services.prefect_server import provide_database
+from tests.support.commands.warm import COMMAND, start_process
 from tests.support.services.ports import free_port
 
-COMMAND = Path(sys.executable).parent / "quorumlab"
 POLL_SECONDS = 0.03
 PATIENCE_SECONDS = 280.0
 
@@ -115,6 +114,8 @@ class Program:
     environment: dict[str, str] = field(default_factory=dict)
     started: list[subprocess.Popen[str]] = field(default_factory=list)
     command: Path = COMMAND
+    is_cold: bool = False
+    """Whether each command needs a new interpreter; see `warm.py`."""
 
     @property
     def workspace(self) -> Path:
@@ -134,15 +135,15 @@ class Program:
             "PREFECT_HOME": str(self.folder / "prefect_home"),
             **self.environment,
         }
-        process = subprocess.Popen(
+        process = start_process(
             [str(self.command), *argv],
+            is_cold=self.is_cold,
             cwd=self.folder,
             env=environment,
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             text=True,
-            start_new_session=True,
         )
         self.started.append(process)
         return process

@@ -5,13 +5,13 @@ from __future__ import annotations
 import os
 import re
 import shlex
-import subprocess
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
 from tests.support.commands.program import COMMAND, Program
+from tests.support.commands.warm import run_process
 
 ROOT = Path(__file__).resolve().parents[3]
 README = ROOT / "README.md"
@@ -71,9 +71,7 @@ def execute(program: Program, *argv: str) -> str:
         "PREFECT_HOME": str(program.folder / "prefect_home"),
         **program.environment,
     }
-    done = subprocess.run(
-        argv, cwd=program.folder, env=environment, capture_output=True, text=True, check=False
-    )
+    done = run_process(argv, cwd=program.folder, env=environment, is_cold=program.is_cold)
     assert done.returncode == 0, f"{argv}:\n{done.stdout}\n{done.stderr}"
     return done.stdout
 

@@ -63,7 +63,10 @@ def end_with(program: Program, faults: str, *overrides: str) -> tuple[int, str]:
 
 def is_stopped(process: subprocess.Popen[str]) -> bool:
     """Return whether a process is suspended."""
-    return psutil.Process(process.pid).status() == psutil.STATUS_STOPPED
+    try:
+        return psutil.Process(process.pid).status() == psutil.STATUS_STOPPED
+    except psutil.NoSuchProcess:  # `wait_for` then shows its output
+        return False
 
 
 def expected_heads(*overrides: str) -> dict[str, str]:

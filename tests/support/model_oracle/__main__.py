@@ -10,6 +10,7 @@ from concurrent.futures import ProcessPoolExecutor
 from functools import partial
 from pathlib import Path
 
+from tests.support.commands.library_caches import install_caches
 from tests.support.model_oracle.stories import try_model
 
 MODELS_PER_POOL = 250
@@ -20,7 +21,7 @@ def verdicts(seeds, attempt, n_processes):
     """Yield the verdict on each seed."""
     context = multiprocessing.get_context("spawn")
     for start in range(0, len(seeds), MODELS_PER_POOL):
-        with ProcessPoolExecutor(n_processes, context) as pool:
+        with ProcessPoolExecutor(n_processes, context, install_caches) as pool:
             yield from pool.map(attempt, seeds[start : start + MODELS_PER_POOL])
 
 

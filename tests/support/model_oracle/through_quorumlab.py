@@ -14,8 +14,6 @@ from itertools import count
 from pathlib import Path
 from unittest.mock import patch
 
-import typer
-
 import quorumlab
 from quorumlab.sim_core import model_registry
 from quorumlab.sim_core.machine import fault_points
@@ -25,8 +23,8 @@ from tests.support.model_oracle.sources import SAW, model_argument
 
 NAME = "oracle"
 SEARCHED = (Path(__file__).parents[1] / "faults/startup", Path(quorumlab.__file__).parents[1])
-PARSER_OF, PLUGINS_OF = cache(typer.main.get_command), cache(entry_points)
-"""Each command would work these out again, in a fifth of its time."""
+PLUGINS_OF = cache(entry_points)
+"""Each command would work these out again."""
 PATH = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
 """`python` in a command is the one that runs the model by hand, not the machine's."""
 
@@ -71,7 +69,6 @@ class Commands:
         with (
             chdir(self.project),
             patch.dict(os.environ, PATH=PATH),
-            patch.object(typer.main, "get_command", PARSER_OF),
             patch.object(model_registry, "entry_points", PLUGINS_OF),
         ):
             return self._logged(arguments, call(*arguments, columns=400))

@@ -128,7 +128,7 @@ def check_example(example: Example, python: Path, folder: Path) -> None:
     asked = json.dumps([example.module, example.model, example.steps, calls])
     direct = subprocess.run(
         [python, "-c", DIRECT, asked],
-        env={"PYTHONHASHSEED": "0"},
+        env=os.environ | {"PYTHONHASHSEED": "0"},
         capture_output=True,
         text=True,
         check=False,

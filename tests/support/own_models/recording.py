@@ -7,6 +7,7 @@ from collections import defaultdict
 
 from tests.support.own_models import collected_by_hand
 from tests.support.own_models.collected_by_hand import rows_of
+from tests.support.services.refusing_proxy import proxy_variables
 
 OF_THE_RUN = ["run_id", "label", "replicate", "model_seed"]
 EXAMPLES = {
@@ -69,7 +70,7 @@ def by_hand(runs, python=sys.executable, folder=None):
     command = [python, "-P", collected_by_hand.__file__, json.dumps(runs)]
     done = subprocess.run(
         command,
-        env={"PYTHONHASHSEED": "0"},
+        env={"PYTHONHASHSEED": "0"} | proxy_variables(),
         cwd=folder,
         capture_output=True,
         text=True,

@@ -8,6 +8,7 @@ import tempfile
 from pathlib import Path
 
 from tests.support.commands.inline import call
+from tests.support.services.refusing_proxy import proxy_variables
 
 MEASURED = {"steps_per_minute", "peak_rss_mb", "cpu_seconds", "wall_seconds"}
 
@@ -27,7 +28,7 @@ def numbers_of_script(run, python=sys.executable):
         path = os.pathsep.join([str(Path(python).parent), os.defpath])
         done = subprocess.run(
             [python, Path(folder, "repeat.py")],
-            env={"PATH": path, "PYTHONPATH": folder},
+            env={"PATH": path, "PYTHONPATH": folder} | proxy_variables(),
             capture_output=True,
             text=True,
             check=False,

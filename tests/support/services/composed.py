@@ -18,6 +18,7 @@ import yaml
 
 from tests.support.commands.program import POLL_SECONDS, kill_everything
 from tests.support.services.ports import free_port
+from tests.support.services.refusing_proxy import proxy_variables
 from tests.unit.deployments.manifests import DEPLOYMENTS, ROOT, image_settings, read_settings
 
 PROGRAMS = Path(sys.executable).parent
@@ -92,6 +93,7 @@ class Composed:
             "PATH": f"{PROGRAMS}:{os.environ['PATH']}",
             "PYTHONPATH": f"{DEPLOYMENTS / 'package'}:{ROOT}",
             "LANG": "C.UTF-8",
+            **proxy_variables(),
         }
 
     def start(self, service: str) -> None:

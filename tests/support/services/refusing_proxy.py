@@ -5,15 +5,19 @@ A request that reaches the proxy would have left this machine. It fails the test
 
 import os
 import socketserver
+import tempfile
 import threading
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
+from urllib.parse import urlsplit
 
+import certifi
 import pytest
 
 PROXIES = ("http_proxy", "https_proxy", "all_proxy")
 LOOPBACK = "127.0.0.1,localhost,::1"
 VARIABLES = [case(name) for name in (*PROXIES, "no_proxy") for case in (str.lower, str.upper)]
-OF_THE_MACHINE = {name: os.environ.get(name, "") for name in VARIABLES}
+TRUSTED = os.environ.get("SSL_CERT_FILE") or certifi.where()
+INDEX_VARIABLES = ("PIP_INDEX_URL", "PIP_EXTRA_INDEX_URL", "UV_DEFAULT_INDEX", "UV_INDEX_URL")
 PROXY = pytest.StashKey()
 
 
@@ -46,9 +50,13 @@ class RefusingProxy(socketserver.ThreadingTCPServer):
 @contextmanager
 def refusing_proxy():
     """Yield a proxy that this process and its children use."""
-    with RefusingProxy() as proxy, pytest.MonkeyPatch.context() as patch:
+    with (
+        RefusingProxy() as proxy,
+        pytest.MonkeyPatch.context() as patch,
+        _one_certificate() as file,
+    ):
         threading.Thread(target=proxy.serve_forever, daemon=True).start()
-        for name, value in proxy.environment.items():
+        for name, value in (proxy.environment | {"SSL_CERT_FILE": file}).items():
             patch.setenv(name, value)
         try:
             yield proxy
@@ -56,12 +64,38 @@ def refusing_proxy():
             proxy.shutdown()
 
 
+@contextmanager
+def _one_certificate():
+    """Each HTTP client loads all trusted certificates for each proxy, which takes 0.1 s. None is needed."""
+    with tempfile.NamedTemporaryFile("w", suffix=".pem") as file:
+        first, end, _ = certifi.contents().partition("-----END CERTIFICATE-----")
+        print(first + end, file=file, flush=True)
+        yield file.name
+
+
+def proxy_variables():
+    """Return what a program needs that does not inherit the environment of its test."""
+    return {k: value for k, value in os.environ.items() if k in (*VARIABLES, "SSL_CERT_FILE")}
+
+
+@pytest.fixture(scope="module")
+def package_index():
+    """Let a module's tests install packages. Other hosts stay closed, and CI draws none of them."""
+    addresses = " ".join(os.environ.get(name, "") for name in INDEX_VARIABLES).split()
+    hosts = ["pypi.org", "files.pythonhosted.org", *(urlsplit(a).hostname for a in addresses)]
+    with pytest.MonkeyPatch.context() as patch:
+        for name in ("no_proxy", "NO_PROXY"):
+            patch.setenv(name, ",".join([LOOPBACK, *filter(None, hosts)]))
+        patch.setenv("SSL_CERT_FILE", TRUSTED)
+        yield
+
+
 def pytest_configure(config):
-    if getattr(config.option, "dist", "no") != "no":  # each worker of pytest-xdist has its own
-        return
-    context = refusing_proxy()
-    config.stash[PROXY] = context.__enter__()
-    config.add_cleanup(lambda: context.__exit__(None, None, None))
+    """Only a process that runs tests gets a proxy. With pytest-xdist, that is each worker."""
+    if getattr(config.option, "dist", "no") == "no" and not config.option.collectonly:
+        stack = ExitStack()
+        config.add_cleanup(stack.close)
+        config.stash[PROXY] = stack.enter_context(refusing_proxy())
 
 
 @pytest.hookimpl(wrapper=True)

@@ -62,6 +62,10 @@ def show(monkeypatch: pytest.MonkeyPatch) -> Show:
     """Return a function from a page and a workspace to the page as it is shown."""
     from streamlit.testing.v1 import AppTest
 
+    # Each page would search all installed packages for components. The dashboard uses none.
+    scan = "streamlit.components.v2.manifest_scanner.scan_component_manifests"
+    monkeypatch.setattr(scan, list)
+
     def run(page: str, workspace: Path) -> AppTest:
         monkeypatch.setenv("QUORUMLAB_WORKSPACE", str(workspace))
         script = f"from quorumlab.dashboard import page_{page}\npage_{page}.show()\n"

@@ -10,11 +10,14 @@ import httpx
 import pytest
 
 from quorumlab.flows.environment import correct_inherited_settings
+from tests.support.services.refusing_proxy import VARIABLES
 
 
 @pytest.fixture(autouse=True)
 def _inherited(monkeypatch: pytest.MonkeyPatch) -> None:
     """Restore what a test changes."""
+    for name in VARIABLES:
+        monkeypatch.delenv(name)
     for name in ("no_proxy", "NO_PROXY", "HTTP_PROXY", "ALL_PROXY", "SSL_CERT_FILE"):
         monkeypatch.setenv(name, "")
 

@@ -13,7 +13,6 @@ from tests.support.faults.experiment import command, end_with, expected_heads, h
 PLAIN = ("orchestrator=none", "output.plots=false")
 
 
-@pytest.mark.nightly
 def test_killed_experiment_is_published_once(tmp_path: Path) -> None:
     program = Program(tmp_path)
     once = tmp_path / "once"

@@ -14,7 +14,7 @@ NEVER_COLLECT = ("BoidFlockers", "ConwaysGameOfLife", "MultiLevelAllianceModel")
 
 
 @pytest.fixture(scope="module", params=[("3.3", 11), ("3.5", 12)], ids=lambda each: each[0])
-def python(request, tmp_path_factory):
+def python(request, tmp_path_factory, package_index):
     version, minor = request.param
     folder = tmp_path_factory.mktemp("mesa")
     found = environment_with(folder, f"mesa=={version}.*", "networkx", minor=minor)

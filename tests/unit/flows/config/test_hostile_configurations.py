@@ -92,19 +92,19 @@ def shortened(value: Any) -> str:
 
 def leaves(schema: dict[str, Any], prefix: str = "") -> Iterator[tuple[str, dict[str, Any]]]:
     """Yield each key of the default configuration with its part of the schema."""
-    definitions = NetworkExperiment.model_json_schema()["$defs"]
     for name, part in schema["properties"].items():
         reference = part.get("$ref", "")
         if "discriminator" in part:
             kind = NetworkExperiment.model_fields[name].default.kind
             reference = part["discriminator"]["mapping"][kind]
         if reference:
-            yield from leaves(definitions[reference.rpartition("/")[2]], f"{prefix}{name}.")
+            yield from leaves(SCHEMA["$defs"][reference.rpartition("/")[2]], f"{prefix}{name}.")
         else:
             yield prefix + name, part
 
 
-KEYS = dict(leaves(NetworkExperiment.model_json_schema()))
+SCHEMA = NetworkExperiment.model_json_schema()
+KEYS = dict(leaves(SCHEMA))
 
 
 def wrong_values(part: dict[str, Any]) -> Iterator[Any]:

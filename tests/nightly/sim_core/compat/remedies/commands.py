@@ -1,12 +1,9 @@
 """Commands of an earlier release, from git's history, and of today, both in the working folder."""
 
-import json
 import os
 import shlex
 import subprocess
-import sys
-import tempfile
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from textwrap import dedent
@@ -15,6 +12,7 @@ import pytest
 
 import quorumlab
 from tests.support.commands.inline import call, own_environment
+from tests.support.commands.warm import WarmPython
 from tests.support.docs.pages import ROOT
 
 QUICK = {
@@ -28,6 +26,12 @@ QUICK = {
 """Settings of every experiment, unless its command has the same keys."""
 ONCE = "experiment.replicates=1"
 FRESH = "fresh=true experiment.keep_old=true"
+PRELOAD = """
+import sys
+sys.path.insert(0, {package!r})
+import {module}, alembic.command, hydra, pandas, pyarrow.parquet, scipy.stats, sqlmodel
+assert sys.modules[{module!r}].__file__.startswith({package!r})
+"""
 WIDE = 2000
 """Columns of the terminal, so that no message is broken into lines."""
 
@@ -47,26 +51,27 @@ class Release:
 
     package: Path
     module: str
-    process: subprocess.Popen
+    warm: WarmPython
 
     def __call__(self, command, code=0, **variables):
-        main = f"from {self.module} import main; main()"
+        main = f"import sys; del sys.path[0]; from {self.module} import main; main()"
         return self.python(main, *words_of(command), code=code, **variables)
 
     def python(self, source, *arguments, code=0, **variables):
         """Execute a script that imports the release as `quorumlab`."""
-        with tempfile.NamedTemporaryFile("r") as output:
-            request = {
-                "code": dedent(source),
-                "arguments": arguments,
-                "folder": str(Path.cwd()),
-                "variables": {"COLUMNS": str(WIDE), **variables},
-                "output": output.name,
-            }
-            print(json.dumps(request), file=self.process.stdin, flush=True)
-            ended, said = int(self.process.stdout.readline()), output.read()
+        with own_environment():
+            environment = os.environ | {"COLUMNS": str(WIDE), **variables}
+        pipes = {
+            "stdin": subprocess.DEVNULL,
+            "stdout": subprocess.PIPE,
+            "stderr": subprocess.STDOUT,
+        }
+        process = self.warm.start(
+            "-c", dedent(source), *arguments, env=environment, text=True, **pipes
+        )
+        said, _ = process.communicate()
         print(f"release: {shlex.join(arguments)}\n{said}")
-        assert ended == code, said
+        assert process.returncode == code, said
         return said
 
 
@@ -77,12 +82,11 @@ def released(commit, folder, package="deployments/package", module="quorumlab.fl
     if packed.returncode:
         pytest.skip(f"needs the whole history: {packed.stderr.decode()}")
     subprocess.run(["tar", "-x", "-C", folder], input=packed.stdout, check=True)
-    package, pipe = folder / package, subprocess.PIPE
+    package = folder / package
     with own_environment():
-        environment = dict(os.environ)
-    server = [sys.executable, Path(__file__).with_name("forking.py"), package, module]
-    with subprocess.Popen(server, stdin=pipe, stdout=pipe, text=True, env=environment) as process:
-        yield Release(package, module, process)
+        warm = WarmPython(PRELOAD.format(package=str(package), module=module), os.environ)
+    with closing(warm):
+        yield Release(package, module, warm)
 
 
 def today(command, code=0, **variables):

@@ -20,6 +20,7 @@ from tests.support.commands.projects import write
 from tests.support.commands.shell import Shell
 from tests.support.docs.pages import ROOT
 from tests.support.services.ports import free_port
+from tests.support.services.refusing_proxy import PROXY
 from tests.support.services.workspace_services import Services
 
 __all__ = ["wheel"]
@@ -76,6 +77,7 @@ def started(program, *names):
 
 @pytest.mark.timeout(3600)
 @pytest.mark.usefixtures("v030")  # skips without the history
+@pytest.mark.usefixtures("package_index")
 def test_pull_and_setup_upgrade_a_checkout(tmp_path):
     """It downloads packages."""
     write(MODEL)
@@ -91,6 +93,7 @@ def test_pull_and_setup_upgrade_a_checkout(tmp_path):
 
 
 @pytest.mark.usefixtures("v030")
+@pytest.mark.usefixtures("package_index")
 def test_pip_upgrades_an_installed_release(wheel, tmp_path):
     write(MODEL)
     shell = Shell(tmp_path)
@@ -108,7 +111,7 @@ def test_pip_upgrades_an_installed_release(wheel, tmp_path):
 
 
 @pytest.mark.timeout(1200)
-def test_down_and_up_renew_the_deployments_and_start_the_shared_ray(v030, project):
+def test_down_and_up_renew_the_deployments_and_start_the_shared_ray(v030, project, pytestconfig):
     write(MODEL)
     old, new = (
         Program(project, WORKER | {"PYTHONPATH": str(v030.package)}),
@@ -119,6 +122,10 @@ def test_down_and_up_renew_the_deployments_and_start_the_shared_ray(v030, projec
         assert "Ray" not in services.entries
         assert before["sweep"]["global_concurrency_limit"]["limit"] == 1
         assert old.run("down").returncode == 0
+        (refused,) = pytestconfig.stash[
+            PROXY
+        ].take_requests()  # that release asks for types of pools
+        assert refused.startswith("CONNECT raw.githubusercontent.com:")
 
         services, after = started(new, "prefect", "mlflow", "dashboard", "ray")
         assert after["sweep"]["id"] == before["sweep"]["id"]

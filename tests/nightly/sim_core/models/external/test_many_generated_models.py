@@ -1,4 +1,4 @@
-"""Thousands of generated models, by hand and through quorumlab."""
+"""Generated models, others every day, by hand and through quorumlab."""
 
 import subprocess
 import sys
@@ -6,10 +6,11 @@ import sys
 import pytest
 
 from tests.support.docs.pages import ROOT
+from tests.support.nightly import seed_of_today
 
 
 @pytest.mark.timeout(7_200)
 def test_generated_models_give_what_they_give_by_hand_and_no_file_is_harmed():
-    command = [sys.executable, "-m", "tests.support.model_oracle", "3000", "1000"]
+    command = [sys.executable, "-m", "tests.support.model_oracle", "500", str(seed_of_today())]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout[-20_000:] + done.stderr

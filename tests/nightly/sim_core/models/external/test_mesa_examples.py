@@ -23,7 +23,7 @@ EXAMPLES = (
 
 
 @pytest.fixture(scope="module")
-def python(tmp_path_factory: pytest.TempPathFactory) -> Path:
+def python(tmp_path_factory: pytest.TempPathFactory, package_index: None) -> Path:
     return environment_with_mesa(tmp_path_factory.mktemp("mesa") / "environment")
 
 

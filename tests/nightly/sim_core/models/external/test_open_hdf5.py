@@ -7,7 +7,7 @@ from tests.support.commands.projects import SETTINGS
 from tests.support.own_models.mesa_examples import environment_with_mesa
 
 
-def test_hdf5_file_that_the_model_leaves_open_is_readable(tmp_path):
+def test_hdf5_file_that_the_model_leaves_open_is_readable(package_index, tmp_path):
     python = environment_with_mesa(tmp_path / "venv", "h5py")
     program = Program(tmp_path / "project")
     program.folder.mkdir()

@@ -86,7 +86,7 @@ def expect_repeatable(found, python):
 
 
 @pytest.mark.timeout(900)
-def test_torch_that_computes_at_import(tmp_path):
+def test_torch_that_computes_at_import(package_index, tmp_path):
     try:
         python = environment_with(tmp_path / "venv", "torch==2.13.0+cpu", "numpy")
     except subprocess.CalledProcessError:
@@ -99,7 +99,7 @@ def test_torch_that_computes_at_import(tmp_path):
 
 
 @pytest.mark.timeout(900)
-def test_data_recorder_of_mesa(tmp_path):
+def test_data_recorder_of_mesa(package_index, tmp_path):
     python = environment_with(tmp_path / "venv", "mesa==3.5.*", "networkx", minor=12)
     write({"m.py": RECORDER})
     found = ran("--model", "m.py:M", "--python", str(python), "simulation.steps=5")

@@ -1,0 +1,46 @@
+"""What the interpreter of `warm.py` does once for all commands, and what it does for each."""
+
+import os
+import runpy
+import sys
+import tempfile
+from importlib import import_module, invalidate_caches, reload
+from pathlib import Path
+
+from quorumlab.flows.environment import SETTINGS
+
+MODULES = (
+    "quorumlab.flows.cli.main",
+    "quorumlab.flows.api",
+    "quorumlab.flows.prefect_flow",
+    "quorumlab.sim_core.models.external.model",
+    "quorumlab.sim_core.models.network.model",
+    "quorumlab.sim_core.charts.gallery",
+    "alembic.command",
+    "great_expectations",
+    "mlflow.store.tracking.sqlalchemy_store",
+    "prefect.flow_engine",
+    "prefect.task_engine",
+    "psycopg",
+    "pyarrow.parquet",
+    "scipy.stats",
+)
+"""Not Ray, which reads its token when it is imported."""
+
+
+def preload():
+    """Import the modules, and return what a fork calls once it has its folder and variables."""
+    os.environ.update(SETTINGS, OPENBLAS_NUM_THREADS="1")
+    for name in MODULES:
+        import_module(name)
+    runpy.run_path(str(Path(__file__).with_name("library_caches.py")))["install_caches"]()
+    sys.modules["quorumlab.flows.config.compose"].compose_experiment([])
+    return after_fork
+
+
+def after_fork():
+    tempfile.tempdir = None
+    invalidate_caches()
+    sys.modules["numpy.random"].seed()
+    sys.modules["prefect.context"].refresh_global_settings_context()
+    reload(sys.modules["sitecustomize"])  # it injects the faults

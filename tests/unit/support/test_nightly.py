@@ -1,0 +1,43 @@
+"""The parts and the shares of the nightly tests."""
+
+import re
+
+import pytest
+
+from tests.support.docs.pages import ROOT
+from tests.support.nightly import SHARE_SECONDS, draw, read_part, recorded, split
+
+SECONDS = {f"{file}.py::{n}": 10 for file in "abcdef" for n in range(3)} | {"long.py::0": 180}
+
+
+def test_parts_have_every_test_once_and_equal_lengths():
+    parts = split(list(SECONDS), SECONDS, 2)
+    assert sorted(parts[0] + parts[1]) == sorted(SECONDS)
+    assert [sum(map(SECONDS.get, part)) for part in parts] == [180, 180]
+
+
+def test_new_test_is_in_a_part_but_in_no_share():
+    assert split(["new.py::0"], SECONDS, 2) == [["new.py::0"], []]
+    assert draw(["new.py::0"], SECONDS, "0a1b2c3") == []
+
+
+def test_share_follows_from_the_commit_and_all_short_tests_get_their_turn():
+    shares = [draw(list(SECONDS), SECONDS, f"{n:07x}") for n in range(50)]
+    assert draw(list(reversed(SECONDS)), SECONDS, "0" * 40) == shares[0]
+    assert {10 * len(share) for share in shares} == {SHARE_SECONDS}
+    assert set().union(*shares) == SECONDS.keys() - {"long.py::0"}
+
+
+def test_set_up_of_a_file_counts():
+    assert draw(["a.py::0"], SECONDS | {"a.py": SHARE_SECONDS}, "0a1b2c3") == []
+
+
+@pytest.mark.parametrize("text", ["0/3", "4/3", "2", "a/b"])
+def test_impossible_part_is_refused(text):
+    with pytest.raises(pytest.UsageError, match="such as 3/12"):
+        read_part(text)
+
+
+def test_recorded_durations_are_of_tests_that_exist():
+    for file, _, name in {re.sub(r"\[.*", "", test).partition("::") for test in recorded()}:
+        assert f"def {name}" in (ROOT / file).read_text(), "delete its lines in durations.json"
