@@ -1,6 +1,7 @@
 from __future__ import annotations
 
 import json
+import signal
 import tarfile
 from dataclasses import dataclass
 from pathlib import Path
@@ -11,6 +12,7 @@ import pytest
 
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES
 from tests.support.commands.inline import call, own_environment
+from tests.support.commands.program import Program
 
 
 @dataclass(frozen=True)
@@ -25,6 +27,11 @@ class Old:
         done = call(*arguments, "--workspace", str(self.folder), columns=400)
         assert done.code == 0, done.out + done.err
         return done.out + done.err
+
+    def die_at(self, fault: str) -> None:
+        """Let a command open the workspace, and be killed at a fault point."""
+        done = Program(self.folder.parent, {"QUORUMLAB_FAULT": fault}).run("status")
+        assert done.returncode == -signal.SIGKILL, done
 
 
 @pytest.fixture

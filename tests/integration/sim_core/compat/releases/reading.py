@@ -39,11 +39,20 @@ def read(name: str) -> Reading:
         "times": {key: values for key, values in runs.items() if key in TIMES},
         "steps": columns(results.steps),
         "files": {
-            run: {file: path.read_text() for file, path in results.files(run).items()}
+            run: {file: content(path) for file, path in results.files(run).items()}
             for run in runs["run_id"]
+        },
+        "tables": {
+            f"{folder.name}.{key}": values
+            for folder in results.folder.glob("tables/*/")
+            for key, values in columns(results.table(folder.name)).items()
         },
         "estimates": columns(results.estimates.reset_index()) if is_calibration else {},
     }
+
+
+def content(file: Path) -> str | dict[str, list[Any]]:
+    return columns(pd.read_parquet(file)) if file.suffix == ".parquet" else file.read_text()
 
 
 def columns(table: pd.DataFrame) -> dict[str, list[Any]]:

@@ -5,10 +5,7 @@ from __future__ import annotations
 import json
 import math
 import os
-import signal
 import sqlite3
-import subprocess
-import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
@@ -26,7 +23,6 @@ from quorumlab.sim_core.ledger.tables import all_tables
 from quorumlab.sim_core.ledger.verify import verify_runs
 from quorumlab.sim_core.machine import fault_points
 from tests.support.commands.inline import call
-from tests.support.docs.pages import ROOT
 from tests.support.services.postgres import open_postgres
 
 
@@ -50,12 +46,9 @@ def expect_whole(folder: Path) -> None:
 
 @pytest.mark.parametrize("fault", ["upgrade.copied:1:kill", "upgrade.migrated:2:kill"])
 def test_killed_migration_changes_nothing_and_the_next_one_keeps_a_copy(unpack, fault):
-    folder = unpack("ab4ed16-sqlite").folder
-    before = dump(folder / "ledger.db")
-    faults = {"QUORUMLAB_FAULT": fault, "PYTHONPATH": str(ROOT / "tests/support/faults/startup")}
-    command = [Path(sys.executable).with_name("quorumlab"), "status"]
-    killed = subprocess.run(command, env=os.environ | faults, check=False)
-    assert killed.returncode == -signal.SIGKILL
+    old = unpack("ab4ed16-sqlite")
+    folder, before = old.folder, dump(old.folder / "ledger.db")
+    old.die_at(fault)
     assert dump(folder / "ledger.db") == before
     expect_whole(folder)
     assert dump(folder / "ledger.schema-4.db") == before
@@ -90,12 +83,9 @@ def test_ledger_restored_from_an_sql_dump_is_migrated(unpack):
 @pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 @pytest.mark.parametrize("release", ["ab4ed16", "5c4aa13", "9c10224"])
 def test_each_release_opens_whole_after_a_kill_in_its_last_revision(unpack, release, database):
-    folder, n_revisions = unpack(f"{release}-{database}").folder, {"ab4ed16": 4, "5c4aa13": 3}
-    faults = {"PYTHONPATH": str(ROOT / "tests/support/faults/startup")}
-    faults["QUORUMLAB_FAULT"] = f"upgrade.migrated:{n_revisions.get(release, 1)}:kill"
-    command = [Path(sys.executable).with_name("quorumlab"), "status"]
-    assert subprocess.run(command, env=os.environ | faults).returncode == -signal.SIGKILL
-    expect_whole(folder)
+    old, n_revisions = unpack(f"{release}-{database}"), {"ab4ed16": 4, "5c4aa13": 3}
+    old.die_at(f"upgrade.migrated:{n_revisions.get(release, 1)}:kill")
+    expect_whole(old.folder)
 
 
 def test_view_of_a_user_and_a_damaged_run_stay(unpack):

@@ -32,7 +32,7 @@ from tests.support.commands.inline import call
 from tests.support.commands.projects import write
 from tests.support.own_models.replayed import MEASURED, numbers_of_script, stored_numbers
 
-RELEASES = ("ab4ed16", "5c4aa13", "9c10224", "cb6c1a75")
+RELEASES = ("ab4ed16", "5c4aa13", "9c10224", "cb6c1a75", "e0139dfc")
 ALL = [f"{commit}-{db}" for commit in RELEASES for db in ("sqlite", "postgresql")]
 
 
@@ -68,11 +68,15 @@ def test_finished_experiments_pass_every_command(unpack, archive):
         old.call("export", name, f"exported-{name}")
         expect_numbers(pd.read_parquet(f"exported-{name}/runs.parquet"), runs)
         old.call("resume", name)
-        old.call("publish", name)
-        client = MlflowClient(f"sqlite:///{old.folder / 'mlflow.db'}")
-        point = client.get_run(summary(old, name)["points"][0]["mlflow_run_id"])
-        assert point.data.metrics[metric] == pytest.approx(average)
-        assert point.info.artifact_uri.startswith(old.folder.as_uri())
+        if archive.endswith("sqlite") and name in (
+            "sweep",
+            "shop",
+        ):  # the others are alike in MLflow
+            old.call("publish", name)
+            client = MlflowClient(f"sqlite:///{old.folder / 'mlflow.db'}")
+            point = client.get_run(summary(old, name)["points"][0]["mlflow_run_id"])
+            assert point.data.metrics[metric] == pytest.approx(average)
+            assert point.info.artifact_uri.startswith(old.folder.as_uri())
         expect_numbers(table := quorumlab.load(name, workspace=old.folder).runs, runs)
         assert table["model_seed"][0] == (996108454 if metric == "wait" else runs[0]["seed"])
         assert stored(old, name) == [(r["run_id"], r["steps"], r["ledger_head"]) for r in runs]

@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 import json
-import os
 import re
-import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -17,15 +14,15 @@ from tests.integration.sim_core.compat.releases.environment import in_their_envi
 from tests.integration.sim_core.compat.releases.reading import Reading, read
 from tests.integration.sim_core.compat.releases.used_project import (
     ARCHIVED,
-    INTERRUPTED,
-    KILLED,
     LAST_COMMANDS,
+    WITH_AGENTS,
 )
 from tests.integration.sim_core.compat.releases.write_workspaces import ARCHIVES, KEY_FILE, ORIGIN
 from tests.support.commands.inline import call
-from tests.support.docs.pages import ROOT
 
-RELEASE = "cb6c1a75"
+N_REPEATED = {"cb6c1a75": 28, "e0139dfc": 34}
+"""By release, the runs to repeat: 20 of the calibration, and all others of its archive."""
+of_each_release = pytest.mark.parametrize("release", N_REPEATED)
 on_both = pytest.mark.parametrize("database", ["sqlite", "postgresql"])
 
 
@@ -35,9 +32,15 @@ def database():
 
 
 @pytest.fixture
-def used(unpack, monkeypatch, database):
+def release():
+    """Return the last one in which experiments could change each other's results."""
+    return "cb6c1a75"
+
+
+@pytest.fixture
+def used(unpack, monkeypatch, release, database):
     monkeypatch.setenv("QUORUMLAB_CHECKPOINT_KEY_FILE", str(Path(KEY_FILE).absolute()))
-    return unpack(f"{RELEASE}-used-{database}")
+    return unpack(f"{release}-used-{database}")
 
 
 def within_rounding(value: object) -> object:
@@ -72,16 +75,20 @@ def results(reading: Reading) -> Reading:
 
 def expect_whole(expected: dict) -> None:
     """Where a later command changed what the release showed, the earlier value may be back."""
-    assert expected["last"].keys() == LAST_COMMANDS.keys()
+    assert expected["last"].keys() >= LAST_COMMANDS.keys() - {each.name for each in WITH_AGENTS}
     for name, last in expected["last"].items():
-        if name != "coarse":  # its results were erased, see below
+        if name != "coarse" or "f1" in last["runs"]:  # 0.3.0 erased its results, see below
             assert differences(read(name), last, expected["ended"][name][-1]) == {}, name
 
 
 @on_both
-def test_every_experiment_opens_whole_and_only_the_users_expectation_is_broken(used):
+@of_each_release
+def test_every_experiment_opens_whole_and_only_the_users_expectation_is_broken(used, release):
     expect_whole(used.expected)
-    done = call("verify", columns=400)
+    # All runs of 0.3.0 are migrated. Those of 0.4.0 are the same, apart from those with tables.
+    names = [[]] if release == "cb6c1a75" else [["strict"], ["strict-first"], ["town"], ["market"]]
+    said = "".join(call("verify", *name, columns=400).out for name in names)
+    assert said.count("ledger verified") == 2 * (release != "cb6c1a75")
     rejected = {
         f"run {run[:12]}: expect_column_values_to_be_between"
         for name in ("strict", "strict-first")
@@ -89,7 +96,7 @@ def test_every_experiment_opens_whole_and_only_the_users_expectation_is_broken(u
         if "quarantined" in run
     }
     assert len(rejected) == 9
-    assert set(re.findall(r"broken: (\S+ \S+ \S+)", done.out)) == rejected, done
+    assert set(re.findall(r"broken: (\S+ \S+ \S+)", said)) == rejected, said
 
 
 @on_both
@@ -100,12 +107,13 @@ def test_failure_and_quarantine_of_another_experiment_do_not_show(used):
 
 @on_both
 @in_their_environment
+@of_each_release
 def test_stored_runs_are_reused_under_a_new_name(used, database):
     ledger = []
     if database == "postgresql":
         url = json.loads((used.folder / "ledger.json").read_text())["url"]
         ledger = ["ledger=postgresql", f"ledger.url={url}"]
-    for name in ("network-12", "fresh"):
+    for name in sorted(used.expected["ended"].keys() & {"network-12", "fresh", "market"}):
         (ended,) = used.expected["ended"][name]
         arguments = LAST_COMMANDS[name]._replace(name=f"{name}-again").arguments
         done = call(*(word for word in arguments if word != "fresh=true"), *ledger, columns=400)
@@ -127,6 +135,7 @@ def test_failed_experiment_keeps_its_own_errors(used):
         assert quorumlab.load(name).runs["error"].str.contains("pop from empty list").all()
 
 
+@of_each_release
 def test_finished_calibration_and_search_are_not_simulated_again(used):
     for name in ("fit", "search"):
         last = used.expected["last"][name]
@@ -136,12 +145,16 @@ def test_finished_calibration_and_search_are_not_simulated_again(used):
 
 @on_both
 @in_their_environment
+@of_each_release
 def test_interrupted_experiments_go_on_from_their_checkpoints(used):
-    for name in INTERRUPTED:
+    for name in used.expected["resumed"]:
         used.call("resume", name)
         assert differences(read(name), results(used.expected["resumed"][name])) == {}, name
         summary = json.loads((used.folder / "experiments" / name / "summary.json").read_text())
-        assert 8 in [run["resumed_from_step"] for run in summary["runs"]]
+        if name == "town-halted":  # the code of its lambda names the folder that it was in
+            assert "it holds paths, and the project has moved" in str(summary["warnings"])
+        else:
+            assert 8 in [run["resumed_from_step"] for run in summary["runs"]]
 
 
 @in_their_environment
@@ -158,25 +171,23 @@ def test_resume_brings_back_the_results_that_more_detail_erased(used):
 @pytest.mark.nightly
 @on_both
 def test_workspace_opens_whole_after_a_killed_migration(used):
-    faults = {
-        "QUORUMLAB_FAULT": "upgrade.migrated:1:kill",
-        "PYTHONPATH": str(ROOT / "tests/support/faults/startup"),
-    }
-    command = [Path(sys.executable).with_name("quorumlab"), "status"]
-    assert subprocess.run(command, env=os.environ | faults, check=False).returncode == KILLED
+    used.die_at("upgrade.migrated:1:kill")
     expect_whole(used.expected)
 
 
+@of_each_release
 def test_archive_is_reproduced_and_has_the_results_of_its_workspace(
-    used, tmp_path_factory, monkeypatch
+    used, release, tmp_path_factory, monkeypatch
 ):
     folder = tmp_path_factory.mktemp("study")
     done = call(
-        "reproduce", str(ARCHIVES / f"{RELEASE}-study.zip"), str(folder), "--yes", columns=400
+        "reproduce", str(ARCHIVES / f"{release}-study.zip"), str(folder), "--yes", columns=400
     )
     assert done.code == 0, done
-    assert "identical: all 28 repeated runs" in done.out
+    assert f"identical: all {N_REPEATED[release]} repeated runs" in done.out
     monkeypatch.chdir(folder)
     without_paths = json.loads(json.dumps(used.expected["last"]).replace(f"{ORIGIN}/", ""))
-    for name in ARCHIVED:
+    for name in without_paths.keys() & ARCHIVED:
+        for files in without_paths[name]["files"].values():
+            files.pop("failure.txt", None)  # an archive has no files of failed runs
         assert differences(read(name), results(without_paths[name])) == {}, name

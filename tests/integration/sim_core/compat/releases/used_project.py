@@ -49,6 +49,41 @@ def simulate(longest=10.0, seed=0):
 def simulate(seed=0):
     return {"rate": float(os.environ["RATE"]) + seed % 7}
 """,
+    "town.py": """import mesa
+
+
+class Town(mesa.Model):
+    def __init__(self, rent=1, rng=None):
+        super().__init__(rng=rng)
+        self.rent = rent
+        for role in ("owner", "tenant"):
+            mesa.Agent.create_agents(self, 2).set("role", role).set("cash", 100.0)
+        self.datacollector = mesa.DataCollector(
+            {"wealth": lambda model: model.agents.agg("cash", sum)},
+            {"role": "role", "cash": "cash"},
+            tables={"gifts": ["to", "amount"]},
+        )
+        self.datacollector.collect(self)
+
+    def step(self):
+        for agent in self.agents:
+            agent.cash += self.random.random() + (self.rent if agent.role == "owner" else -self.rent)
+        self.datacollector.add_table_row("gifts", {"to": "school", "amount": self.random.random()})
+        self.datacollector.collect(self)
+""",
+    "market.py": """import random
+from types import SimpleNamespace
+
+
+class Market:
+    def __init__(self, seed=0):
+        self.random = random.Random(seed)
+        self.firms = [SimpleNamespace(name=name, price=1.0) for name in ("Ash", "Elm", "Oak")]
+
+    def step(self):
+        for firm in self.firms:
+            firm.price += self.random.random()
+""",
     "checks.yaml": """- type: expect_column_values_to_be_between
   kwargs: {column: wait, max_value: 5}
 """,
@@ -77,10 +112,19 @@ STOCK = "run -m --model stock.py:Stock parameters.price=1,2"
 DIARY = "run --model diary.py:Diary"
 DESK = "--model desk.py:simulate"
 TARIFF = "run --model tariff.py:simulate"
+TOWN = "run -m --model town.py:Town parameters.rent=1,3"
+MARKET = "run --model market.py:Market collect.attributes=[firms.name,firms.price]"
 CHECKED = "validation.expectations=checks.yaml"
 HALTED = "experiment.seed=2 simulation.steps=24 checkpoint.every=8 ledger.segments_at_once=1"
 FIT = "calibrate.data=observed.csv calibrate.runs=200 calibrate.draws=1000"
 SEARCH = "optimise.metric=wait:lower optimise.trials=4 optimise.batch=2 optimise.confirm=2"
+WITH_AGENTS = (
+    Command("town", f"{TOWN} collect.every=1 simulation.steps=4"),
+    Command("town-last", f"{TOWN} simulation.steps=4"),
+    Command("market", f"{MARKET} collect.every=2 simulation.steps=5"),
+    Command("town-halted", f"{TOWN} collect.every=5 {HALTED}", code=KILLED),
+)
+"""Experiments with tables of agents, which exist from 0.4.0 on."""
 HISTORY = (
     # The same runs at three lengths: extended, and then asked for at an earlier step.
     Command("network-12", f"{NETWORK} simulation.steps=12"),
@@ -120,7 +164,8 @@ HISTORY = (
     ),
     Command("network-halted", f"{NETWORK} {HALTED}", code=KILLED),
     Command("stock-halted", f"{STOCK} {HALTED}", code=KILLED),
+    *WITH_AGENTS,
 )
 LAST_COMMANDS = {command.name: command for command in HISTORY}
 INTERRUPTED = [command.name for command in HISTORY if command.code == KILLED]
-ARCHIVED = ("network-12", "network-24", "diary-3", "diary-6", "fit")
+ARCHIVED = ("network-12", "network-24", "diary-3", "diary-6", "fit", "town", "market")

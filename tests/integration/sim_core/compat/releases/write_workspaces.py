@@ -225,10 +225,11 @@ def pack(folder: Path, target: Path) -> None:
                     "UPDATE experiments SET artifact_location = 'mlruns/0' WHERE experiment_id = 0"
                 )
             connection.execute("VACUUM")
-    kernel = platform.release().encode()
+    kernel, python = platform.release().encode(), f"{sys.base_prefix}/lib/".encode()
     with tarfile.open(target, "w:xz") as archive:
         for path in sorted(filter(Path.is_file, folder.rglob("*"))):
-            path.write_bytes(path.read_bytes().replace(kernel, b"0" * len(kernel)))
+            content = path.read_bytes().replace(kernel, b"0" * len(kernel))
+            path.write_bytes(content.replace(python, b"/" + b"0" * (len(python) - 2) + b"/"))
             archive.add(path, path.relative_to(folder))
 
 
