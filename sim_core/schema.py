@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from operator import not_
 from typing import Annotated, Any, TypeVar
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
+from pydantic.json_schema import SkipJsonSchema
 
 Share = Annotated[float, Field(ge=0, le=1)]
 PositiveShare = Annotated[float, Field(gt=0, le=1)]
@@ -47,6 +49,9 @@ class ModelSettings(Frozen):
     model: str
     """Name of the model."""
     simulation: StepsSection = StepsSection()
+    interpolations: SkipJsonSchema[dict[str, Any]] = Field({}, exclude_if=not_, repr=False)
+    """How values follow those that are drawn or searched for: their `texts` by dotted key, and the
+    `context` of values from outside these settings. Filled in automatically; see `runs/derived.py`."""
 
 
 def copied(values: Any) -> Any:

@@ -16,7 +16,7 @@ from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT
 from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.tables.layouts import SEEDS, named
-from quorumlab.sim_core.analysis.tables.request import Request
+from quorumlab.sim_core.analysis.tables.request import ROW, Request
 from quorumlab.sim_core.analysis.tables.runs import TableResults, results_of_table
 from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.findings.of_points import findings_of_points
@@ -55,7 +55,7 @@ def compare_table(
     command = ("quorumlab", "compare", *sources, *given)
     asked = [*metrics, *([tradeoff.cost, tradeoff.effect] if tradeoff else [])]
     request = replace(request, metrics=tuple(directed(asked)), command=command)
-    keys = [*request.points, *request.seeds, *request.columns]
+    keys = [*request.points, *(name for name in request.seeds if name != ROW), *request.columns]
     table = results_of_table(read_tables(sources, keys, workspace, sheet), request)
     source = sources[0] + f" and {len(sources) - 1} more" * (len(sources) > 1)
     with_commas = {label.replace(".", ","): label for label in table.labels}

@@ -51,7 +51,7 @@ def show_dry_run(config: ExperimentConfig, points: Sequence[Point], console: Con
     for run in missing or plan.runs[:1]:
         runs[run.point].append(run.spec.resolved())
     say_what_is_shared(plan.configs[0], "the dry run", console)
-    with console.status("estimating") as status, planning_cache(config.workspace):
+    with console.status("estimating") as status, planning_cache(config.workspace, plan.name):
         tables = note_on_tables(config, missing)
         with watching(psutil.Process()) as usage:
             trials = try_points(runs, lambda label: status.update(f"trying {label}"))

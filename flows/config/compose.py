@@ -14,6 +14,7 @@ from hydra.types import RunMode
 
 from quorumlab.flows.config.calibration import with_observations
 from quorumlab.flows.config.command_line import with_command
+from quorumlab.flows.config.derived_values import with_needed_interpolations
 from quorumlab.flows.config.design_points import design_points
 from quorumlab.flows.config.hydra_config import (
     initialized,
@@ -34,6 +35,7 @@ from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.capabilities import PointNames
 from quorumlab.sim_core.model_registry import experiment_config, load_model
 from quorumlab.sim_core.models.external.variables import ENV_SET
+from quorumlab.sim_core.runs.derived import INTERPOLATIONS
 from quorumlab.sim_core.runs.plan import MAX_LABEL, Point
 from quorumlab.sim_core.runs.point_maker import changed_settings
 from quorumlab.sim_core.text.messages import expect_known, shortened
@@ -94,6 +96,7 @@ def compose_experiment(
         config = with_observations(config, found)
         _warn_of_drawn(config, overrides)
         check_variables(config, found, unresolved(config_name, sweeps[0]).values)
+        config, found = with_needed_interpolations(config, found)
         flags = _flags(config_name, multirun=multirun and sweeps != [overrides])
         return with_command(config, typed, flags), found
 
@@ -185,7 +188,7 @@ def _with_design(
 
 
 def _warn_of_drawn(config: ExperimentConfig, overrides: Sequence[str]) -> None:
-    drawn = {*config.uncertainty.factors, *config.uncertainty.columns(), *config.calibrate.factors}
+    drawn = config.drawn_keys
     for word in (word for word in overrides if key_of(word) in drawn and "," not in word):
         text = f"{shortened(word)} has no effect, because this key is drawn"
         print(f"quorumlab: warning: {text}", file=sys.stderr)
@@ -237,6 +240,7 @@ def job_values(
                 for sweep, own in itertools.product(sweeps, study.values() or [[]])
             ]
             study = {point.label: each for point, each in zip(points, settings, strict=True)}
+    values.pop(INTERPOLATIONS, None)
     return values | {key: str(path) for key, path in workspace.items()} | {"points": study}
 
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from quorumlab.flows.config.derived_values import why_composed
 from quorumlab.flows.config.overrides import choices_of, override_value
 from quorumlab.flows.config.search_path import groups
 from quorumlab.flows.config.tables import scenarios_of
@@ -55,7 +56,13 @@ def design_points(
         factors, rows = design.factors, listed_rows(design)
     labels = labels or _labels(list(factors), rows)
     method_of(config).check_run_limit(len(rows))
-    composed = [key for key in factors if decides_the_process(key, unresolved or {})]
+    settings = config.model_dump(mode="json")
+    composed = [
+        key
+        for key in factors
+        if decides_the_process(key, unresolved or {})
+        or (not is_group(key) and why_composed(settings, key))
+    ]
     maker = checked_maker(base or config, factors, rows, compose, place, composed)
     return list(map(maker.point, labels, rows))
 

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
-from quorumlab.flows.config.project_files import leaves
 from quorumlab.sim_core.errors import ConfigurationError
-from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.text.messages import shortened
 from quorumlab.sim_core.text.yaml_limits import MAX_DEPTH, Extent
 
@@ -30,23 +28,6 @@ def refuse_large_interpolations(values: Mapping[str, Any]) -> None:
         except ValueError as error:
             place = ".".join(measure.pending[-1]) if measure.pending else str(key)
             raise ConfigurationError(f"{error}", key=shortened(place)) from None
-
-
-def sources_of(values: Mapping[str, Any], sections: Iterable[str]) -> set[str]:
-    """Return the keys from which some sections take values, directly or through other keys.
-
-    >>> sorted(sources_of({"a": {"b": "${c}"}, "c": "x${d.e}", "d": {"e": 1, "f": 2}}, ["a"]))
-    ['c', 'd.e']
-    """
-    found, pending = set[str](), list(sections)
-    while pending:
-        above = pending.pop()
-        for key, value in leaves(value_at(values, above), above):
-            references = REFERENCE.findall(value) if isinstance(value, str) else []
-            targets = {".".join(_target(tuple(key.split(".")), *each)) for each in references}
-            pending += targets - found
-            found |= targets
-    return found
 
 
 class _Measure:

@@ -202,7 +202,7 @@ def _objection(settings: dict[str, Any], model: Registration) -> str | None:
     """Return why a form may not give these settings to a model; None if it may."""
     own, search = model.config.model_dump(mode="json"), settings["optimise"]
     fixed = [key for key in model.config.settings.model_fields if key not in FROM_FORMS]
-    if different := [key for key in (*fixed, "requirements") if settings[key] != own[key]]:
+    if different := [key for key in (*fixed, "requirements") if settings.get(key) != own.get(key)]:
         return (
             f"{different[0]}: a form cannot change this. Set it in the model's file in conf/model"
         )

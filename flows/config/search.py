@@ -6,6 +6,7 @@ import itertools
 import math
 from typing import Any
 
+from quorumlab.flows.config.derived_values import needed_interpolations, with_needed_interpolations
 from quorumlab.flows.config.design_points import checked_maker, is_group
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.factors import Range
@@ -38,6 +39,15 @@ def with_choices(config: ExperimentConfig, compose: Compose) -> ExperimentConfig
         )
     rows = _combinations(factors)
     maker = checked_maker(config, factors, rows, compose, PLACE)
+    config, _ = with_needed_interpolations(config, [])
+    for row in rows:
+        needed = needed_interpolations(maker.composed(row), [*factors, *config.drawn_keys])
+        if needed.get("texts") != config.interpolations.get("texts"):
+            raise ConfigurationError(
+                "the choices of a group differ in their interpolations of searched or drawn keys. "
+                "Move those into the study, or make one search for each choice",
+                key=PLACE,
+            )
     choices = {
         group: {row[index]: maker.composed(row)[group] for row in rows}
         for index, group in enumerate(factors)

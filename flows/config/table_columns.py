@@ -12,7 +12,7 @@ from quorumlab.flows.config.project_files import leaves
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.models.external.detection.seeds import SEED_NAMES, SET_PER_REPLICATE
-from quorumlab.sim_core.runs.draws import part_at
+from quorumlab.sim_core.runs.derived import part_at
 from quorumlab.sim_core.runs.point_maker import KEEP
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 

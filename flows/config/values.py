@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -14,6 +15,7 @@ from omegaconf.errors import OmegaConfBaseException
 from pydantic import ValidationError
 from yaml import YAMLError  # type: ignore[import-untyped]
 
+from quorumlab.flows.config.derived_values import interpolations_in
 from quorumlab.flows.config.hydra_config import (
     composed,
     provide_plugins,
@@ -28,6 +30,7 @@ from quorumlab.sim_core.compat.keys import translate_settings
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_interface.capabilities import Preparation
 from quorumlab.sim_core.model_registry import MODELS, load_model, loaded, model_names
+from quorumlab.sim_core.runs.derived import INTERPOLATIONS
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import describe_validation, expect_known, shortened
 from quorumlab.sim_core.text.yaml_limits import open_yaml
@@ -39,7 +42,10 @@ def load_values(
     """Return a configuration as plain values that its model has completed, and the study's points."""
     values, study = read_values(config_name, overrides)
     values.pop("choices", None)  # for forms
-    return Preparation.of(load_model(values["model"])).complete(values), study
+    values = Preparation.of(load_model(values["model"])).complete(values)
+    resolve = partial(composed, config_name, overrides)
+    texts = unresolved(config_name, overrides).values
+    return values | interpolations_in(values["model"], texts, resolve), study
 
 
 def read_values(
@@ -105,6 +111,7 @@ def _drop_variables(values: dict[str, Any], config_name: str, overrides: Sequenc
             key="model",
         )
     known = [*load_model(values["model"]).experiment.model_fields, "choices", "points"]
+    known.remove(INTERPOLATIONS)  # users cannot set it
     for key in [key for key in values if key not in known]:
         texts = " ".join([*overrides, *(str(file.values) for file in files_read())])
         if key == "hydra" or re.search(

@@ -11,11 +11,12 @@ from typing import Any
 
 from hydra.errors import ConfigCompositionException
 
-from quorumlab.flows.config.interpolations import sources_of
+from quorumlab.flows.config.derived_values import texts_in
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.models.external.settings import ExternalExperiment
 from quorumlab.sim_core.models.external.variables import ENV_COPY, ENV_SET, THREAD_COUNTS, not_set
+from quorumlab.sim_core.runs.derived import following, overlap
 from quorumlab.sim_core.runs.plan import Point
 
 OF_A_LAUNCHER = re.compile(r"\$\{hydra[:.]job\.(num|id)\}")
@@ -70,8 +71,7 @@ def decides_the_process(
     key: str, unresolved: Mapping[str, Any], sections: Collection[str] = OF_THE_PROCESS
 ) -> bool:
     """Return whether a key is a variable, or one from which these sections take a value."""
-    sources = {ENV_SET, *sources_of(unresolved, sections)}
-    return any(f"{key}.".startswith(f"{s}.") or s.startswith(f"{key}.") for s in sources)
+    return overlap([key], [ENV_SET]) or overlap(following(texts_in(unresolved), [key]), sections)
 
 
 def check_variables(

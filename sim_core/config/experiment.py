@@ -303,6 +303,11 @@ class ExperimentConfig(ModelSettings):
         return self.uncertainty.is_set if self.output.bands is None else self.output.bands
 
     @property
+    def drawn_keys(self) -> list[str]:
+        """The keys for which each run has a value of its own."""
+        return [*self.uncertainty.factors, *self.uncertainty.columns(), *self.calibrate.factors]
+
+    @property
     def readings(self) -> list[str]:
         """How its tables of scenarios and of draws were read."""
         tables = (

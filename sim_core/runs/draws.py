@@ -14,6 +14,7 @@ from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.config.factors import values_at
 from quorumlab.sim_core.config.uncertainty import UncertaintyConfig
 from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.runs.derived import ABSENT, INTERPOLATIONS, part_at, with_values
 from quorumlab.sim_core.schema import ModelSettings, copied
 from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
 
@@ -21,7 +22,6 @@ Drawn = Mapping[str, Any]
 """The values of one draw, by their dotted keys."""
 DRAWN = "uncertainty"
 """Key of a run's draw among its stored settings. It is the last one."""
-ABSENT = object()
 Settings = TypeVar("Settings", bound=ModelSettings)
 
 
@@ -66,19 +66,12 @@ def with_draw(settings: Settings, drawn: Drawn) -> Settings:
     Raises:
         ConfigurationError: the settings forbid a value.
     """
-    tops = {key.partition(".")[0] for key in drawn} & type(settings).model_fields.keys()
-    is_free = _are_free(settings, drawn)
-    parts = (
-        {top: copied(getattr(settings, top)) for top in tops} if is_free else settings.model_dump()
-    )
-    for key, value in drawn.items():
-        above, _, last = key.rpartition(".")
-        place = part_at(parts, above) if above else parts
-        if isinstance(place, dict) and last in place:
-            place[last] = value
-        elif isinstance(place, list) and part_at(place, last) is not ABSENT:
-            place[int(last)] = value
-    return settings.model_copy(update=parts) if is_free else validated(type(settings), parts)
+    if _are_free(settings, drawn) and not settings.interpolations:
+        tops = {key.partition(".")[0] for key in drawn}
+        parts = {top: copied(getattr(settings, top)) for top in tops}
+        return settings.model_copy(update=with_values(parts, drawn))
+    parts = with_values(settings.model_dump(), drawn)
+    return validated(type(settings), parts | {INTERPOLATIONS: {}})
 
 
 def _are_free(settings: ModelSettings, drawn: Drawn) -> bool:
@@ -88,21 +81,11 @@ def _are_free(settings: ModelSettings, drawn: Drawn) -> bool:
     return all(field is not None and field.annotation == dict[str, JsonValue] for field in tops)
 
 
-def part_at(values: Any, key: str) -> Any:
-    """Return the value at a dotted key, or `ABSENT`. Numbers index into lists."""
-    for name in key.split("."):
-        if isinstance(values, Mapping):
-            values = values.get(name, ABSENT)
-        elif isinstance(values, list | tuple) and name.isdecimal() and int(name) < len(values):
-            values = values[int(name)]
-        else:
-            return ABSENT
-    return values
-
-
 def stored_setting(stored: Mapping[str, Any], key: str) -> Any:
     """Return the value of a dotted key in a run's stored settings, drawn or not; or `ABSENT`."""
     drawn = stored.get(DRAWN)
+    if isinstance(drawn, dict) and key in stored.get(INTERPOLATIONS, {}).get("texts", ()):
+        stored = with_values(stored, drawn)
     return drawn[key] if isinstance(drawn, dict) and key in drawn else part_at(stored, key)
 
 
@@ -133,7 +116,8 @@ def check_draws(
         _expect_drawable(key, given[0], configs[0], place)
     distinct = list({id(drawn): drawn for drawn in draws}.values())
     for config, label in zip(configs, labels, strict=True):
-        for number, drawn in enumerate(() if _are_free(config, draws[0]) else distinct):
+        is_free = _are_free(config, draws[0]) and not config.interpolations
+        for number, drawn in enumerate(() if is_free else distinct):
             try:
                 with_draw(config, drawn)
             except ConfigurationError as error:

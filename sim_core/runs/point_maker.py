@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 import itertools
 import math
 from collections.abc import Callable, Collection, Mapping, Sequence
@@ -15,7 +14,13 @@ from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.factors import Factor, bounded
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.model_registry import load_model
-from quorumlab.sim_core.runs.draws import ABSENT, part_at
+from quorumlab.sim_core.runs.derived import (
+    ABSENT,
+    INTERPOLATIONS,
+    only_following,
+    part_at,
+    with_values,
+)
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.messages import describe_validation, did_you_mean, shown, similar_names
 
@@ -82,8 +87,11 @@ class PointMaker:
         for choices, (key, value) in itertools.product(combinations, ends):
             if (choices, key) not in used:
                 continue
-            changed = copy.deepcopy(self._compose(choices))
-            _set(changed, key, value, self._place)
+            _expect_key(self._compose(choices), key, self._place)
+            alone = self._compose(choices) | {
+                INTERPOLATIONS: {}
+            }  # its points check what follows it
+            changed = with_values(alone, {key: value})
             try:
                 load_model(changed["model"]).experiment.model_validate(changed)
             except ValidationError as error:
@@ -94,21 +102,19 @@ class PointMaker:
                     reason = describe_validation(error)
                     raise ConfigurationError(f"{reason}{advice}", key=self._place) from error
 
-    def point(self, label: str, row: Sequence[Any]) -> Point:
-        """Return the point of a row.
+    def point(self, label: str, row: Sequence[Any], drawn: Collection[str] | None = None) -> Point:
+        """Return the point of a row. If the `drawn` keys are known, it keeps only their interpolations.
 
         Raises:
             ConfigurationError: its values do not go together.
         """
-        base = self.composed(row)
-        values = dict(base)
-        for key, value in zip(self._factors, row, strict=True):
-            if key in self._groups or value is KEEP:
-                continue
-            top = key.split(".")[0]
-            if values[top] is base[top]:
-                values[top] = copy.deepcopy(base[top])
-            _set(values, key, value, self._place)
+        base, cells = self.composed(row), zip(self._factors, row, strict=True)
+        given = {key: v for key, v in cells if key not in self._groups and v is not KEEP}
+        for key in given:
+            _expect_key(base, key, self._place)
+        values = with_values(base, given)
+        if drawn is not None:
+            values[INTERPOLATIONS] = only_following(values.get(INTERPOLATIONS, {}), drawn)
         try:
             config = load_model(values["model"]).experiment.model_validate(values)
         except ValidationError as error:
@@ -129,8 +135,7 @@ def _ends(given: Factor) -> list[Any]:
     return [factor.low, factor.high, factor.low + (factor.high - factor.low) / math.pi]
 
 
-def _set(values: dict[str, Any], key: str, value: Any, source: str) -> None:
-    """Set a value by its key with dots."""
+def _expect_key(values: dict[str, Any], key: str, source: str) -> None:
     above, _, last = key.rpartition(".")
     place = value_at(values, above) if above else values
     if not isinstance(place, dict) or last not in place or isinstance(place[last], dict):
@@ -140,7 +145,6 @@ def _set(values: dict[str, Any], key: str, value: Any, source: str) -> None:
             f"no key {shown(key)} in this configuration{hint} All keys: quorumlab run --cfg job",
             key=source,
         )
-    place[last] = value
 
 
 def value_at(values: Mapping[str, Any], key: str) -> Any:
@@ -159,7 +163,8 @@ def changed_settings(base: Mapping[str, Any], other: ExperimentConfig) -> dict[s
     Raises:
         ConfigurationError: one of them is not a setting of points.
     """
-    theirs = other.model_dump(mode="json")
+    none: dict[str, Any] = {INTERPOLATIONS: {}}  # an empty one is left out
+    base, theirs = {**none, **base}, none | other.model_dump(mode="json")
     changed = {key: value for key, value in theirs.items() if value != base[key]}
     if beyond := changed.keys() - other.settings.model_fields.keys():
         raise ConfigurationError(

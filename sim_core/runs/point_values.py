@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import PointNames
+from quorumlab.sim_core.runs.derived import INTERPOLATIONS, is_within
 
 Scalar = str | int | float | bool | None
 
@@ -28,7 +29,9 @@ def differing_settings(
     section = names.change_section
     filled = configs if section is None else _fill_changes(configs, section)
     flat = [flatten(config) for config in _expand_lists(filled)]
-    keys = sorted({key for values in flat for key in values})
+    keys = sorted(
+        {key for values in flat for key in values if not is_within(key, [INTERPOLATIONS])}
+    )
     differing = []
     for key in keys:
         present = [json.dumps(values[key]) for values in flat if key in values]

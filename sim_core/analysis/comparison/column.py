@@ -29,6 +29,8 @@ from quorumlab.sim_core.analysis.comparison.tails import Tails
 from quorumlab.sim_core.analysis.events import Values, is_constant
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
+READINGS_APART = 0.1
+"""Share by which the value at the end may differ from the last collected one without a caution."""
 RUNS_FOR_A_FACT = 3
 """Two runs of a random model agree by chance too often."""
 
@@ -61,6 +63,8 @@ class Column:
     """Runs per value, for the points whose runs share measurements."""
     timed_by: Mapping[str, Mapping[Key, Hashable]] = field(default_factory=dict)
     """For a time: the commands behind each run, by point."""
+    last_collected: Mapping[str, Outcomes] = field(default_factory=dict)
+    """What the model itself last collected, if the values were read some steps later."""
 
     @property
     def sign(self) -> int:
@@ -127,7 +131,28 @@ class Column:
 
     def cautions_for(self, *labels: str) -> Cautions:
         """Return what speaks against any verdict on the first of these points against the others."""
-        return self.cautions + self.timing_cautions(*labels)
+        return self.cautions + self.timing_cautions(*labels) + self._reading_cautions(*labels[:2])
+
+    def _reading_cautions(self, *labels: str) -> Cautions:
+        """The reading at the end is right for a stock, and wrong for a counter of each period."""
+        if not self.last_collected or not all(label in self.finite for label in labels):
+            return ()
+        late = np.array([self.finite[label].mean() for label in labels])
+        own = np.array([np.nanmean(as_values(self.last_collected[x].values())) for x in labels])
+        matters = (abs(late - own) > READINGS_APART * np.maximum(abs(late), abs(own))).any()
+        if not matters and (late[0] - late[-1]) * (own[0] - own[-1]) < 0:
+            pair = labels[0], labels[-1]
+            p = Evidence.of(self.last_collected, pair, self.alpha, is_binary=False).found.p
+            matters = p is None or p < self.alpha
+        if not matters:
+            return ()
+        return (
+            Caution(
+                f"the model last collected {' vs '.join(f'{x:,.4g}' for x in own)}",
+                ", some steps before this reading at the end. If it resets this value when it "
+                "collects, set collect.again=false",
+            ),
+        )
 
     def why_withheld(self, evidence: Evidence) -> Caution | None:
         """Say why a difference does not count although it is significant, if it does not."""

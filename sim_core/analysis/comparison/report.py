@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 import numpy as np
@@ -26,6 +26,7 @@ from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.over_draws import Draws, Uncertainty, ranking_over_draws
 from quorumlab.sim_core.analysis.comparison.pairing import (
     Key,
+    Outcomes,
     as_values,
     left_out,
     outcomes_of,
@@ -61,6 +62,7 @@ from quorumlab.sim_core.compat.labels import current_label
 from quorumlab.sim_core.config.design import TradeOffConfig
 from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.metrics.names import RESOURCES
+from quorumlab.sim_core.records.stored import LAST_COLLECTED
 from quorumlab.sim_core.text.messages import expect_known
 
 COPIES = Caution(
@@ -210,7 +212,17 @@ def _columns(
             is_measured=measured,
             batch_sizes={label: sum(map(len, own)) / len(own) for label, own in shared.items()},
             timed_by=_timed_by(records, metric) if measured else {},
+            last_collected=_last_collected(records, labels, metric),
         )
+
+
+def _last_collected(
+    records: Sequence[RunRecord], labels: Sequence[str], metric: str
+) -> Mapping[str, Outcomes]:
+    if not any(metric in r.details.get(LAST_COLLECTED, ()) for r in records):
+        return {}
+    earlier = [replace(r, metrics=r.metrics | r.details.get(LAST_COLLECTED, {})) for r in records]
+    return outcomes_of(earlier, labels, metric)
 
 
 def _timed_by(records: Sequence[RunRecord], metric: str) -> dict[str, dict[Key, Hashable]]:

@@ -11,7 +11,7 @@ from functools import cached_property
 
 import pandas as pd
 
-from quorumlab.sim_core.analysis.tables.numbers import decimal_signs, is_number, is_numeric
+from quorumlab.sim_core.analysis.tables.numbers import TOTAL, decimal_signs, is_number, is_numeric
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.delimited import is_filled
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
@@ -19,10 +19,6 @@ from quorumlab.sim_core.text.messages import expect_known, listed, shown
 SAMPLE = 500
 """Rows that decide how a table is read."""
 MAX_ABSENT_CELLS = 100_000_000
-TOTAL = re.compile(
-    r"((grand |sub)?totals?|sum|summe|gesamt|overall|mean|average|avg|median|std|sd|stdev|min|max)\W*",
-    re.IGNORECASE,
-)
 RULE = re.compile(r"[-+:=]{3,}")
 PREFIX = re.compile(r"(params?|metrics|tags|config|summary|values|user_attrs)[._/]")
 """What tracking tools put before a user's names."""

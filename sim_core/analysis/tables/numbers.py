@@ -10,21 +10,24 @@ from decimal import Decimal
 import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
-from quorumlab.sim_core.text.delimited import SPACES, grouped_number, thousands_separator
+from quorumlab.sim_core.models.external.worker.cell_rules import (
+    TOTAL,
+    UNGROUPED,
+    USE_POINTS,
+    UnclearDecimals,
+    decimal_sign,
+    decimal_signs,
+    plain_number,
+)
 from quorumlab.sim_core.text.messages import shown
 
+__all__ = ["TOTAL", "UNGROUPED", "decimal_signs"]  # the other readers of tables take them from here
 MISSING = frozenset(
     ["", "-", "--", "–", "—", "?", ".", "na", "n/a", "n.a.", "<na>", "nan", "-nan", "none", "null"]
 )
 ERROR = re.compile(r"\*{3,}|#(N/A|NA|NV|[A-ZÄÖÜ/0]+[!?])|<\w*(Exception|Error)>")
 """What spreadsheets and NetLogo write if they cannot compute a value."""
 TRUTH = {"true": 1.0, "false": 0.0, "yes": 1.0, "no": 0.0}
-PLAIN = {
-    sign: re.compile(rf"[+-]?(?:(?:\d+[{sign}]?\d*|[{sign}]\d+)(?:e[+-]?\d{{1,3}})?|inf|infinity)")
-    for sign in ".,"
-}
-GROUPED = {sign: re.compile(rf"(?![+-]?0){grouped_number(sign)}") for sign in ".,"}
-SPELLINGS = str.maketrans({"−": "-", "∞": "inf", "'": " ", "’": " "} | dict.fromkeys("$€£¥", ""))
 
 
 def number_in(cell: str, decimal: str) -> float | None:
@@ -33,12 +36,8 @@ def number_in(cell: str, decimal: str) -> float | None:
     >>> number_in("1.234,5", ","), number_in("83.3 %", "."), number_in("0,833", ".")
     (1234.5, 0.833, None)
     """
-    text = cell.lower().translate(SPELLINGS).removesuffix("%").strip(SPACES)
-    if not PLAIN[decimal].fullmatch(text):
-        if not GROUPED[decimal].fullmatch(text):
-            return None
-        text = re.sub(thousands_separator(decimal), "", text)
-    text = text.replace(decimal, ".")
+    if (text := plain_number(cell, decimal)) is None:
+        return None
     return float(Decimal(text) / 100) if cell.endswith("%") else float(text)
 
 
@@ -56,20 +55,6 @@ def is_numeric(cells: Iterable[str]) -> bool:
     """Return whether at least half of the cells that have a value are numbers or truth values."""
     given = [is_number(cell) or cell.lower() in TRUTH for cell in cells if not is_missing(cell)]
     return 2 * sum(given) >= len(given) > 0
-
-
-def decimal_signs(cells: Iterable[str]) -> dict[str, str]:
-    """Return the decimal signs that cells prove, each with an example.
-
-    >>> decimal_signs(["1,234", "0,5", "7"])
-    {',': '0,5'}
-    """
-    found: dict[str, str] = {}
-    for cell in cells:
-        possible = [sign for sign in ".," if number_in(cell, sign) is not None]
-        if len(possible) == 1:
-            found.setdefault(possible[0], cell)
-    return found
 
 
 def numbers_of(column: pd.Series[str], decimal: str | None) -> pd.Series[float]:
@@ -95,26 +80,19 @@ def numbers_of(column: pd.Series[str], decimal: str | None) -> pd.Series[float]:
 
 
 def _decimal_sign(column: pd.Series[str], cells: list[str], of_table: str | None) -> str:
-    if of_table != "," and not any("," in cell for cell in cells):
-        return "."
-    proven = decimal_signs(cells)
-    if len(proven) > 1:
+    try:
+        return decimal_sign(cells, of_table)
+    except UnclearDecimals as error:
+        cell, *others = error.args
+    if others:
         raise UserError(
-            f"column {column.name!r} mixes decimal signs: {_place(column, proven['.'])}, but "
-            f"{_place(column, proven[','])}. Use one of them"
+            f"column {column.name!r} mixes decimal signs: {_place(column, cell)}, but "
+            f"{_place(column, others[0])}. Use one of them"
         )
-    sign = next(iter(proven), of_table)
-    if sign == "." or (sign == "," and any("," in cell and "." in cell for cell in cells)):
-        return sign
-    # Among decimal commas, 1.230 is often a number that a spreadsheet has failed to convert.
-    mark = "." if sign == "," else ","
-    if unclear := next((cell for cell in cells if mark in cell and is_number(cell)), None):
-        raise UserError(
-            f"column {column.name!r}, data row {(column == unclear).idxmax()}: {unclear} is "
-            f"ambiguous, because {mark!r} may mark decimals or thousands. Save the numbers with "
-            "decimal points and without thousands separators"
-        )
-    return sign or "."
+    raise UserError(
+        f"column {column.name!r}, data row {(column == cell).idxmax()}: {cell} is ambiguous, "
+        f"because {'.' if '.' in cell else ','!r} may mark decimals or thousands. {USE_POINTS}"
+    )
 
 
 def _place(column: pd.Series[str], cell: str) -> str:

@@ -18,7 +18,7 @@ from quorumlab.sim_core.analysis.tables.files import PART
 from quorumlab.sim_core.analysis.tables.layouts import Layout, layout_of, named
 from quorumlab.sim_core.analysis.tables.long import with_a_column_per_metric, without_summaries
 from quorumlab.sim_core.analysis.tables.numbers import (
-    PLAIN,
+    UNGROUPED,
     canonical,
     is_number,
     number_in,
@@ -262,7 +262,9 @@ def _with_keys(cells: Cells, layout: Layout, roles: Roles) -> tuple[Cells, list[
 def _level(cell: str, decimal: str | None) -> str:
     """Return a point's value with a decimal point, because commas separate the values in labels."""
     return (
-        cell.replace(",", ".") if decimal == "," and PLAIN[","].fullmatch(cell) else cell or UNSET
+        cell.replace(",", ".")
+        if decimal == "," and UNGROUPED[","].fullmatch(cell)
+        else cell or UNSET
     )
 
 

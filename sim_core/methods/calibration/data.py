@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.numbers import (
@@ -59,6 +59,7 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
     """
     if not _long_columns(cells):  # there, a row may well be called `max`
         cells = cells.without_remarks(cells.restored)
+    cells, settings = _with_usual_headings(cells, settings)
     whole, (chosen, choice) = cells, chosen_rows(cells, settings.rows)
     cells = with_a_row_per_time(chosen)
     if cells is not chosen:
@@ -114,6 +115,36 @@ def observed_in(cells: Cells, settings: CalibrateConfig, unit: TimeConfig) -> Ob
     if clock is None and times is not None:
         account.doubts += _blocks(cells, unused)
     return _observed(data, times, cells, unused, account)
+
+
+def _with_usual_headings(cells: Cells, settings: CalibrateConfig) -> tuple[Cells, CalibrateConfig]:
+    """Rename the columns that `calibrate.columns` declares to be the `trials` of binomial noise.
+
+    A model may have a metric of that name, so this holds only if the noise needs such a column.
+    """
+    renamed, columns = {}, dict(settings.columns)
+    metrics = {name: asked for asked, name in columns.items()}
+    for asked, name in settings.columns.items():
+        metric, _, kind = name.rpartition("_")
+        owners = (
+            [metric] if metric else [each for each in metrics if each != name] or [EVERY_METRIC]
+        )
+        if kind == "trials" and all(_lacks_trials(settings, each) for each in owners):
+            for owner in owners:
+                column = cells.find(metrics.get(owner, owner))
+                renamed[f"{column}_{kind}" if column else kind] = column_of(cells, asked)
+            del columns[asked]
+    if not renamed:
+        return cells, settings
+    frame = cells.frame.drop(columns=list(set(renamed.values())))
+    frame = frame.assign(**{new: cells.frame[old] for new, old in renamed.items()})
+    return replace(cells, frame=frame), settings.model_copy(update={"columns": columns})
+
+
+def _lacks_trials(settings: CalibrateConfig, metric: str) -> bool:
+    by_metric = settings.noise or {}
+    noise = by_metric.get(metric) or by_metric.get(EVERY_METRIC)
+    return noise is not None and noise.kind == "binomial" and noise.trials is None
 
 
 def _long_columns(cells: Cells) -> tuple[str, ...]:

@@ -193,7 +193,8 @@ def _spread_of(
         if np.isnan(given).any():
             raise ConfigurationError(
                 f"binomial noise needs the number of trials for each value of {metric}. Give "
-                "the data a column trials, or set 'calibrate.noise={kind: binomial, trials: N}'",
+                "the data a column trials, or add `COLUMN: trials` to calibrate.columns, "
+                "or set 'calibrate.noise={kind: binomial, trials: N}'",
                 key=PLACE,
             )
         return given, None

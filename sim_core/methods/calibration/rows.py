@@ -12,9 +12,9 @@ from dataclasses import dataclass, replace
 import pandas as pd
 
 from quorumlab.sim_core.analysis.tables import layouts
-from quorumlab.sim_core.analysis.tables.cells import TOTAL, Cells
+from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.dates import MONTHS, are_dates
-from quorumlab.sim_core.analysis.tables.numbers import canonical
+from quorumlab.sim_core.analysis.tables.numbers import TOTAL, canonical
 from quorumlab.sim_core.config.calibrate import Observation
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.calibration.calendars import unit_of

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from quorumlab.sim_core.analysis.records import RunRecord
@@ -13,8 +14,9 @@ from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.methods.search.sampler import Space, derived_seed, propose
 from quorumlab.sim_core.methods.search.trials import Row, Trial, aim_of, trial_of
 from quorumlab.sim_core.metrics.meanings import Meanings
+from quorumlab.sim_core.runs.derived import with_derived
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.point_maker import PointMaker, value_at
+from quorumlab.sim_core.runs.point_maker import KEEP, PointMaker, value_at
 from quorumlab.sim_core.text.messages import expect_known
 
 PLACE = "optimise.factors"
@@ -34,6 +36,7 @@ class Search:
         self.aim = aim_of(config, meanings)
         self.space = Space({key: bounded(f) for key, f in settings.factors.items()})
         self._maker = PointMaker(config, settings.factors, settings.choices, self._chosen, PLACE)
+        self._point = partial(self._maker.point, drawn=config.drawn_keys)
 
     def row_of(self, settings: Mapping[str, Any]) -> Row:
         """Return the values of the factors at a point; None for a missing key."""
@@ -67,10 +70,12 @@ class Search:
             ConfigurationError: a starting point is outside the factors, or there is no valid point.
         """
         settings = self.config.optimise
-        points = [Point(label=START)] if settings.start is None else []
+        points = (
+            [self._point(START, [KEEP] * len(settings.factors))] if settings.start is None else []
+        )
         for number, given in enumerate((settings.start or ())[: settings.trials], 1):
             label = f"t{number}" if points else START
-            points.append(self._maker.point(label, self._start_row(given)))
+            points.append(self._point(label, self._start_row(given)))
         n_more = max(0, min(settings.batch, settings.trials) - len(points))
         points += self.next_points(self.trials(points, []), n_more)
         if not points:
@@ -98,12 +103,12 @@ class Search:
             root = self.config.experiment.seed
             seed = root if sampler == "auto" else derived_seed(root)
         rows = propose(self.space, self.aim, trials, n, seed, self.is_possible, sampler)
-        return [self._maker.point(f"t{n}", row) for n, row in enumerate(rows, len(trials) + 1)]
+        return [self._point(f"t{n}", row) for n, row in enumerate(rows, len(trials) + 1)]
 
     def is_possible(self, row: Row) -> bool:
         """Return whether the values of a row go together, and are kept as they are."""
         try:
-            point = self._maker.point("t0", row)
+            point = self._point("t0", row)
             return self.space.params(self.row_of(point.settings)) is not None
         except ConfigurationError:
             return False
@@ -112,4 +117,5 @@ class Search:
         """Return the configuration with choices of groups, as the command has composed them."""
         known = self.config.optimise.choices
         pairs = (choice.split("=", 1) for choice in choices)
-        return self._maker.base | {group: known[group][name] for group, name in pairs}
+        chosen = {group: known[group][name] for group, name in pairs}
+        return with_derived(self._maker.base | chosen, chosen)

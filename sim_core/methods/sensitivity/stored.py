@@ -30,7 +30,7 @@ from quorumlab.sim_core.methods.sensitivity.indices import (
     sobol_indices,
     split_variance,
 )
-from quorumlab.sim_core.runs.draws import ABSENT, part_at
+from quorumlab.sim_core.runs.derived import ABSENT, part_at
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed
 

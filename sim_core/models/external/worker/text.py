@@ -82,7 +82,7 @@ def parse_printed(text: str, report: Report, patterns: Patterns = None) -> Value
     text = NOISE.sub("", text) if "Warning: " in text or "%|" in text else text
     if named := _named(text, report):
         return {**_table_at_end(text), **named}
-    return _spaced(text, report) or _printed_table(text)
+    return _spaced(text, report) or _printed_table(text, report)
 
 
 def _matched(text: str, patterns: Mapping[str, str], report: Report) -> Values:
@@ -224,14 +224,14 @@ def _spaced_pairs(line: str) -> list[tuple[str, str]]:
     return []
 
 
-def _printed_table(text: str) -> Values:
+def _printed_table(text: str, report: Report) -> Values:
     """Return the vector of R or the table with a header that ends a text."""
     vector = text[max(0, text.rfind("[1]")) :]
     if R_VECTOR.fullmatch(vector):
         cells = [cell for cell in vector.split() if not cell.startswith("[")]
         return {"result": [None if cell.upper() == "NA" else float(cell) for cell in cells]}
     numbers = numbers_in(text)
-    return numbers.named() if numbers and numbers.header else blank_separated(text)
+    return numbers.named() if numbers and numbers.header else blank_separated(text, report)
 
 
 class ResultFile:
@@ -332,11 +332,11 @@ def parse_file(
     if suffix == ".jsonl":
         return [json.loads(line) for line in re.split(r"[\r\n]", text) if line.strip()]
     if suffix in (".csv", ".tsv"):
-        return csv_columns(text, names)
+        return csv_columns(text, report, names)
     named, numbers = _named(text, report), numbers_in(text)
     is_single = numbers is not None and len(numbers.columns) == len(numbers.columns[0]) == 1
     if numbers is not None and (names or not is_single):
         if names:
             named.pop("result", None)  # the last number of a single column
         return named | numbers.named(names)
-    return named or _spaced(text, report) or _printed_table(text)
+    return named or _spaced(text, report) or _printed_table(text, report)

@@ -1,0 +1,177 @@
+"""Set values in composed settings, together with the values that are derived from them.
+
+Hydra resolves an interpolation such as `${parameters.out}` once, when it composes. Designs, draws,
+searches and calibrations set values after that, partly in workers and in later commands. So settings
+keep their `interpolations`, and all four go through `with_values`.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Collection, Iterable, Mapping
+from functools import lru_cache
+from typing import Any
+
+from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.schema import copied
+
+Values = dict[str, Any]
+INTERPOLATIONS = "interpolations"
+ABSENT = object()
+LETTER = r"""[^\s${}():,'"\\]"""
+"""Of a key, with its dots and brackets."""
+PLAIN = re.compile(rf"(?<!\\)\$\{{\s*(\.*)({LETTER}+)\s*\}}")
+"""`${a.b}` or `${..b}`."""
+ANY = re.compile(rf"""\$\{{\s*(?:oc\.[\w.]+\s*:\s*['"]?)?(\.*)({LETTER}*)(?=\s*['"]?\s*[,}}$])""")
+"""Also the key that a resolver such as `oc.select` is given, and the section `a` of `${a.${b}}`."""
+
+
+def with_values(settings: Mapping[str, Any], given: Mapping[str, Any]) -> Values:
+    """Return settings with other values at dotted keys. A key that is given is no longer derived.
+
+    Keys that the settings lack are left out. Sections that do not change are shared.
+
+    Raises:
+        ConfigurationError: an interpolation refers to a key that does not exist.
+
+    >>> kept = {"texts": {"trip.back": "${.out}"}, "context": {}}
+    >>> with_values({"trip": {"out": 1, "back": 1}, INTERPOLATIONS: kept}, {"trip.out": 5})["trip"]
+    {'out': 5, 'back': 5}
+    """
+    values = dict(settings)
+    for key, value in given.items():
+        if part_at(values, key) is not ABSENT:
+            _put(values, key, value)
+    if not (kept := settings.get(INTERPOLATIONS)):
+        return values
+    texts = {k: text for k, text in kept["texts"].items() if not is_within(k, given)}
+    return with_derived(values | {INTERPOLATIONS: kept | {"texts": texts}}, given)
+
+
+def with_derived(settings: Values, changed: Iterable[str]) -> Values:
+    """Return settings in which all that follows the changed keys is resolved again.
+
+    Raises:
+        ConfigurationError: an interpolation refers to a key that does not exist.
+    """
+    if not (kept := settings.get(INTERPOLATIONS)):
+        return settings
+    known = dict(settings)
+    for key, value in sorted(kept["context"].items()):
+        _put(known, key, value)
+    _resolve(known, following(kept["texts"], changed))
+    context = {key: part_at(known, key) for key in kept["context"]}
+    return {key: known[key] for key in settings} | {INTERPOLATIONS: kept | {"context": context}}
+
+
+def _resolve(known: Values, texts: Mapping[str, str]) -> None:
+    """Repeat until nothing changes, since a text can depend on others."""
+    found: Values = {}
+    for _ in texts:
+        before, found = found, {key: _value_of(key, text, known) for key, text in texts.items()}
+        if repr(found) == repr(before):  # 1 is not 1.0 within a text
+            break
+        for key, value in found.items():
+            if value is not ABSENT:
+                _put(known, key, copied(value))
+    for key in (key for key, value in found.items() if value is ABSENT):
+        inner = (_target(key, *each) for each in PLAIN.findall(texts[key]))
+        values = ", ".join(f"{name}={part_at(known, name)}" for name in inner)
+        raise ConfigurationError(f"{texts[key]} has no value for {values}. Add one", key=key)
+
+
+def _value_of(key: str, text: str, known: Values) -> Any:
+    for _ in range(text.count("${")):
+        if not (found := PLAIN.search(text)):
+            return ABSENT
+        value = part_at(known, _target(key, *found.groups()))
+        if value is ABSENT or found[0] == text:
+            return value
+        text = f"{text[: found.start()]}{value}{text[found.end() :]}"
+    return text
+
+
+def is_plain(text: str) -> bool:
+    """Return whether a text only refers to keys. Resolvers are code, which only Hydra calls.
+
+    >>> is_plain("data/${files.${city}}.csv"), is_plain("${oc.select:city,Bern}")
+    (True, False)
+    """
+    while PLAIN.search(text):
+        text = PLAIN.sub("key", text)
+    return "${" not in text
+
+
+def only_following(interpolations: Mapping[str, Any], keys: Collection[str]) -> Values:
+    """Return what settings must keep of their `interpolations`, if only these keys are still to be set."""
+    others = {k: text for k, text in interpolations.get("texts", {}).items() if k not in keys}
+    if not (texts := following(others, keys)):
+        return {}
+    used = set(texts).union(*(sources_in(*each) for each in texts.items()))
+    context = {key: value for key, value in interpolations["context"].items() if key in used}
+    return {"texts": texts, "context": context}
+
+
+def following(texts: Mapping[str, str], keys: Iterable[str]) -> dict[str, str]:
+    """Return the interpolations that depend on some keys, directly or through others.
+
+    >>> following({"a": "${b}", "b": "x${c.d}", "e": "${f}"}, ["c"])
+    {'a': '${b}', 'b': 'x${c.d}'}
+    """
+    return _following(tuple(texts.items()), frozenset(keys))
+
+
+@lru_cache(maxsize=256)  # every run of a point asks
+def _following(texts: tuple[tuple[str, str], ...], keys: frozenset[str]) -> dict[str, str]:
+    found = {key: text for key, text in texts if overlap(sources_in(key, text), keys)}
+    return found if found.keys() <= keys else _following(texts, keys.union(found))
+
+
+def sources_in(key: str, text: str) -> set[str]:
+    """Return the keys and sections that the interpolations in a key's text read. "" is any.
+
+    >>> sorted(sources_in("a.b", "${.c}/${rates.${city}}/${oc.select:d[0],1}"))
+    ['a.c', 'city', 'd.0', 'rates']
+    """
+    return {_target(key, dots, path) for dots, path in ANY.findall(text)}
+
+
+def _target(key: str, dots: str, path: str) -> str:
+    above = key.split(".")[: -len(dots)] if dots else []
+    return ".".join([*above, *re.findall(r"[^.\[\]]+", path)])
+
+
+def is_within(key: str, sections: Iterable[str]) -> bool:
+    """Return whether a dotted key is one of these, or lies below one."""
+    return any(not section or f"{key}.".startswith(f"{section}.") for section in sections)
+
+
+def overlap(some: Collection[str], others: Collection[str]) -> bool:
+    """Return whether two sets of keys and sections have a value in common."""
+    return any(is_within(k, others) for k in some) or any(is_within(k, some) for k in others)
+
+
+def part_at(values: Any, key: str) -> Any:
+    """Return the value at a dotted key, or `ABSENT`. Numbers index into lists."""
+    for name in key.split("."):
+        if isinstance(values, Mapping):
+            values = values.get(name, ABSENT)
+        elif isinstance(values, list | tuple) and name.isdecimal() and int(name) < len(values):
+            values = values[int(name)]
+        else:
+            return ABSENT
+    return values
+
+
+def _put(values: Values, key: str, value: Any) -> None:
+    """Set a value. The sections on its way are copied, since other settings share them."""
+    values.update(_replaced(values, key.split("."), value))
+
+
+def _replaced(section: Any, path: list[str], value: Any) -> Any:
+    if not path:
+        return value
+    name, *rest = path
+    if isinstance(section, list | tuple):
+        return [_replaced(v, rest, value) if str(n) == name else v for n, v in enumerate(section)]
+    return {**section, name: _replaced(section.get(name, {}), rest, value)}
