@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import NoReturn
 
 from quorumlab.flows.failed_extension import extension_failed, way_back
+from quorumlab.flows.lost_tables import restore_lost_tables
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost, RunFailed
 from quorumlab.sim_core.ledger.extensions import has_lost_results, set_extension_aside
@@ -65,6 +66,7 @@ def run_experiment(
         if kept is not None:
             session.warn(str(kept))
         plan = stages.run(register, session, plan)
+        restore_lost_tables(session)
         with LiveUpdates(session) as live, _running(session, plan):
             with session.telemetry.sampling(), live.sending() as watched:
                 effort = stages.run(simulate, watched, plan, stages)

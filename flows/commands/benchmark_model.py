@@ -16,10 +16,10 @@ from rich.table import Column, Table
 from quorumlab.flows.benchmarks.publishing import keep_report, publish_report
 from quorumlab.flows.benchmarks.reports import expect_writable
 from quorumlab.flows.commands.run import say_what_is_shared
-from quorumlab.flows.speed.differences import differences, expect_own_files
+from quorumlab.flows.speed.differences import differences, expect_own_files, other_settings
 from quorumlab.flows.speed.remarks import on_outside_files, on_warm_up
 from quorumlab.flows.speed.reports import Row, comparison_row, model_report, timing_row
-from quorumlab.flows.speed.subjects import Compose, find_reference, plan_of, subjects_of
+from quorumlab.flows.speed.subjects import Compose, Reference, find_reference, plan_of, subjects_of
 from quorumlab.flows.speed.turns import Show, take_turns
 from quorumlab.flows.speed.versions import (
     Rule,
@@ -104,7 +104,7 @@ def benchmark_model(
             if reference is None:
                 found = _measure(subjects, plan, rule.repeat, show)
             else:
-                found = _compare(subjects, earlier, reference.name, rule, show)
+                found = _compare(subjects, earlier, reference, rule, show)
         sentences = [*on_outside_files([*subjects, *earlier]), *found.sentences]
         report = model_report(subjects[0], found.rows) | found.more | {"sentences": sentences}
     console.print(_table(found.rows))
@@ -143,7 +143,11 @@ def _measure(subjects: Sequence[Subject], plan: Plan, repeat: int | None, show: 
 
 
 def _compare(
-    subjects: Sequence[Subject], earlier: Sequence[Subject], reference: str, rule: Rule, show: Show
+    subjects: Sequence[Subject],
+    earlier: Sequence[Subject],
+    reference: Reference,
+    rule: Rule,
+    show: Show,
 ) -> Measured:
     pairs = list(zip(subjects, earlier, strict=True))
     for subject in (each for pair in pairs for each in reversed(pair)):
@@ -152,19 +156,40 @@ def _compare(
     for pair in pairs:
         expect_own_files(*pair)
     changes = differences(*pairs[0])
-    rows, sentences = [], [f"Since {reference}: {listed(changes) or 'no file has changed'}."]
+    rows, sentences = [], [f"Since {reference.name}: {listed(changes) or 'no file has changed'}."]
     rule = replace(rule, alpha=rule.alpha / len(pairs))  # 95 % for all points together
+    left_out = other_settings(reference.points, earlier)
+    lacks_draws = reference.has_draws and not earlier[0].runs[0].drawn
+    is_partial = bool(left_out) or lacks_draws
     for new, old in pairs:
         speed = compare_speed(new, old, rule, show)
         sameness = compare_results(new, old, speed.turns.n, show)
-        rows.append(row := comparison_row(new, speed, reference))
-        row["against"] |= {"identical": sameness.is_identical, "seeds_compared": sameness.n_seeds}
-        sentences += _verdict(new, speed, sameness)
+        rows.append(row := comparison_row(new, speed, reference.name))
+        row["against"] |= {
+            "identical": sameness.is_identical and not is_partial,
+            "seeds_compared": sameness.n_seeds,
+        }
+        sentences += _verdict(new, speed, sameness, is_partial=is_partial)
+    if lacks_draws:
+        sentences.append(
+            f"Not compared: the values that {reference.name} has drawn. To compare some, add its "
+            "settings of uncertainty, or uncertainty.table=NAME for a calibration"
+        )
+    if left_out:
+        n, n_points = len(left_out), len(reference.points)
+        which = "the settings" if n == n_points else f"{n:,} of the {n_points:,} points"
+        sentences.append(
+            f"Not compared: {which} of {reference.name}, where the results may differ. "
+            f"To compare {'the first point' if n > 1 else 'there'}, use: {left_out[0]}"
+        )
     return Measured(rows, sentences, {})
 
 
-def _verdict(subject: Subject, speed: Speed, sameness: Sameness) -> Iterator[str]:
-    ending = "with identical results" if sameness.is_identical else "with other results"
+def _verdict(
+    subject: Subject, speed: Speed, sameness: Sameness, *, is_partial: bool
+) -> Iterator[str]:
+    same = "with the same results at these settings" if is_partial else "with identical results"
+    ending = same if sameness.is_identical else "with other results"
     is_known = sameness.is_identical or sameness.found
     yield f"{subject.name}: {speed.change}{f', {ending}' if is_known else ''}."
     if speed.change.verdict == Verdict.UNDECIDED:

@@ -27,6 +27,7 @@ from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import validate_runs
 from quorumlab.sim_core.ledger.verify import verify_run
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.records.checks import damaged_tables, differing_columns, differing_tables
 from quorumlab.sim_core.records.stored import descriptions, table_file
 from quorumlab.sim_core.runs.draws import DRAWN
@@ -93,7 +94,8 @@ def _ready(spec: RunSpec, experiment: Experiment, row: RunRow, console: Console)
         spec = replace(spec, detail=row.detail)
     if may_have_twin_streams(experiment.config):
         spec = replace(spec, config=spec.config.model_copy(update={"seeding": "shared"}))
-    spec.model.check(spec.resolved().config)
+    with planning_cache(None, experiment.name):
+        spec.model.check(spec.resolved().config)
     say_what_is_shared(spec.config, "the replay", console)
     return spec
 

@@ -23,6 +23,7 @@ from quorumlab.flows.environment import (
 )
 from quorumlab.flows.experiment import expect_finished, report_experiment, run_experiment
 from quorumlab.flows.failed_extension import ExtensionFailed, take_back
+from quorumlab.flows.lost_tables import runs_without_tables
 from quorumlab.flows.services.prefect_server import begin_server, use_server
 from quorumlab.flows.terminal.progress import Terminal
 from quorumlab.flows.warm_up import warm_up
@@ -209,6 +210,8 @@ def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) 
     is_finished = stored.state == State.FINISHED  # failed runs are then part of its result
     if not all(row.has_result or (is_finished and row.state == State.FAILED) for row in rows):
         return False
+    if runs_without_tables(ledger, rows):
+        return False
     if stored.state in ENDED:
         return is_finished or method.is_complete(History(ledger, stored))
     return not method.is_adaptive and _are_own(stored, rows, config)
@@ -251,11 +254,13 @@ def check_before_start(config: ExperimentConfig, points: Sequence[Point]) -> tup
                 and existing.key == plan.key
                 and (existing.state in ENDED or not method_of(config).is_adaptive)
             ):
-                finished = {row.run_key for row in ledger.runs_of(plan.name) if row.has_result}
+                rows = ledger.runs_of(plan.name)
+                finished = {row.run_key for row in rows if row.has_result}
+                finished -= {row.run_key for row in runs_without_tables(ledger, rows)}
     is_complete = all(run.spec.run_key in finished for run in plan.runs)
     is_complete = is_complete and len(finished) >= (plan.n_in_all or 0)
     if not is_complete:
-        with planning_cache(config.workspace):
+        with planning_cache(config.workspace, plan.name):
             for run_config in plan.examples:
                 load_model(run_config.model).check(run_config)
         if config.validation.expectations:

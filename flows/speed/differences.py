@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 import os
+import shlex
+from collections.abc import Mapping, Sequence
 from pathlib import Path
+from typing import Any
 
+from quorumlab.flows.config.overrides import override_value
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.models.external.measuring.subject import Subject
 from quorumlab.sim_core.models.external.settings import name_of
+from quorumlab.sim_core.models.external.variables import ENV_SET
+from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.sim_core.versions.mentions import words_in
 from quorumlab.sim_core.versions.version import Version, file_differences
@@ -23,6 +29,30 @@ def differences(new: Subject, old: Subject) -> list[str]:
         {"model": name_of(each.settings.program), **each.parameters} for each in (old, new)
     )
     return changes + [f"{k} {then[k]} -> {now[k]}" for k in now if then.get(k, now[k]) != now[k]]
+
+
+def other_settings(points: Sequence[Mapping[str, Any]], compared: Sequence[Subject]) -> list[str]:
+    """Return the overrides that lead to each of an experiment's points that is not among the subjects."""
+    ours = [_given(each.runs[0].config.model_dump(mode="json")) for each in compared]
+    lacking = (
+        min(([f"{k}={v}" for k, v in point.items() if own.get(k) != v] for own in ours), key=len)
+        for point in map(_given, points)
+    )
+    return [shlex.join(overrides) for overrides in lacking if overrides]
+
+
+def _given(settings: Mapping[str, Any]) -> dict[str, str]:
+    """Return what a model is given, with each value as it is typed."""
+    sections = {
+        key: value_at(settings, key) or {}
+        for key in ("parameters", "classes", "simulation", "collect", ENV_SET)
+    }
+    return {
+        f"{key}.{name}": override_value(value)
+        for key, section in sections.items()
+        for name, value in section.items()
+        if (key, name) != ("collect", "every")  # all collections are compared
+    } | {"stop_when": override_value(settings.get("stop_when"))}
 
 
 def expect_own_files(new: Subject, old: Subject) -> None:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from pathlib import Path
+from typing import Any
 
 from quorumlab.flows.config.overrides import quoted
 from quorumlab.sim_core.config import ExperimentConfig
@@ -22,9 +23,10 @@ from quorumlab.sim_core.models.external.model import EXTERNAL
 from quorumlab.sim_core.models.external.pool import Host, host_of, take_host
 from quorumlab.sim_core.models.external.settings import ExternalSettings, name_of
 from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.point_maker import value_at
 from quorumlab.sim_core.runs.simulate import RunSpec
 from quorumlab.sim_core.text.messages import did_you_mean, listed, shown, similar_names
-from quorumlab.sim_core.versions.git import commit_named
+from quorumlab.sim_core.versions.git import commit_named, why_unreadable
 
 Composed = tuple[ExperimentConfig, list[Point]]
 Compose = Callable[[Sequence[str]], Composed]
@@ -41,6 +43,14 @@ class Reference:
     """Such as `the experiment shop`, or `HEAD~1 (commit 0a1b2c3d)`."""
     earlier: Earlier
     overrides: Sequence[str] = ()
+    points: Sequence[Mapping[str, Any]] = ()
+    """Of an experiment: the settings of each of its points."""
+
+    @property
+    def has_draws(self) -> bool:
+        """Whether the runs of the experiment have values of their own."""
+        keys = ("uncertainty.factors", "uncertainty.table", "calibrate.factors")
+        return any(value_at(point, key) for point in self.points for key in keys)
 
     def compose(self, compose: Compose) -> Composed:
         """Return the command's configuration with this version's files and defaults.
@@ -133,6 +143,11 @@ def find_reference(name: str, plan: Plan, workspace: Path) -> Reference:
         title = f"commit {commit[:8]}" if commit.startswith(name) else f"{name} ({commit[:8]})"
         return Reference(title, Commit(commit))
     similar = did_you_mean(similar_names(name, [each.name for each in experiments]), "; ")
+    if reason := why_unreadable(project):
+        raise UserError(
+            f"--against {shown(name)} is no experiment in {workspace}{similar}",
+            advice=f"If it is a revision, repair git first. It cannot read {project}: {reason}",
+        )
     raise UserError(
         f"--against {shown(name)} is no experiment in {workspace}, and no git revision of {project}{similar}",
         advice="Name a commit, a branch or a tag, such as HEAD, or an experiment of quorumlab status",
@@ -155,10 +170,10 @@ def stored_reference(experiment: Experiment, plan: Plan, workspace: Path) -> Ref
     programs = {moved_program(point["program"], place) for point in points}
     stored = Stored({name_of(point["program"]): point["frozen"] for point in points})
     if {_settings(run.spec).program for run in plan.runs} <= programs:
-        return Reference(name, stored)
+        return Reference(name, stored, points=points)
     if len(programs) > 1:
         raise UserError(
             f"{name} has run other models: {listed(sorted(programs))}",
             advice="Name one of them in --model",
         )
-    return Reference(name, stored, [f"program={quoted(programs.pop())}"])
+    return Reference(name, stored, [f"program={quoted(programs.pop())}"], points)

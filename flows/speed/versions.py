@@ -10,13 +10,14 @@ from quorumlab.flows.speed.turns import Show, take_turns
 from quorumlab.sim_core.analysis.speed_change import ALPHA, THRESHOLD, Change, Verdict, change_of
 from quorumlab.sim_core.model_interface.simulation import Progress
 from quorumlab.sim_core.models.external.measuring.subject import Subject
-from quorumlab.sim_core.speed.same_results import Mismatch, mismatches
+from quorumlab.sim_core.speed.same_results import Mismatch, compared_in, mismatches
 from quorumlab.sim_core.speed.timings import Turns
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 
 MIN_PAIRS, USUAL_PAIRS, MAX_PAIRS = 6, 10, 40
 SHOWN = 3
+LOST_TABLES = ("table-too-large", "ragged-table", "tables-failed")
 NARROW = 1.12
 """An interval whose ends are within this factor needs no more samples."""
 MAX_SECONDS = 600.0
@@ -101,11 +102,25 @@ class Sameness:
     """What differs between two runs of one version with one seed, and so cannot be compared."""
     not_kept: set[str] = field(default_factory=set)
     """Returned values that are neither metrics nor tables."""
+    lost_tables: set[str] = field(default_factory=set)
+    outside: set[str] = field(default_factory=set)
+    """Files that the runs write outside their copy of the project."""
+    covered: set[str] = field(default_factory=set)
+    """The metrics, tables and files that were compared."""
 
     @property
     def is_identical(self) -> bool:
         """Whether everything was compared, and nothing differs."""
-        return not (self.found or self.unsteady or self.not_kept)
+        return bool(self.covered) and not self.found and not any(self._gaps.values())
+
+    @property
+    def _gaps(self) -> dict[str, set[str]]:
+        return {
+            "it differs between two runs of one version with one seed": self.unsteady,
+            "it is neither a metric nor a table": self.not_kept,
+            "the table could not be kept with every step": self.lost_tables,
+            "it is written outside the project": self.outside,
+        }
 
     def sentences(self) -> list[str]:
         """Return what differs, and what could not be compared."""
@@ -119,21 +134,21 @@ class Sameness:
             if all(each.is_rounding for each in self.found):
                 text += " All values agree to nine digits, so the cause may be rounding."
             parts.append(text)
-        gaps = {
-            "it differs between two runs of one version with one seed": self.unsteady,
-            "it is neither a metric nor a table": self.not_kept,
-        }
-        for reason, left_out in gaps.items():
+        for reason, left_out in self._gaps.items():
             parts += [f"Not compared, because {reason}: {listed(sorted(left_out))}."] * bool(
                 left_out
             )
-        if parts and not self.found:
-            parts.append("All other results are identical.")
-        return parts
+        if self.found:
+            return parts
+        if not (same := sorted(self.covered - self.unsteady)):
+            return [*parts, "No result could be compared."]
+        start = "All other results are identical. " * bool(parts)
+        seeds = f"{self.n_seeds} seed{'s' * (self.n_seeds > 1)}"
+        return [*parts, f"{start}Compared with {seeds}: {listed(same)}."]
 
 
 def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sameness:
-    """Execute both versions as experiments do, and compare every step's metrics and all tables.
+    """Execute both versions as experiments do, and compare every step's metrics, tables and files.
 
     Raises:
         RunFailed: a run has failed.
@@ -142,17 +157,21 @@ def compare_results(new: Subject, old: Subject, n_seeds: int, show: Show) -> Sam
     while sameness.n_seeds < n_seeds and not sameness.found:
         number, sameness.n_seeds = sameness.n_seeds, sameness.n_seeds + 1
         show(f"results of seed {number + 1} of {n_seeds}, {new.name}")
-        then, now = (each.results(number) if number else each.first_results for each in (old, new))
+        then, now = (each.results(number, keeps_all=True) for each in (old, new))
         found = [each for each in mismatches(now, then) if each.name not in sameness.unsteady]
         for subject, first in ((old, then), (new, now)) if found else ():
-            sameness.unsteady |= {each.name for each in mismatches(subject.results(number), first)}
-        sameness.not_kept |= _not_kept(now, then)
+            again = subject.results(number, keeps_all=True)
+            sameness.unsteady |= {each.name for each in mismatches(again, first)}
+        sameness.not_kept |= _warned_of(["not-kept"], now, then)
+        sameness.lost_tables |= _warned_of(LOST_TABLES, now, then)
+        sameness.outside = new.written_outside | old.written_outside
+        sameness.covered |= compared_in(now)
         sameness.found = [each for each in found if each.name not in sameness.unsteady]
         sameness.seed = now.details["seed"] if sameness.found else None
     return sameness
 
 
-def _not_kept(*runs: Progress) -> set[str]:
+def _warned_of(codes: Sequence[str], *runs: Progress) -> set[str]:
     stored = (from_stored(each) for run in runs for each in run.details.get("warnings", ()))
-    doubts = (each for each in stored if isinstance(each, Doubt) and each.code == "not-kept")
+    doubts = (each for each in stored if isinstance(each, Doubt) and each.code in codes)
     return {name for doubt in doubts for name in doubt.subjects}

@@ -215,6 +215,16 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     ]
 
 
+def _expect_kept_steps(ledger: Ledger, records: Sequence[RunRecord], name: str) -> None:
+    from quorumlab.sim_core.analysis.table_metrics import TableMetrics  # imports pandas
+
+    name = threshold.metric if (threshold := parse_threshold(name)) else name
+    stored = stored_series(ledger, records)
+    found = parse_expression(name, stored)
+    if name not in stored and (found is None or found.series not in stored):
+        TableMetrics(ledger.workspace, records).expect_steps(name)
+
+
 def expect_named(
     ledger: Ledger, records: Sequence[RunRecord], names: Iterable[str], key: str = ""
 ) -> None:
@@ -225,6 +235,8 @@ def expect_named(
     """
     known = metric_names(records)
     for name in directed(names):
+        if "(" in name and any(descriptions(record.details) for record in records):
+            _expect_kept_steps(ledger, records, name)
         if not known or name in known:
             continue
         if (threshold := parse_threshold(name)) is not None:

@@ -43,6 +43,8 @@ class TableMetric(NamedTuple):
     function: Expression
     """Its `series` is the column."""
     where: tuple[tuple[str, str], ...]
+    over_steps: Expression | None = None
+    """If it is set, `function` gives a value for each step, and this one reduces them."""
 
 
 def is_number(kind: pa.DataType) -> bool:
@@ -59,6 +61,14 @@ def last_rows(table: RunTables, part: Part, columns: Iterable[str]) -> pa.Table:
 
 def _has_agents(table: RunTables) -> bool:
     return table.parts[0].stored.last_step is not None and "agent_type" in table.schema.names
+
+
+def _has_history(table: RunTables) -> bool:
+    return _has_agents(table) and not table.name.endswith(FINAL_AGENTS)
+
+
+def _has_all_steps(part: Part) -> bool:
+    return bool(part.run.config.get("collect", {}).get("every") == 1 or not part.stored.last_step)
 
 
 def groups_in(column: pa.ChunkedArray) -> Any:
@@ -82,7 +92,7 @@ class TableMetrics:
     """Finds and computes the metrics of some runs' tables."""
 
     def __init__(self, workspace: Path, records: Sequence[RunRecord]) -> None:
-        self._records = records
+        self._records, self._workspace = records, workspace
         self._known_groups: dict[tuple[str, str], set[str | None]] = {}
         names = table_names(r for r in records if r.state == State.FINISHED)
         self._tables = {name: RunTables(workspace, records, name, at_end=True) for name in names}
@@ -101,9 +111,14 @@ class TableMetrics:
         function = Expression(summary[2], summary[1]) if summary else parse_expression(name)
         if function is None or function.window or function.is_step:
             return None
+        over_steps, inner = None, SUMMARY.fullmatch(function.series)
+        if not summary and inner and self._place_of(function.series) is None:
+            over_steps, function = function, Expression(inner[2], inner[1])
         if (place := self._place_of(function.series)) is None:
             return None
         table, column, where = place
+        if over_steps and not _has_history(table):
+            return None
         kind = table.schema.field(column).type
         if function.function != "count" and not (is_number(kind) or pa.types.is_null(kind)):
             raise UserError(
@@ -113,7 +128,30 @@ class TableMetrics:
         if grouped:
             by = self._group_column(table, grouped[2])
             where += ((by, _as_group(grouped[3], table.schema.field(by).type)),)
-        return TableMetric(table, replace(function, series=column), where)
+        return TableMetric(table, replace(function, series=column), where, over_steps)
+
+    def expect_steps(self, name: str) -> None:
+        """Check that a metric of agents is clear about its steps, and that the runs have kept them.
+
+        Raises:
+            UserError: it is not, or they have not.
+        """
+        if (metric := self.parse(name)) is None or not _has_history(metric.table):
+            return
+        function, stepped = metric.function, [p for p in metric.table.parts if p.stored.last_step]
+        at_end = f"{function.series}.{function.function}"
+        if metric.over_steps and not all(map(_has_all_steps, stepped)):
+            raise UserError(
+                f"{name} is about all steps, but these runs have not kept their agents at every step",
+                advice="Run them with collect.every=1",
+            )
+        is_extreme = name.lstrip().startswith(("max(", "min(")) and not function.condition
+        if stepped and is_extreme and not metric.over_steps:
+            raise UserError(
+                f"{name} could be over the agents or over the steps",
+                advice=f"Write {at_end} for the agents at the end, or {function.function}({at_end}) "
+                "for all agents and steps",
+            )
 
     def _place_of(self, name: str) -> tuple[RunTables, str, tuple[tuple[str, str], ...]] | None:
         """Find `TABLE.COLUMN`, a column of `agents` or of one other table, or `TYPE.COLUMN`."""
@@ -164,9 +202,9 @@ class TableMetrics:
     def notes(self, names: Iterable[str]) -> list[str]:
         """Say which rows the metrics of tables are made of."""
         notes = []
-        for table, _, where in filter(None, map(self.parse, names)):
+        for table, _, where, over_steps in filter(None, map(self.parse, names)):
             rows = (
-                f"its {table.name} at the end"
+                f"its {table.name} {'in each kept step' if over_steps else 'at the end'}"
                 if _has_agents(table)
                 else f"all rows of its table {table.name}"
             )
@@ -242,6 +280,10 @@ class TableMetrics:
                 )
                 groups = {column: groups_in(rows[column]) for column in grouping}
                 values[part.run.number] |= {k: _value(m, rows, groups) for k, m in own.items()}
+            for name in (name for name, metric in own.items() if metric.over_steps):
+                history = RunTables(self._workspace, self._records, table.name)
+                for part, last in zip(history.parts, table.parts, strict=True):
+                    values[part.run.number][name] = _over_steps(own[name], history, part, last)
             totals = {k: 0.0 for k, m in own.items() if m.function.function in ("count", "sum")}
             for run in table.empty:
                 values[run.number] |= totals
@@ -254,6 +296,35 @@ class TableMetrics:
 def _column(table: RunTables, name: str) -> str:
     """Return the column that a user means, or nothing. Their own comes before ours of the same name."""
     return next((each for each in (PREFIX + name, name) if each in table.schema.names[1:]), "")
+
+
+def _over_steps(metric: TableMetric, history: RunTables, part: Part, last: Part) -> float | None:
+    """Return a run's value from its collections and its agents at the end, without the initial state."""
+    if metric.over_steps is None or not _has_all_steps(part):
+        return None
+    grouping = [column for column, _ in metric.where]
+    columns, n_steps = ["step", metric.function.series, *grouping], part.run.details.get("length")
+    rows = history.read(part, columns).sort_by("step")
+    at = rows["step"].to_numpy()
+    steps = _collected_steps(np.unique(at), part.stored.last_step or 0)
+    steps = steps[steps > 0] if n_steps else steps
+    starts, ends = at.searchsorted(steps), at.searchsorted(steps, "right")
+    states = list(map(rows.slice, starts, ends - starts))
+    if last.file != part.file:
+        states.append(metric.table.read(last, columns))
+    series = [_value(metric, s, {name: groups_in(s[name]) for name in grouping}) for s in states]
+    return metric.over_steps.evaluate(np.array(series[-(n_steps or 0) :], dtype=float))
+
+
+def _collected_steps(with_rows: Any, last: float) -> Any:
+    """Add the collections after the last agent has gone, which have no rows, at the interval before.
+
+    >>> _collected_steps(np.array([0, 7]), 21).tolist()
+    [0, 7, 14, 21]
+    """
+    interval = with_rows[-1] - with_rows[-2] if len(with_rows) > 1 else 1
+    later = np.arange(with_rows[-1] if len(with_rows) else last, last, interval)
+    return np.unique([*with_rows, *later, last])
 
 
 def _value(metric: TableMetric, rows: pa.Table, groups: Mapping[str, Any]) -> float | None:

@@ -9,10 +9,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from quorumlab.sim_core.config.ledger import DETAILS
-from quorumlab.sim_core.ledger.attempts import Attempt
+from quorumlab.sim_core.ledger.attempts import Attempt, Result
 from quorumlab.sim_core.ledger.row_checks import kept_kinds
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.model_interface.provenance import Provenance
+from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
 from quorumlab.sim_core.runs.simulate import RunSpec
 
@@ -22,12 +23,21 @@ def with_result(spec: RunSpec, attempts: Sequence[Attempt]) -> Attempt | None:
     for attempt in attempts:
         if (
             attempt.result is not None
-            and (attempt.state != State.QUARANTINED or is_own_result(spec, attempt))
+            and (is_own_result(spec, attempt) or _can_share(spec, attempt, attempt.result))
             and _has_detail(spec, attempt)
             and Provenance.of(spec.model).can_reuse(vars(spec.config), attempt.result.details)
         ):
             return attempt
     return None
+
+
+def _can_share(spec: RunSpec, attempt: Attempt, result: Result) -> bool:
+    if attempt.state == State.QUARANTINED:
+        return False
+    if (workspace := getattr(spec.config, "workspace", None)) is None:  # it keeps no files there
+        return True
+    folder = RunFiles(workspace.expanduser()).of(spec.run_key, spec.steps, attempt.number)
+    return Provenance.of(spec.model).can_share(spec.config, result.details, folder)
 
 
 def is_own_result(spec: RunSpec, attempt: Attempt) -> bool:

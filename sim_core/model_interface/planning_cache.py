@@ -19,6 +19,8 @@ class PlanningCache:
     workspace: Path | None = None
     """The workspace, if it was chosen apart from the composed values."""
     facts: dict[str, Any] = field(default_factory=dict)
+    experiment: str | None = None
+    """Its name, once that is known."""
 
     def once(self, key: str, find: Callable[[], Fact]) -> Fact:
         """Return what `find` returned the first time that this key was asked for."""
@@ -31,9 +33,9 @@ _current: ContextVar[PlanningCache] = ContextVar("planning_cache")
 
 
 @contextmanager
-def planning_cache(workspace: Path | None) -> Iterator[None]:
+def planning_cache(workspace: Path | None, experiment: str | None = None) -> Iterator[None]:
     """Share one cache within a block."""
-    token = _current.set(PlanningCache(workspace))
+    token = _current.set(PlanningCache(workspace, experiment=experiment))
     try:
         yield
     finally:

@@ -64,6 +64,10 @@ class Provenance(Capability):
         """Return whether a stored result, with these `Progress.details`, answers a run of its key."""
         return True
 
+    def can_share(self, settings: Any, details: Stored, folder: Path) -> bool:
+        """Return whether a further experiment may get a stored result, whose files are in `folder`."""
+        return True
+
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return why an experiment must start over, if these keys of its runs' identity have changed.
 

@@ -77,7 +77,8 @@ def _array(column: Mapping[str, Any]) -> pa.Array:
         narrow = np.frombuffer(base64.b64decode(column["values"]), column["sent_as"])
         found = _from_bytes(narrow.astype(np.int64), pa.int64())
     else:
-        found = _from_bytes(base64.b64decode(column["values"]), TYPES[kind])
+        sent = pa.timestamp("us", column["zone"]) if column.get("zone") else TYPES[kind]
+        found = _from_bytes(base64.b64decode(column["values"]), sent)
     if kind == "text":
         texts = [text.encode() for text in column["texts"]]
         buffers = [None, _offsets(list(map(len, texts))), pa.py_buffer(b"".join(texts))]

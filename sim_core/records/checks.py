@@ -9,12 +9,28 @@ from typing import Any
 from quorumlab.sim_core.records.stored import descriptions, table_file
 from quorumlab.sim_core.text.messages import shortened
 
+PARQUET_END = b"PAR1"
+
 
 def damaged_tables(folder: Path, details: Mapping[str, Any]) -> dict[str, str]:
     """Return what is wrong with each table in the folder of a result, by name."""
     stored = descriptions(details)
     found = {n: _damage(folder / table_file(n, stored), each.sha256) for n, each in stored.items()}
     return {name: text for name, text in found.items() if text}
+
+
+def lost_tables(folder: Path, details: Mapping[str, Any]) -> list[str]:
+    """Return the tables of a run that are missing or cut off. Unlike `damaged_tables`, it is quick."""
+    stored = descriptions(details)
+    return [name for name in stored if not _is_complete(folder / table_file(name, stored))]
+
+
+def _is_complete(file: Path) -> bool:
+    if not file.is_file() or (size := file.stat().st_size) <= len(PARQUET_END):
+        return False
+    with file.open("rb") as opened:
+        opened.seek(size - len(PARQUET_END))
+        return opened.read() == PARQUET_END
 
 
 def _damage(file: Path, sha256: str) -> str:

@@ -11,6 +11,8 @@ TABLES = "tables"
 """Their key in a run's details, and their folder among its files and those of an experiment."""
 EMPTY = "empty_tables"
 """The key of the names of those without columns, which have no file."""
+LAST_COLLECTED = "last_collected"
+"""The key of what a model last collected, if its results were read some steps after that."""
 FINAL_AGENTS = "final_agents"
 """A run has this table if its final metrics are later than its last collection."""
 OF_THE_RUN = ("run_id", "label", "replicate", "model_seed")

@@ -14,12 +14,13 @@ from quorumlab.sim_core.records.stored import descriptions
 
 ROUNDING = 1e-9
 """Values whose relative difference is smaller may differ only in the order of their sums."""
+FILE = "the file"
 STEPS = "the number of steps"
 
 
 @dataclass(frozen=True)
 class Mismatch:
-    """The first difference in one metric or table."""
+    """The first difference in one metric, table or file."""
 
     name: str
     step: int | None = None
@@ -31,7 +32,7 @@ class Mismatch:
 
     def __str__(self) -> str:
         if self.new is None:
-            return f"{self.name} has other cells"
+            return f"{self.name} has other {'content' if self.name.startswith(FILE) else 'cells'}"
         pair = self.new, self.old
         short = [f"{x:.6g}" if isinstance(x, float) else str(x) for x in pair]
         new, old = short if short[0] != short[1] else map(repr, pair)
@@ -44,14 +45,25 @@ def mismatches(new: Progress, old: Progress) -> list[Mismatch]:
     lengths = [run.details.get("length") for run in (new, old)]
     if None not in lengths and lengths[0] != lengths[1]:
         found.append(Mismatch(STEPS, None, str(lengths[0]), str(lengths[1])))
-    now, then = (descriptions(run.details) for run in (new, old))
+    now, then = _hashes(new), _hashes(old)
     for name in now | then:
         if name not in now or name not in then:
             states = ["there" if name in each else "missing" for each in (now, then)]
-            found.append(Mismatch(f"the table {name}", None, states[0], states[1]))
-        elif now[name].sha256 != then[name].sha256:
-            found.append(Mismatch(f"the table {name}"))
+            found.append(Mismatch(name, None, states[0], states[1]))
+        elif now[name] != then[name]:
+            found.append(Mismatch(name))
     return found
+
+
+def compared_in(run: Progress) -> set[str]:
+    """Return the names of all in a run that `mismatches` looks at."""
+    return {*map(own_name, [*run.results, *run.metrics]), *_hashes(run)}
+
+
+def _hashes(run: Progress) -> dict[str, str]:
+    tables = {f"the table {name}": each.sha256 for name, each in descriptions(run.details).items()}
+    outputs = run.outputs.entries if run.outputs else ()
+    return tables | {f"{FILE} {each.name}": each.sha256 for each in outputs if each.has_content}
 
 
 def _of_metrics(new: Progress, old: Progress) -> Iterator[Mismatch]:

@@ -6,6 +6,7 @@ import os
 import shutil
 import subprocess
 from collections.abc import Collection
+from functools import cache
 from pathlib import Path
 
 from pathspec import GitIgnoreSpec
@@ -18,7 +19,7 @@ def commit_of(folder: Path, needed: Collection[str] = ()) -> tuple[str | None, b
     commit = _git(folder, "rev-parse", "--verify", "--quiet", "HEAD")
     if not commit or not _is_in_repository(folder):
         return None, False
-    if _git(folder, "status", "--porcelain", "--untracked-files=no", "."):
+    if _git(folder, "status", "--porcelain", "--untracked-files=no", ".") != "":
         return commit.strip(), True
     tracked = (_git(folder, "ls-files", "-z") or "").split("\0") if needed else ()
     return commit.strip(), not set(needed) <= set(tracked)
@@ -41,6 +42,16 @@ def ignored_among(folder: Path, names: Collection[str]) -> set[str]:
         listed = _git(folder, "check-ignore", "-z", "--stdin", given="\0".join(names))
         if listed is not None:
             return set(listed.split("\0")) - {""}
+    if (top := _repository_of(folder)) and top != folder and why_unreadable(folder):
+        inner = folder.relative_to(top)
+        if not _ignored_by_files(top, [f"{inner}/any"]):  # not as a whole
+            paths = {f"{inner}/{name}": name for name in names}
+            return {paths[path] for path in _ignored_by_files(top, paths)}
+    return _ignored_by_files(folder, names)
+
+
+def _ignored_by_files(folder: Path, names: Collection[str]) -> set[str]:
+    """Return the files that the `.gitignore` files in and below a folder name."""
     ignored: set[str] = set()
     for parent in {parent for name in names for parent in Path(name).parents}:
         rules = folder / parent / ".gitignore"
@@ -97,12 +108,37 @@ def _is_in_repository(folder: Path) -> bool:
     return (folder / ".git").exists() or _git(folder, "check-ignore", ".") == ""
 
 
+def why_unreadable(folder: Path) -> str | None:
+    """Return why git cannot read the repository of a folder. None if it can, or if there is none."""
+    if _repository_of(folder) is None:
+        return None
+    if (done := _run(folder, "rev-parse", "--git-dir")) is None:
+        return "git is not installed, or does not start"
+    return " ".join(os.fsdecode(done.stderr).split()) if done.returncode else None
+
+
+def _repository_of(folder: Path) -> Path | None:
+    return next((each for each in (folder, *folder.parents) if os.path.exists(each / ".git")), None)
+
+
 def _git(folder: Path, *arguments: str, given: str = "") -> str | None:
-    """Return git's output, or None if there is no git or no repository."""
-    if (git := shutil.which("git")) is None:
+    """Return git's output, or None if there is no git or no repository. Exit code 1 means no."""
+    done = _run(folder, *arguments, given=given)
+    return os.fsdecode(done.stdout) if done and done.returncode in (0, 1) else None
+
+
+def _run(
+    folder: Path, *arguments: str, given: str = ""
+) -> subprocess.CompletedProcess[bytes] | None:
+    if (git := shutil.which("git")) is None or not _starts(git):
         return None
     command = [git, "--no-optional-locks", "-c", "core.fsmonitor=false", *arguments]
-    done = subprocess.run(  # noqa: S603 - fixed arguments
+    return subprocess.run(  # noqa: S603 - fixed arguments
         command, cwd=folder, input=os.fsencode(given), capture_output=True, check=False
     )
-    return os.fsdecode(done.stdout) if done.returncode in (0, 1) else None
+
+
+@cache
+def _starts(git: str) -> bool:
+    """A Mac without the Command Line Tools has a `git` that only ends with exit code 1."""
+    return not subprocess.run([git, "--version"], capture_output=True, check=False).returncode  # noqa: S603

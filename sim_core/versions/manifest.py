@@ -137,9 +137,15 @@ class RunInputs:
             record.add_input(covered[text])
 
     def manifest(
-        self, opened: Opened, changes: Iterable[Path], may_have_used: Callable[[str], bool]
+        self,
+        opened: Opened,
+        changes: Iterable[Path],
+        may_have_used: Callable[[str], bool],
+        may_have_read: Callable[[str], bool],
     ) -> dict[str, str]:
         """Return the hashes of the run's uncovered inputs so far.
+
+        `may_have_read` says whether a path that the model names counts as a whole, beyond `opened.read`.
 
         Raises:
             ModelFailed: it may have used a file of the version that has no copy, and is different now.
@@ -149,6 +155,7 @@ class RunInputs:
         if names := list(filter(may_have_used, self._outdated(opened, written))):
             raise ModelFailed(no_copy_of(names))
         hashes = dict(self._named_and_not_written({*map(checkout.original, written)}))
+        hashes = {name: found for name, found in hashes.items() if may_have_read(name)}
         patterns: set[str] = set()
         for text, stamp in {**dict.fromkeys(map(str, opened.absent)), **opened.read}.items():
             if text in checkout.covered:

@@ -37,6 +37,8 @@ class Check:
         self.own, self.scope, self.total = own, scope_of(own), Total(expectation)
         self.n_rows = self.n_runs_without_rows = 0
         self._first, self._violations = dict[str, str](), Counter[str]()
+        self.errors: list[str | None] = []
+        """For each batch, why the library could not apply the rule."""
 
     def add(self, outcome: Any, parts: Sequence[Part], n_rows: int) -> None:
         """Take the library's result for a batch of these parts."""
@@ -45,6 +47,7 @@ class Check:
         if "element_count" in result:
             n_rows = int(result["element_count"] - (result.get("missing_count") or 0))
         self.n_rows += n_rows
+        self.errors.append(None if outcome.success else error_of(outcome))
         if outcome.success:
             return
         if places := result.get("unexpected_index_list"):

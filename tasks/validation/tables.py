@@ -104,7 +104,7 @@ def unseen_steps(runs: Sequence[Run], table: str) -> str | None:
 
 def _frame(table: pa.Table) -> pd.DataFrame:
     """Lists, such as positions, become tuples: pandas would take equal arrays for different values."""
-    rows: pd.DataFrame = table.to_pandas()
+    rows: pd.DataFrame = table.to_pandas(integer_object_nulls=True)
     for name in (field.name for field in table.schema if pa.types.is_list(field.type)):
         rows[name] = pd.Series(map(_as_tuple, table[name].to_pylist()), dtype=object)
     return rows

@@ -20,6 +20,7 @@ MAX_REASON = 400
 NEEDS_SQL = re.compile(r"like_pattern|other_table|query_results")
 SET_HERE = ("batch_id", "catch_exceptions", "condition_parser", "result_format", "severity")
 """Arguments that say how to run an expectation, not what it demands."""
+CORRECT_IT = "The runs are stored. Correct validation.expectations, and repeat the command"
 
 
 def own_expectations(expectations: Sequence[OwnExpectation]) -> list[Any]:
@@ -99,6 +100,15 @@ def check_expectations(
         else:
             for check in own:
                 check.n_runs_without_rows += len(runs) - len(sound)
+        for check in (each for each in own if each.errors and all(each.errors)):
+            if check.own.level == CRITICAL and are_all:
+                reason = shortened(str(check.errors[0]), MAX_REASON)
+                raise ValidationFailed(
+                    f"{check.own.name} cannot be checked in any run: {reason}",
+                    advice=f"{CORRECT_IT}. For a column of times, write bounds like 2024-01-31T00:00:00",
+                )
+            if not are_all:  # a later run may show that the rule is sound
+                own = [each for each in own if each is not check]
         report += _report(table, [check.judged(runs) for check in own])
     return report
 
@@ -112,7 +122,7 @@ def _are_known(
         if must_be:
             raise ValidationFailed(
                 f"{own.name}: {error}",
-                advice="The runs are stored. Correct validation.expectations, and repeat the command",
+                advice=CORRECT_IT,
             ) from None
         return False
     return True

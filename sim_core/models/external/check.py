@@ -6,6 +6,7 @@ import re
 import time
 from collections.abc import Callable, Generator, Iterable
 from contextlib import closing
+from dataclasses import replace
 from typing import Any
 
 from quorumlab.sim_core.compat.plain_warnings import as_doubt
@@ -25,9 +26,17 @@ from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.text.messages import listed
 
 Values = dict[str, Any]
+Differences = dict[str, tuple[Any, Any]]
 Ask = Callable[[Values], Generator[Values]]
 REPEATED_SECONDS = 5.0
 """Of a longer run, only the steps of this time are repeated."""
+WHOLE_SECONDS = 60.0
+"""A run of up to this time is repeated as a whole, if those steps lack one of its metrics."""
+UNCHECKED = Doubt(
+    "seed-unchecked",
+    "The seed is unchecked, because the part of a run that was repeated has no value of {subjects}",
+    advice="To repeat a whole run: quorumlab replay RUN",
+)
 OWN_WAY_TIMES, OWN_WAY_SECONDS = 20, 0.5
 """A model's own way may take this many times as long as its run, and at least this long."""
 STEP = "the step"
@@ -47,6 +56,7 @@ class Check:
         self._binding = binding_of(settings)
         self.steps = [{STEP: number, **each} for number, each in enumerate(earlier, 1)]
         self._began, self._is_whole = time.monotonic(), not earlier
+        self._is_resumed = bool(earlier)
 
     def note(self, response: Values) -> None:
         """Remember a response of the run itself."""
@@ -58,10 +68,12 @@ class Check:
     def verdict(self, done: Values, ask: Ask, *, may_run_more: bool) -> Values:
         """Return the run's details about the check, given its last response."""
         seconds = time.monotonic() - self._began
+        has_time = self._is_whole and may_run_more
+        if seconds <= WHOLE_SECONDS and not self._is_resumed:
+            self._is_whole |= not _defined(done["metrics"]) <= _defined(*self.steps)
         details = self._by_script(done, ask) | {"seed_advice": seed_advice(self._binding)}
         if self._binding.kind == "command" and self._binding.seed_parameter is None:
             details["gets_no_seed"] = True
-        has_time = self._is_whole and may_run_more
         if self._binding.own_way and has_time and details.get("reproducible") is not False:
             limit = min(max(OWN_WAY_SECONDS, OWN_WAY_TIMES * seconds), REPEATED_SECONDS)
             warning = self._by_own_way(done, ask, limit)
@@ -74,12 +86,16 @@ class Check:
 
     def _by_script(self, done: Values, ask: Ask) -> Values:
         try:
-            differences = self._differences(done, self._repeat(done, ask))
+            differences, compared = self._compare(done, self._repeat(done, ask))
         except (ModelFailed, RunTimeout) as error:
             first, _, rest = error.problem.partition("\n")
             reason = "".join(LAST_ERROR.findall(rest)[-1:]) or first
             text = "The seed could not be checked, because a repeat failed: {subjects}"
             return {"warnings": [Doubt("seed-unchecked", text, (reason,)).to_json()]}
+        left_out = sorted(_defined(done["metrics"]) - compared)
+        if not differences and (left_out or not compared):
+            names = tuple(left_out[:SHOWN]) or ("any metric",)
+            return {"warnings": [replace(UNCHECKED, subjects=names).to_json()]}
         if not differences:
             return {"reproducible": True}
         doubt = Doubt(
@@ -103,20 +119,21 @@ class Check:
         with closing(ask(request | {"task": "script", "script": script})) as responses:
             return list(responses)
 
-    def _differences(self, done: Values, responses: list[Values]) -> dict[str, tuple[Any, Any]]:
-        """Return the values that differ at the end, or else in the first step that has any."""
+    def _compare(self, done: Values, responses: list[Values]) -> tuple[Differences, set[str]]:
+        """Return the differences at the end, or else in the first step with any; and what was compared."""
         *steps, last = responses
-        found: dict[str, tuple[Any, Any]] = {}
+        found, compared = Differences(), set[str]()
         if self._is_whole:
             found = _differing(done["metrics"], last["metrics"], done["metrics"])
             means = _means(done)
+            compared = _defined(done["metrics"], means)
             found = found or {
                 f"the mean of {k}": v for k, v in _differing(means, last["means"], means).items()
             }
             if "length" in done and done["length"] != last["length"]:
                 found["the number of steps"] = done["length"], last["length"]
         if any(as_doubt(from_stored(w)).code == "collected-otherwise" for w in done["warnings"]):
-            return found  # the run has said that its steps are not those of Mesa's table
+            return found, compared  # the run has said that its steps are not those of Mesa's table
         own = {each[STEP]: each for each in self.steps}
         for response in steps:
             number, theirs = response["step"], response["metrics"]
@@ -125,7 +142,10 @@ class Check:
             if self._binding.read_again:  # the script shows Mesa's table, which is a step behind
                 differing = _differing(before, theirs, differing.keys() & before.keys())
             found = found or {f"{name} in step {number}": pair for name, pair in differing.items()}
-        return found
+            compared |= (
+                _defined(before if self._binding.read_again else ours) & done["metrics"].keys()
+            )
+        return found, compared
 
     def _by_own_way(self, done: Values, ask: Ask, seconds: float) -> Doubt | None:
         """Return a warning, unless the class's own method gives the run's numbers."""
@@ -152,8 +172,12 @@ class Check:
             text = f"The model's own {call} is not used, and takes too long to try"
             return Doubt("own-way-too-long", text, (str(method),), choice)
         ours = done["metrics"]
+        readings = [each for each in response["readings"] if each.keys() & ours.keys()]
+        if not readings:
+            text = f"The model's own {call} is not used, and a try gave none of the run's metrics"
+            return Doubt("own-way-failed", text, (str(method),), choice)
         differences = min(
-            (_differing(each, ours, each.keys() & ours.keys()) for each in response["readings"]),
+            (_differing(each, ours, each.keys() & ours.keys()) for each in readings),
             key=len,
         )
         if not differences:
@@ -165,6 +189,10 @@ class Check:
             (str(method),),
             choice,
         )
+
+
+def _defined(*readings: Values) -> set[str]:
+    return {k for each in readings for k, v in each.items() if v is not None and v == v}
 
 
 def _means(done: Values) -> Values:
@@ -192,7 +220,7 @@ def _step_counts(signature: Values, *, is_declared: bool) -> list[str]:
     return names if len(names) == 1 else []
 
 
-def _differing(one: Values, other: Values, names: Iterable[str]) -> dict[str, tuple[Any, Any]]:
+def _differing(one: Values, other: Values, names: Iterable[str]) -> Differences:
     def plain(values: Values, name: str) -> Any:
         value = values.get(name, "missing")
         return "undefined" if value is None or value != value else value
@@ -201,7 +229,7 @@ def _differing(one: Values, other: Values, names: Iterable[str]) -> dict[str, tu
     return {name: (first, second) for name, (first, second) in pairs.items() if first != second}
 
 
-def _in_words(differences: dict[str, tuple[Any, Any]], between: str) -> str:
+def _in_words(differences: Differences, between: str) -> str:
     """Name the first differences, with as many digits as show them.
 
     >>> _in_words({"wait": (0.5, 51.53), "busy": (0.1234561, 0.1234569)}, "and")

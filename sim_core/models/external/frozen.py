@@ -213,7 +213,9 @@ def _changed_inputs(store: VersionStore, version: Version, start: Path) -> list[
     if not Workspace(store.workspace).has_ledger:
         return []
     with opened(store.workspace) as (_, ledger):
-        return list(changed_inputs(ledger, version.code, start))
+        return list(
+            changed_inputs(ledger, version.code, start, current_planning_cache().experiment)
+        )
 
 
 def save_versions(points: Sequence[ExternalSettings]) -> None:

@@ -200,6 +200,8 @@ class External(
             del identity["further_seeds"]
         if settings.binding is not None and settings.binding.corrections:
             identity["corrections"] = list(settings.binding.corrections)
+            if "libraries" in settings.binding.corrections:  # see `why_outdated`
+                identity["indirect_libraries"] = True
         if settings.isolation != "none":  # the others give the same results
             del identity["isolation"]
         if settings.seeding != "separate":  # the keys of earlier releases

@@ -7,6 +7,7 @@ import shutil
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +18,12 @@ from quorumlab.sim_core.models.external.pool import Host
 from quorumlab.sim_core.models.external.resuming import Saved
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.models.external.usage import usage_of
+from quorumlab.sim_core.models.external.worker.protocol import is_own_file
+from quorumlab.sim_core.models.external.worker.startup._quorumlab_use import (
+    IMPORTS_FROM,
+    PATH,
+    TREE,
+)
 from quorumlab.sim_core.records.stored import table_file
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.versions.checkout import Content
@@ -77,8 +84,11 @@ class Collected:
 class RunFolder:
     """The files that one run reads and writes. It writes nothing to the user's folder."""
 
-    def __init__(self, host: Host, parameters: Any, saved: Saved, *, is_dry: bool) -> None:
-        """Look at the named inputs, before the run starts or resumes."""
+    def __init__(
+        self, host: Host, parameters: Any, saved: Saved, declared: Sequence[str], *, is_dry: bool
+    ) -> None:
+        """Look at the named inputs, before the run starts or resumes. `declared` are its `inputs`."""
+        self._declared = set(map(os.path.expanduser, declared))
         self._host, self._checkout, self._is_dry = host, host.checkout, is_dry
         self._began_ns = time.time_ns()
         self._inputs = RunInputs(host.checkout, parameters, host.expected)
@@ -97,7 +107,9 @@ class RunFolder:
         opened = replace(opened, missed=(), listed=())  # the run may still write there
         opened = opened.with_targets(self._checkout)
         self._note_use(opened, self._checkout.read_files())
-        self.manifest |= self._inputs.manifest(opened, (), self._may_have_used)
+        self.manifest |= self._inputs.manifest(
+            opened, (), self._may_have_used, partial(self._may_have_read, opened)
+        )
         for path in map(Path, opened.appended):
             first = self._checkout.first.get(path, Content(0, UNCHECKED))
             self.beginnings.setdefault(os.path.relpath(path, self._checkout.cwd), first)
@@ -135,7 +147,9 @@ class RunFolder:
         self.delivered = {name: path.stat().st_size for name, path in appended.items()}
         checkout.held |= {path for path in appended.values() if str(path) in held}
         written = [path for output, path in found.items() if output.kind != "folder"]
-        self.manifest |= self._inputs.manifest(opened, written, self._may_have_used)
+        self.manifest |= self._inputs.manifest(
+            opened, written, self._may_have_used, partial(self._may_have_read, opened)
+        )
         collected = Collected(warnings=self._inputs.warnings(self.manifest))
         collected.warnings += missed_outputs(checkout, opened)
         collected.warnings += collisions(checkout, opened, self._began_ns)
@@ -179,6 +193,28 @@ class RunFolder:
     def _may_have_used(self, name: str) -> bool:
         use = Use.of(self.used)
         return use is None or name in self._usage.contents.files_of(use)
+
+    def _may_have_read(self, opened: Opened, name: str) -> bool:
+        """Return whether the run may depend on a named path other than by the files that it has opened."""
+        if (
+            Use.of(self.used) is None
+            or name.partition("/**/")[0] in self._declared
+            or name in self._declared
+        ):
+            return True
+        path = absolute(name, self._checkout.start)
+        fixed = next(part for part in (path, *path.parents) if "*" not in str(part)).resolve()
+        for kind, _, text in (event.partition(":") for event in opened.used or ()):
+            if kind in (PATH, TREE, IMPORTS_FROM) and "\0" not in text:
+                used = self._checkout.original(Path(text)).resolve()
+                is_read = text in opened.read or any(
+                    file.startswith(f"{text}/") for file in opened.read
+                )
+                is_opened = kind == PATH and is_read and fixed.is_dir()
+                is_around = kind != PATH and fixed.is_relative_to(used)
+                if is_around or (used.is_relative_to(fixed) and not is_opened):
+                    return True
+        return not is_own_file(str(fixed))  # the files of libraries are not watched
 
     def _held_open(self, changes: Sequence[Path], *, is_lasting: bool) -> set[str]:
         """Return the changed files that the model keeps open to append to, as it would a log."""

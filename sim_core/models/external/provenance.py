@@ -14,10 +14,19 @@ from quorumlab.sim_core.config.experiment import validated
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source, Stored
 from quorumlab.sim_core.models.external.binding_words import binding_lines
+from quorumlab.sim_core.models.external.misread import may_be_misread
 from quorumlab.sim_core.models.external.request import binding_of
 from quorumlab.sim_core.models.external.settings import DEFAULT_STEPS, ExternalSettings
+from quorumlab.sim_core.records.checks import lost_tables
 from quorumlab.sim_core.text.doubts import Doubt
-from quorumlab.sim_core.versions.store import changed_files, has_only_added_files, version_of
+from quorumlab.sim_core.versions.fingerprints import fingerprint
+from quorumlab.sim_core.versions.mentions import absolute
+from quorumlab.sim_core.versions.store import (
+    VersionStore,
+    changed_files,
+    has_only_added_files,
+    version_of,
+)
 from quorumlab.sim_core.versions.use import Contents
 
 
@@ -54,8 +63,21 @@ class ExternalProvenance(Provenance):
             return True
         return _agrees(Path(settings["workspace"]), settings["frozen"], json.dumps(used))
 
+    def can_share(self, settings: Any, details: Stored, folder: Path) -> bool:
+        """Return whether the result has its tables and today's inputs, and was read as it is today."""
+        if lost_tables(folder, details) or may_be_misread(settings, details, folder):
+            return False
+        if not (inputs := details.get("inputs")):
+            return True
+        if (contents := _contents(settings.workspace, settings.frozen)) is None:
+            return False
+        start = VersionStore(settings.workspace).start_of(contents.version)
+        return all(fingerprint(absolute(name, start)) == was for name, was in inputs.items())
+
     def why_outdated(self, experiment: str, keys: set[str]) -> str | None:
         """Return a reason if an earlier release has seeded or read the model in another way."""
+        if "indirect_libraries" in keys and keys <= {"indirect_libraries", "corrections", "code"}:
+            return f"{experiment} did not record the same packages behind its command's libraries"
         if "corrections" in keys and keys <= {"corrections", "parameters", "seeding"}:
             return f"{experiment} rests on a guess about the model that has been corrected"
         if keys - {"parameters"} == {"seeding"}:  # further seeds have left the parameters

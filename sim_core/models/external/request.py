@@ -13,7 +13,7 @@ from quorumlab.sim_core.models.external.settings import ExternalSettings, Seedin
 from quorumlab.sim_core.models.external.worker.generators import derived_seed
 
 Values = dict[str, Any]
-FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed")
+FOR_THE_WORKER = ("kind", "method", "stop_when", "read_again", "names", "guessed", "corrections")
 
 
 @lru_cache(maxsize=256)

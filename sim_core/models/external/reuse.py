@@ -13,7 +13,7 @@ from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.ledger.store import Ledger
-from quorumlab.sim_core.ledger.tables import RUNS, SUMMARIES
+from quorumlab.sim_core.ledger.tables import EXPERIMENT_RUNS, RUNS, SUMMARIES
 from quorumlab.sim_core.models.external.settings import name_of
 from quorumlab.sim_core.models.external.stored_use import (
     codes_of,
@@ -75,11 +75,7 @@ class _Codes:
             if (
                 then is not None
                 and (Contents(then).hash == self.contents.hash or self._agrees(then.code))
-                and not changed_inputs(self.ledger, then.code, self.contents.version.start)
-                and all(
-                    fingerprint(absolute(file, self.contents.version.start)) == was
-                    for file, was in then.outside.items()
-                )
+                and not changed_inputs(self.ledger, then.code, self.contents.version.start, name)
             ):
                 return then
         return None
@@ -122,14 +118,22 @@ class _Codes:
         return bool(records) and all(map(self.contents.agrees_with, records))
 
 
-def changed_inputs(ledger: Ledger, code: str, start: Path) -> dict[str, str]:
-    """Return today's hashes of the files that differ from the manifest of any run with this code."""
+def changed_inputs(
+    ledger: Ledger, code: str, start: Path, experiment: str | None = None
+) -> dict[str, str]:
+    """Return today's hashes of the files that differ from the manifest of any run with this code.
+
+    With an `experiment`, only its runs count.
+    """
     manifests = (
         select(cast(SUMMARIES.c.details["inputs"], Text))
         .join(RUNS, RUNS.c.id == SUMMARIES.c.run)
         .where(RUNS.c.config["code"].as_string() == code)
         .distinct()
     )
+    if experiment is not None:
+        own = select(EXPERIMENT_RUNS.c.run).where(EXPERIMENT_RUNS.c.experiment == experiment)
+        manifests = manifests.where(RUNS.c.id.in_(own))
     with ledger.reading() as connection:
         texts = connection.execute(manifests).scalars().all()
     used = {entry for text in texts for entry in (json.loads(text or "null") or {}).items()}

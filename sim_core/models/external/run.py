@@ -22,6 +22,7 @@ from quorumlab.sim_core.model_interface.simulation import ExecutionOptions, Prog
 from quorumlab.sim_core.models.external.ahead import note_time, take_answer
 from quorumlab.sim_core.models.external.check import Check
 from quorumlab.sim_core.models.external.detection.detect import with_binding
+from quorumlab.sim_core.models.external.misread import READERS, VERSION
 from quorumlab.sim_core.models.external.outputs import NOT_KEPT, Collected, RunFolder
 from quorumlab.sim_core.models.external.pool import Host, host_of
 from quorumlab.sim_core.models.external.request import binding_of, model_seed, prepared_request
@@ -38,7 +39,7 @@ from quorumlab.sim_core.models.external.settings import (
     isolation_of,
 )
 from quorumlab.sim_core.models.external.steps import Steps, by_name
-from quorumlab.sim_core.records.stored import EMPTY, TABLES
+from quorumlab.sim_core.records.stored import EMPTY, LAST_COLLECTED, TABLES
 from quorumlab.sim_core.runs.run_files import PRINTED
 from quorumlab.sim_core.text.doubts import Doubt, from_stored
 from quorumlab.sim_core.versions.manifest import Opened
@@ -102,7 +103,7 @@ class ExternalRun(SeparateProcess):
         self._after_step: Callable[[int], None] = lambda _: None
         self._call = self._host.call(settings)
         naming = [settings.parameters, settings.hydra.job.named_files(self._host.checkout.start)]
-        self._folder = RunFolder(self._host, naming, self._saved, is_dry=is_dry)
+        self._folder = RunFolder(self._host, naming, self._saved, settings.inputs, is_dry=is_dry)
         self._isolation = isolation_of(settings, self._host.description)
         self._warnings: list[Doubt | str] = [*self._call.warnings]
         self._warnings += self._binding.doubts or self._binding.warnings
@@ -273,6 +274,10 @@ class ExternalRun(SeparateProcess):
         if records := done.pop("records", None):
             aside = self._host.checkout.own_folder
             details[TABLES] = collected.add_records(records, self._replicate.number, aside)
+        if records or self._settings.collect.file:
+            details[READERS] = VERSION
+        if earlier := done.get(LAST_COLLECTED):
+            details[LAST_COLLECTED] = {stored_name(name): value for name, value in earlier.items()}
         if EMPTY in done:
             details[EMPTY] = done[EMPTY]
         warnings = [*self._warnings, *map(from_stored, done["warnings"]), *collected.warnings]

@@ -56,13 +56,16 @@ def detected(
         and not (kind == "agentpy" and "steps" in parameters),
         "seed_parameter": settings.seed_parameter is None,
     }
-    is_corrected = seeds.has_refused_a_name and kind not in ("command", "script")
+    corrections = {
+        "seed_parameter": seeds.has_refused_a_name and kind not in ("command", "script"),
+        "libraries": description.get("has_indirect_libraries"),
+    }
     binding = Binding(
         kind=kind,
         method=method,
         names=signature.get("names", ()),
         guessed=tuple(name for name, is_guessed in guessed.items() if is_guessed),
-        corrections=("seed_parameter",) if is_corrected else (),
+        corrections=tuple(name for name, is_so in corrections.items() if is_so),
         confirmed=("seed_parameter", "further_seeds") if seeds.is_confirmed else (),
         trial=trial,
         can_end=kind == "agentpy" and not method and description["can_end"],
@@ -152,6 +155,7 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
         "read_again": guesses_reading and is_doubtful,
         "collects_first": guesses_reading and "mixed" in seen.collects.values(),
         "source": seen.source == "recorder",
+        "arrays": _may_name_arrays(settings, host),
     }
     guessed = {"stop_when": guesses_stop, "read_again": guesses_reading}
     runs = [name for name in description["signatures"] if name != "step"]
@@ -186,6 +190,12 @@ def _of_steps(settings: ExternalSettings, host: Host, experiment: Mapping[str, A
             "trial": trial,
         }
     )
+
+
+def _may_name_arrays(settings: ExternalSettings, host: Host) -> bool:
+    """Return whether `collect.attributes` may name arrays of NumPy, which are then read as agents."""
+    own = [name for name in settings.collect.attributes if "agents." not in name]
+    return bool(own) and "numpy" in host.checkout.version.modules
 
 
 def _can_end(stop_when: str | None, description: Values, trial: Trial) -> bool:

@@ -135,15 +135,21 @@ class Subject:
         """
         return self.results(0)
 
-    def results(self, number: int, *, is_protected: bool = False) -> Progress:
+    def results(
+        self, number: int, *, is_protected: bool = False, keeps_all: bool = False
+    ) -> Progress:
         """Execute a run as an experiment would, and return all that it gives.
 
         If it `is_protected`, it fails before its Python changes a file outside the copy.
+        With `keeps_all`, its tables have every collection.
 
         Raises:
             RunFailed: it has failed.
         """
         (settings, replicate), spec = self._run(number), self.runs[0]
+        if keeps_all:
+            collect = settings.collect.model_copy(update={"every": 1})
+            settings = settings.model_copy(update={"collect": collect})
         options, poll = ExecutionOptions(memory_mb=spec.memory_mb), self._limit(1)
         try:
             run = _UnrecordedRun(settings, replicate, options, is_dry=True, host=self.host)

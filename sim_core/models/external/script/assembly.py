@@ -19,13 +19,32 @@ from quorumlab.sim_core.models.external.script.parts import (
     seeding,
     starting,
 )
-from quorumlab.sim_core.models.external.worker import protocol, report, tables, text, units
+from quorumlab.sim_core.models.external.worker import (
+    cell_rules,
+    protocol,
+    report,
+    tables,
+    text,
+    units,
+)
 
 VARIABLES = ("main", "top", "model", "result", "simulator", "step", "printed", "before", "seed_globals", "METRICS", "NOTEBOOK", "numpy", "torch", "ciw", "pattern", "path", "name", "collector", "named", "earlier", "state")  # fmt: skip
 """Names that main functions use."""
 
 
-MODULES = (starting, seeding, editing, agents, reading, units, tables, text, report, protocol)
+MODULES = (
+    starting,
+    seeding,
+    editing,
+    agents,
+    reading,
+    units,
+    cell_rules,
+    tables,
+    text,
+    report,
+    protocol,
+)
 """The last two lend only a few names. No name is defined in two of the others."""
 
 

@@ -244,6 +244,8 @@ class MainFunction:
         yield from ("if step == 0:", f"    {named}") if named else ()
         again = "True" if "*" in binding.read_again else f"name in {list(binding.read_again)!r}"
         is_behind = "step == 0 or progress(model)[name] == earlier.get(name)"
+        if self.settings.collect.again is False:  # only if it has never collected
+            is_behind = "progress(model)[name] == (0, id(None), id(None))"
         yield "for name, collector in collectors(model).items():"
         yield f"    if {f'{again} or ' * bool(binding.read_again)}{is_behind}:"
         yield "        collect_last(collector, model)"

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import copy
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from itertools import chain
 from typing import Any, NamedTuple
 
-from .collections_log import notes_of, types_of
+from .collected_agents import CollectedAgents, frozen
+from .collections_log import notes_of, notes_on_agents, types_of
 from .columns import Repeated
 from .kept_tables import Table
 from .protocol import Values, doubt
@@ -60,9 +60,7 @@ class Members:
             steps = self.tables.setdefault(name, {})
             if steps and not stays:
                 steps.popitem()
-            steps[step] = [
-                block._replace(columns={k: _frozen(v) for k, v in block.columns.items()})
-            ]
+            steps[step] = [block._replace(columns={k: frozen(v) for k, v in block.columns.items()})]
         self._n_noted += is_new
 
     def expect_known(self, report: Report) -> None:
@@ -70,23 +68,6 @@ class Members:
         if unknown := [name for name, is_known in self.is_known.items() if not is_known]:
             text = "No member had a value of {subjects}"
             report.warn(doubt("no-such-attribute", text, unknown, "Check collect.attributes."))
-
-
-def _frozen(values: Iterable[Any], depth: int = 4) -> list[Any]:
-    """Return values that later steps cannot change. A deep copy would take in the whole model."""
-    values = list(values)
-    if not depth or set(map(type, values)) <= {int, float, str, bool, type(None)}:
-        return values
-    return [
-        _frozen(v, depth - 1)
-        if isinstance(v, (list, tuple))
-        else dict(zip(v, _frozen(v.values(), depth - 1)))
-        if isinstance(v, dict)
-        else copy.copy(v)
-        if type(v).__name__ in ("ndarray", "set", "deque") or hasattr(v, "__dataclass_fields__")
-        else v
-        for v in values
-    ]
 
 
 def tables_of(
@@ -103,7 +84,7 @@ def tables_of(
             yield f"{prefix}{'table.' * is_taken}{own}", Table(dict(columns))
         if blocks := _collected(model, collector, every or LAST_ONLY):
             agents[f"{prefix}agents"] = blocks
-        if not number and (along := notes_of(collector).get("members")):
+        if not number and (along := notes_on_agents(collector).get("members")):
             if len(own := members.get("agents", {})) > 1 and own.keys() - {0, *blocks}:
                 agents["agent_attributes"] = own  # with steps in which the model has not collected
             members = {**members, **along.tables}
@@ -153,10 +134,17 @@ def _collected(model: Any, collector: Any, every: int) -> Blocks:
     reporters: dict[type, Values] = {object: getattr(collector, "agent_reporters", {})}
     reporters.update(getattr(collector, "agenttype_reporters", {}))
     names = {kind: _column_names(kind, reporters) for kind in reporters}
-    noted, blocks = notes_of(collector)["types"], Blocks()
-    for step in chosen(list({**of_all, **of_types}), every):
+    notes = notes_on_agents(collector)
+    noted, kept, blocks = notes["types"], notes.get("agents") or CollectedAgents(), Blocks()
+    steps = chosen(list({**of_all, **of_types}), every)
+    if "steps" not in notes:  # they are counted, and Mesa has only the last one
+        classes = {kind.__name__: kind for kind in reporters}
+        of_all, steps = {}, list(kept.steps)
+        of_types = {s: {classes[k]: rows for k, (rows, _) in kept.steps[s].items()} for s in steps}
+    for step in steps:
         records = {**({object: of_all[step]} if step in of_all else {}), **of_types.get(step, {})}
-        for kind, rows in records.items():
+        for kind, now in records.items():
+            rows = kept.as_collected(step, kind.__name__, now)
             _, ids, *values = zip(*rows) if rows else [()] * (2 + len(names[kind]))
             known, types = noted.get((step, kind.__name__), (None, None))
             if known is None:

@@ -302,6 +302,12 @@ def _build(kind: Any, default: Any, given: Values, make: Make) -> Any:
         return make(with_attributes, default if has_default else make(kind), **values)
     parameters = parameters_of(kind)
     if not has_default:
+        further = {name: value for name, value in given.items() if name not in parameters}
+        if further and inspect.isfunction(kind) and not describe(parameters).get("takes_any"):
+            own = {name: value for name, value in given.items() if name in parameters}
+            built = call(kind, parameters, own, {})
+            if isinstance(built, Mapping) and further.keys() <= set(map(key_text, built)):
+                return _mapping(further, built, make)
         return call(kind, parameters, given, {}, make)
     kept = {name: getattr(default, name) for name in parameters if hasattr(default, name)}
     if _plain_state(kind(**kept)) != _plain_state(default):

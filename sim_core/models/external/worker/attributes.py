@@ -70,6 +70,36 @@ def members_now(model: Any, names: Sequence[str]) -> dict[str, Block]:
     return members
 
 
+def values_now(model: Any, names: Sequence[str]) -> Values:
+    """Return the attributes that exist at a moment of our choice, as `members_now` does."""
+    values: Values = {}
+    for name in names:
+        with suppress(Exception), undisturbed(model):
+            values.update(named_attributes(model, [name]))
+    return values
+
+
+def agents_in_arrays(values: Values, earlier: Sequence[str]) -> Block | None:
+    """Return the arrays of NumPy with the commonest length, as a row for each agent.
+
+    An array of one value is a number, unless it was among the `earlier` columns. Grids alone are no agents.
+    """
+    arrays = {
+        k: v
+        for k, v in values.items()
+        if type(v).__name__ == "ndarray" and v.ndim and not v.dtype.names
+    }
+    lengths = [len(v) for name, v in arrays.items() if name in earlier]
+    lengths = lengths or [len(v) for v in arrays.values() if v.ndim == 1 and len(v) > 1]
+    if not lengths:
+        return None
+    n = max(lengths, key=lambda length: (lengths.count(length), length))
+    columns = {
+        k: v.tolist() for k, v in arrays.items() if len(v) == n and (k in earlier or not earlier)
+    }
+    return Block(list(range(n)), [None] * n, columns)
+
+
 def attributes_as_tables(model: Any, names: Sequence[str]) -> Iterator[tuple[str, Table]]:
     """Yield the attributes that are tables, and the other lists and grids as one row."""
     cells = {}

@@ -1,4 +1,4 @@
-"""Note what Mesa's DataCollector does not keep: the step of each collection, and its agents' types.
+"""Note what Mesa's DataCollector does not keep: the step of each collection, and its agents' types and values.
 
 The notes are an attribute of the collector, so a checkpoint has them too.
 """
@@ -9,6 +9,7 @@ import functools
 from operator import itemgetter
 from typing import Any, Callable
 
+from .collected_agents import CollectedAgents, has_changing_cells
 from .hooks import when_imported
 from .protocol import Values
 
@@ -18,12 +19,12 @@ DATA = ("model_vars", "_agent_records", "_agenttype_records", "tables", NOTES)
 
 Reader = Callable[[Any, Any, Values], None]
 """Gets the model, the step and the notes, whenever agents have been collected."""
-_READERS: list[Reader] = []
+_WATCH: Values = {"readers": (), "every": None}
 
 
-def watch_collectors(*readers: Reader) -> None:
+def watch_collectors(*readers: Reader, every: int | None = None) -> None:
     """Take notes after each collection in this process. The readers replace earlier ones."""
-    _READERS[:] = readers
+    _WATCH.update(readers=readers, every=every)
     _begin_to_watch()
 
 
@@ -65,8 +66,39 @@ def _note(collector: Any, model: Any, step: Any = None) -> None:
     notes = vars(collector)[NOTES] = notes_of(collector)
     notes["steps"].append(clock_of(model, len(notes["steps"])) if step is None else step)
     notes["n_rows"], newest = _n_rows(collector), _newest(collector)
-    for reader in _READERS if newest else ():
-        reader(model, newest[0][0], notes)
+    if not newest:
+        return
+    records = getattr(collector, "_agent_records", None) or collector._agenttype_records  # noqa: SLF001
+    _note_agents(notes, model, newest, len(records) - 1)
+    if newest[0][0] or len(records) > 1:
+        notes.pop("counted", None)
+    else:  # Mesa's clock may stand still, so take the same notes under a count of our own
+        number = len(notes["steps"]) - 1
+        counted = notes.setdefault("counted", {"types": {}, "last": {}})
+        _note_agents(counted, model, [(number, kind, rows) for _, kind, rows in newest], number)
+
+
+def lacks_earlier_values(collector: Any) -> bool:
+    """Return whether a collector from a checkpoint before 0.5.0 has lost what its agents had."""
+    newest = [] if "agents" in notes_of(collector) else _newest(collector)
+    is_repeated = len(notes_of(collector)["steps"]) > 1
+    return any((is_repeated and not step) or has_changing_cells(rows) for step, _, rows in newest)
+
+
+def notes_on_agents(collector: Any) -> Values:
+    """Return the notes by Mesa's steps, or by our own count if its clock has never moved."""
+    notes = notes_of(collector)
+    counted: Values = notes.get("counted", notes)
+    return counted if len(notes["steps"]) > 1 else notes
+
+
+def _note_agents(
+    notes: Values, model: Any, newest: list[tuple[Any, type, list[Any]]], number: int
+) -> None:
+    step, by_class = newest[0][0], {kind.__name__: rows for _, kind, rows in newest}
+    notes.setdefault("agents", CollectedAgents()).note(step, by_class, number, _WATCH["every"])
+    for reader in _WATCH["readers"]:
+        reader(model, step, notes)
     for key, kind, rows in newest:
         ids, name = list(map(itemgetter(1), rows)), kind.__name__
         if name not in notes["last"] or ids != notes["last"][name][0]:

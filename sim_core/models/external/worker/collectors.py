@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from .collections_log import NOTES
+from .collections_log import NOTES, notes_of
 from .generators import state_of
 from .protocol import Values, doubt
 from .report import Report, attribute_of, summarise
@@ -124,6 +124,12 @@ class Collector:
         self.current: Any = None
         """The collector, or a copy, with the values of the last step. None if it has none."""
 
+    @property
+    def is_periodic(self) -> bool:
+        """Whether the model has collected more than its initial state."""
+        steps = notes_of(self.collector)["steps"]
+        return len(steps) > 1 or any(steps)
+
     def before_step(self) -> None:
         """Remember how much has been collected."""
         self.mark = self._mark()
@@ -155,10 +161,11 @@ class Collector:
             if not all(v == after.get(name) and (is_declared or v == count) for name, v in changed):
                 self.report.warn(NOT_FIRST | {"subjects": [self.name]})
 
-    def final(self) -> Values:
+    def final(self, *, may_read_again: bool) -> Values:
         """Return the values at the end of the run, and keep the collector's tables."""
         if self.current is None:
-            self.current = self.collect_now()
+            takes_last = not may_read_again and newest(self.collector)
+            self.current = self.collector if takes_last else self.collect_now()
         folder = "" if self.name == "datacollector" else f"{self.name}."
         for prefix, names, rows in _agent_tables(self.current):
             self._keep(f"{folder}{prefix}agents", ["Step", "AgentID", *names], rows)

@@ -116,7 +116,15 @@ class Encoder:
             return self._of_numbers(values, max(kinds, key=list(NUMBERS).index))
         kind = kinds.pop() if len(kinds) == 1 and depth < MAX_DEPTH else "other"
         if kind in ("time", "date", "duration"):
-            return {"type": kind, "values": self._packed(array("q", map(_microseconds, values)))}
+            zones = set(map(_zone_of, values)) if kind == "time" else {None}
+            if None in zones and len(zones) > 1:
+                return self._of_texts(values, is_made=True)
+            numbers = self._packed(array("q", map(_microseconds, values)))
+            return {
+                "type": kind,
+                "values": numbers,
+                "zone": zones.pop() if len(zones) == 1 else "UTC",
+            }
         if kind == "list":
             return self._of_lists(values, depth)
         if kind == "record":
@@ -246,6 +254,16 @@ def _in_order(items: Any) -> Any:
     return sorted(
         items, key=lambda item: (0, item) if isinstance(item, Real) else (1, as_text(item))
     )
+
+
+def _zone_of(time: datetime) -> str | None:
+    """Return a time's zone as Arrow names it: `Europe/Berlin`, `+01:00` or `UTC`."""
+    if time.tzinfo is None:
+        return None
+    if name := getattr(time.tzinfo, "key", None) or getattr(time.tzinfo, "zone", None):
+        return str(name)
+    offset = time.strftime("%z")
+    return f"{offset[:3]}:{offset[3:5]}" if time.utcoffset() else "UTC"
 
 
 def _microseconds(value: Any) -> int:

@@ -21,10 +21,11 @@ from typing import TYPE_CHECKING, Any, cast
 from . import opened as files
 from .arguments import EMPTY, converted
 from .gathering import gathered
-from .libraries import library_versions
+from .libraries import copy, library_versions
 from .program_lines import Line, read_line, request_line
 from .protocol import MAX_LINE_BYTES, Unusable, Values, doubt
 from .report import Report
+from .requirements import indirect_versions
 from .seeds import with_seeds
 from .state_file import discard, handed_over
 from .text import MAX_BYTES, ResultFile, parse_printed
@@ -108,7 +109,10 @@ class Command:
         names = {
             name.split(".")[0] for _, name, _, _ in string.Formatter().parse(self.text) if name
         }
-        return {"form": "command", "fields": sorted(names), "libraries": library_versions()}
+        direct = library_versions()
+        indirect = indirect_versions(direct.keys() & set(copy().get("modules", ())))
+        libraries = {"libraries": {**indirect, **direct}, "has_indirect_libraries": bool(indirect)}
+        return {"form": "command", "fields": sorted(names), **libraries}
 
     def execute(self, request: Values) -> Iterator[Values]:
         """Run the command and yield its metrics.

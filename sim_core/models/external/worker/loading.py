@@ -61,8 +61,17 @@ def locate(location: str) -> str:
     for name in sys.modules.keys() - {"__main__", "random"}:
         if (root / f"{name}.py").exists():  # the user's resource.py, not the one that we imported
             del sys.modules[name]
-    sys.path += [str(path.parent), str(Path.cwd())]
-    return ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+    name = ".".join(path.relative_to(root).with_suffix("").parts).removesuffix(".__init__")
+    sys.path += map(str, later_folders(root, name, [path.parent, Path.cwd()]))
+    return name
+
+
+def later_folders(root: Path, module: str, folders: list[Path]) -> list[Path]:
+    """Return the folders to import from after `root`. `town/town.py` would hide a `town/` without `__init__.py`."""
+    package, dot, _ = module.partition(".")
+    if not dot or (root / package / "__init__.py").exists():
+        return folders
+    return [folder for folder in folders if not (folder / f"{package}.py").exists()]
 
 
 def _import_root(path: Path) -> Path:

@@ -25,13 +25,14 @@ from .loading import (
     find,
     forget,
     forget_log_handlers,
+    later_folders,
     load,
     locate,
     own_modules,
     parts_of,
 )
 from .own_way import run_own_way
-from .protocol import PRINTED, WORKER, NeedsWrapper, Unusable, Values
+from .protocol import PRINTED, WORKER, NeedsWrapper, Unusable, Values, format_error
 from .report import Report
 from .returned import metrics_of, unpacked
 from .seeds import Seeds, with_seeds
@@ -43,6 +44,7 @@ from .stepping import Driver
 from .table_sample import sample_tables
 from .text import ResultFile, read_printed
 from .trial import protect_shared_files, try_out
+from .wrappers import wrapper_advice
 
 EXIT_CODE = ("main", {"result": 0})
 """A function and its metrics, if it probably returns only that it has succeeded."""
@@ -149,7 +151,8 @@ class PythonModel:
         if task in ("trial", "sample"):
             protect_shared_files()
         collect = request["collect"]
-        watch_collectors(*([along_with_reporters(collect)] if collect["attributes"] else ()))
+        readers = [along_with_reporters(collect)] if collect["attributes"] else []
+        watch_collectors(*readers, every=collect["every"])
         adapter = self._prepare(request)
         if places := request["classes"]:
             request = dict(request, classes={name: self._find(at) for name, at in places.items()})
@@ -173,7 +176,18 @@ class PythonModel:
                 yield dict(sample_tables(driver, request["steps"]), done=True)
             else:
                 yield dict(run_own_way(driver, request["own_way"]), done=True)
-        except (NeedsWrapper, TypeError) as error:
+        except Exception as error:
+            named = getattr(sys.modules[self.module_name], self.name.partition(".")[0])
+            file = os.path.relpath(Path(self.import_root, "wrapper.py"), self.folder)
+            may_be_of_a_type = isinstance(
+                error, (TypeError, LookupError, AttributeError, ValueError)
+            )
+            if (
+                may_be_of_a_type
+                and callable(named)
+                and (advice := wrapper_advice(named, self.name, self.module_name, file, request))
+            ):
+                raise Unusable(f"{format_error(error)}\n{advice}") from error
             self._show_wrapper(error)
 
     def _run(self, adapter: Function, given: Values, request: Values) -> Iterator[Values]:
@@ -191,6 +205,7 @@ class PythonModel:
             report, metrics = started.report, started.final()
             keep(report, started.tables())
             end = {"length": started.length, "is_running": started.would_go_on(request["steps"])}
+            end["last_collected"] = started.last_collected(metrics)
         else:
             report = Report()
             names = [] if file is not None and started.value is None else collect["names"]
@@ -251,10 +266,9 @@ class PythonModel:
                 Code(f"model.{adapter.method}"), given, request, speller.make
             ).text
         is_file = self.location.endswith(".py")
-        folders: list[Any] = [
-            self.import_root,
-            *([Path(self.location).absolute().parent, self.folder] if is_file else []),
-        ]
+        later = [Path(self.location).absolute().parent, self.folder] if is_file else []
+        root = Path(self.import_root)
+        folders = [root, *later_folders(root, self.module_name, later)]
         return {
             **code,
             "imports": speller.imports,
@@ -273,7 +287,7 @@ class PythonModel:
             raise Unusable(self._wrapper(str(error))) from error
         raised_in = traceback.extract_tb(error.__traceback__)[-1].filename
         is_our_call = raised_in.startswith(WORKER) or raised_in.endswith("/mesa/model.py")
-        if not is_our_call or "argument" not in str(error):
+        if not isinstance(error, TypeError) or not is_our_call or "argument" not in str(error):
             raise error
         raise Unusable(self._wrapper(f"TypeError: {error}")) from error
 

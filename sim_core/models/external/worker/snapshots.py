@@ -23,7 +23,7 @@ from functools import partial
 from typing import IO, Any
 
 from . import global_state, opened, pickling, state_file, written
-from .collections_log import DATA
+from .collections_log import DATA, lacks_earlier_values
 from .collectors import collectors_of
 from .containers import sets_by_address
 from .generators import generator_states, set_generator_states, state_of
@@ -226,6 +226,8 @@ def _restore(driver: Driver, state: Values) -> None:
         driver.model.load(state["saved"])
         for name, collector in collectors_of(driver.model).items():
             collector.__dict__.update(state.get("collected", {}).get(name, {}))
+    if any(map(lacks_earlier_values, collectors_of(driver.model).values())):
+        raise Unusable("an earlier release has not kept the agents as they were collected")
     global_state.set_variables(state.get("variables", {}))
     set_generator_states(state["generators"])
 

@@ -3,19 +3,27 @@
 from __future__ import annotations
 
 import copy
+import math
 from collections.abc import Callable, Collection, Iterator, Mapping
 from numbers import Real
 from operator import methodcaller
 from typing import Any
 
 from .agent_tables import Block, Members, final_agents, tables_of
-from .attributes import all_attributes, attributes_as_tables, members_now, named_attributes
+from .attributes import (
+    agents_in_arrays,
+    all_attributes,
+    attributes_as_tables,
+    members_now,
+    named_attributes,
+    values_now,
+)
 from .collections_log import catch_up, clock_of, notes_of
 from .collectors import Collector, collectors_of, newest, random_state, undisturbed
 from .hooks import is_from
-from .kept_tables import Table, tables_in
+from .kept_tables import Table
 from .protocol import NeedsWrapper, Values, doubt
-from .recorders import recorded, recorder_of
+from .recorders import recorded, recorded_tables, recorder_of
 from .report import Report, summarise
 
 FROM_ATTRIBUTES = doubt(
@@ -74,6 +82,12 @@ class Driver:
         self.reported: Values | None = None
         """What `metrics()` and the named attributes gave after the last step."""
         self.every, self.members = request["collect"].get("every"), Members()
+        self.may_read_again = request["collect"].get("again") is not False
+        self.reads_arrays = "arrays" in binding.get("corrections", ())
+        self.types: dict[Any, str] = {}
+        self.array_names: list[str] = []
+        self.behind: list[Collector] = []
+        """At the end: the collectors that the model has used in some steps, but not in the last."""
 
     @property
     def running(self) -> bool:
@@ -100,6 +114,8 @@ class Driver:
             self._expect_no_end()
         if not self.length and self.every and self.attributes:
             initial = members_now(self.model, self.attributes)
+            if self.reads_arrays:
+                initial.update(self._arrays(values_now(self.model, self.attributes), initial))
             self.members.note(clock_of(self.model, 0), initial, self.every)
         for collector in (
             self.collectors if self.length and self.collectors else self.find_collectors()
@@ -109,6 +125,8 @@ class Driver:
         if self.simulator is not None:
             self.simulator.run_for(1)
         elif hasattr(type(self.model), "run_for") and is_from(type(self.model), "mesa"):
+            if recorder_of(self.model):
+                self._recorded_types()
             self.model.run_for(1)
         else:
             returned = self.call_step(self.model)
@@ -135,10 +153,24 @@ class Driver:
         """Return the metrics at the end of the run."""
         if self.reported is None:
             self.reported = self._reported()
-        metrics = self._metrics({each.name: each.final() for each in self.find_collectors()})
+        collectors = self.find_collectors()
+        self.behind = [each for each in collectors if each.current is None and each.is_periodic]
+        metrics = self._metrics(
+            {each.name: each.final(may_read_again=self.may_read_again) for each in collectors}
+        )
         if metrics.keys() == {"agents"} and not self.reported and not self._has_model_numbers():
             self.report.warn(ONLY_AGENTS)
         return metrics
+
+    def last_collected(self, final: Values) -> Values:
+        """Return the model's own last values of the `final` metrics that were read some steps later."""
+        if not self.behind or not self.may_read_again:
+            return {}
+        own = {
+            c.name: newest(c.collector if c in self.behind else c.current) for c in self.collectors
+        }
+        earlier = self._metrics(own)
+        return {k: v for k, v in earlier.items() if math.isfinite(v) and v != final.get(k, v)}
 
     def tables(self) -> Iterator[tuple[str, Table]]:
         """Yield the tables of the run so far. If a collector is never used, its agents have their last state."""
@@ -160,19 +192,41 @@ class Driver:
         lost = [
             name
             for name in self.attributes
-            if any(f"{each}.".startswith(f"{name}.") for each in self.report.dropped)
+            if name in self.array_names
+            or any(f"{each}.".startswith(f"{name}.") for each in self.report.dropped)
         ]
         yield from attributes_as_tables(self.model, lost)
         if not collectors and (recorder := recorder_of(self.model)):
-            yield from tables_in(recorder.get_all_dataframes())
+            yield from recorded_tables(recorder, self.model, self._recorded_types())
+
+    def _recorded_types(self) -> dict[Any, str]:
+        """Return the class of each agent so far, by its id. A DataRecorder does not keep it."""
+        self.types.update(
+            (a.unique_id, type(a).__name__) for a in optional(self.model, "agents", ())
+        )
+        return self.types
 
     def _named(self) -> Values:
         """Return the attributes that `collect.attributes` names, and keep those of agents."""
         members: dict[str, Block] = {}
         values = named_attributes(self.model, self.attributes, members=members)
+        for table, block in self._arrays(values, members).items() if self.reads_arrays else ():
+            members[table] = block
+            values.update({name: summarise(column) for name, column in block.columns.items()})
         step = clock_of(self.model, 0) or self.length  # in Mesa 2, the clock may stand still
         self.members.note(step, members, self.every)
         return values
+
+    def _arrays(self, values: Values, members: Collection[str]) -> dict[str, Block]:
+        """Return the named arrays as a table. It is `agents`, unless the model has others."""
+        if (block := agents_in_arrays(values, self.array_names)) is None:
+            return {}
+        self.array_names = list(block.columns)
+        has_others = "agents" in members or any(
+            getattr(each, "agent_reporters", None) or getattr(each, "agenttype_reporters", None)
+            for each in collectors_of(self.model).values()
+        )
+        return {"arrays" if has_others else "agents": block}
 
     def readings(self) -> list[Values]:
         """Return the metrics of a model that has run itself: as last collected, and as of now."""

@@ -4,12 +4,21 @@ from __future__ import annotations
 
 import csv
 import io
+import math
 import re
 from collections.abc import Sequence
 from typing import Any, NamedTuple
 
-from .protocol import Values
-from .report import MAX_NESTED, is_label
+from .cell_rules import (
+    TOTAL,
+    USE_POINTS,
+    UnclearDecimals,
+    decimal_sign,
+    plain_number,
+    possible_signs,
+)
+from .protocol import Unusable, Values, doubt
+from .report import MAX_NESTED, Report, is_label
 from .units import NUMBER
 
 MISSING = ("", "NA", "N/A", "n/a", "null", "None")
@@ -63,8 +72,8 @@ def _numbers(lines: list[str], delimiter: str) -> Numbers | None:
     rows: list[list[Any]] = []
     for line in lines:
         is_comment = line.lstrip().startswith("#")
-        row = [""] if is_comment else [_cell(cell, delimiter) for cell in _split(line, delimiter)]
-        if not any(isinstance(cell, str) for cell in row):
+        row = ["#"] if is_comment else _split(line, delimiter)
+        if not any(isinstance(_cell(cell, delimiter), str) for cell in row):
             rows.append(row)
         elif not is_comment and (rows or STARTS_WITH_NUMBER.match(line)):
             return None
@@ -72,7 +81,8 @@ def _numbers(lines: list[str], delimiter: str) -> Numbers | None:
             above = line
     if len(set(map(len, rows))) != 1:
         return None
-    columns = [list(column) for column in zip(*rows)]
+    rows = _with_decimal_points(rows, delimiter)
+    columns = [[_cell(cell, delimiter) for cell in column] for column in zip(*rows)]
     while columns and set(columns[-1]) == {None} and delimiter != " ":  # rows end with a delimiter
         columns.pop()
     if not columns:
@@ -99,7 +109,7 @@ def _are_names(cells: Sequence[str]) -> bool:
     return not is_other and len(set(cells)) == len(cells) > 0
 
 
-def blank_separated(text: str) -> Values:
+def blank_separated(text: str, report: Report) -> Values:
     """Return the columns of a text that is a header and rows with blanks between cells, or none."""
     lines = [line for line in text.splitlines() if not RULE.fullmatch(line)]
     rows = [_split(line, " ") for line in lines if not line.lstrip().startswith("#")]
@@ -109,17 +119,17 @@ def blank_separated(text: str) -> Values:
     has_numbers = all(any(map(IS_NUMBER, row[1:])) for row in rows[1:])
     if n_unnamed not in (0, 1) or not has_numbers:
         return {}
-    return _columns([[""] * n_unnamed + rows[0], *rows[1:]], " ")
+    return _columns([[""] * n_unnamed + rows[0], *rows[1:]], " ", report)
 
 
-def csv_columns(text: str, names: Sequence[str] = ()) -> Values:
+def csv_columns(text: str, report: Report, names: Sequence[str] = ()) -> Values:
     """Return the columns of a CSV file. `names` are for one without a header.
 
     Raises:
         ValueError: it is no table.
     """
     try:
-        found = _delimited(text)
+        found = _columns(*_delimited_rows(text), report)
     except ValueError:
         numbers = numbers_in(text)
         if numbers is None or numbers.has_title:
@@ -145,6 +155,7 @@ def csv_table(text: str) -> Values:
     is_one_text = len(header) == 1 and " " in header[0]
     if is_one_text or not _are_names(header):
         raise ValueError("it has no header")
+    rows = _without_totals(rows, delimiter)
     return {name or "index": _typed(cells, delimiter) for name, cells in zip(header, zip(*rows))}
 
 
@@ -159,10 +170,6 @@ def _typed(cells: Sequence[str], delimiter: str) -> list[Any]:
     ]
 
 
-def _delimited(text: str) -> Values:
-    return _columns(*_delimited_rows(text))
-
-
 def _delimited_rows(text: str) -> tuple[list[list[str]], str]:
     text = re.sub(r"\A# (?=.*\n[-\d])", "", text)  # the header of numpy.savetxt
     text = re.sub(r"\A(?:\s*# .*\n)*\s*?(?=[\S\t])", "", text)
@@ -171,20 +178,76 @@ def _delimited_rows(text: str) -> tuple[list[list[str]], str]:
     lines = [[cell.strip() for cell in row] for row in reader if "".join(row).strip()]
     if not lines or any(len(row) != len(lines[0]) for row in lines):
         raise ValueError("it is empty, or its rows differ in length")
-    return lines, delimiter
+    return [lines[0], *_with_decimal_points(lines[1:], delimiter)], delimiter
 
 
-def _columns(lines: list[list[str]], delimiter: str) -> Values:
+def _with_decimal_points(rows: list[list[str]], delimiter: str) -> list[list[str]]:
+    """Return the rows of a table with semicolons, whose numbers may have decimal commas, without those.
+
+    Raises:
+        Unusable: a number can be read in two ways.
+    """
+    if delimiter != ";":
+        return rows
+    columns = [list(column) for column in zip(*rows)]
+    numeric = [
+        cells for cells in columns if all(c in MISSING or _has_digits_only(c) for c in cells)
+    ]
+    of_table = "," if any("," in cell for cells in numeric for cell in cells) else None
+    for cells in numeric if of_table else ():
+        try:
+            sign = decimal_sign(cells, of_table)
+        except UnclearDecimals as error:
+            raise Unusable(
+                f"the model's table has {error.args[0]} among decimal commas, where '.' may mark "
+                f"decimals or thousands. {USE_POINTS}"
+            ) from None
+        cells[:] = [plain_number(cell, sign) or cell for cell in cells]
+    return [list(row) for row in zip(*columns)]
+
+
+def _has_digits_only(cell: str) -> bool:
+    """A percent sign or a currency is a unit here, and stays with its number."""
+    return bool(IS_NUMBER(cell) or (possible_signs(cell) and not re.search("[%$€£¥]", cell)))
+
+
+def _without_totals(rows: list[list[str]], delimiter: str) -> list[list[str]]:
+    """Return the rows without those at the end that sum up the others.
+
+    Among rows with names, `mean` or `total` may be a result like any other. It goes only if it is their sum.
+    """
+    firsts, n = [next(filter(None, row), "") for row in rows], len(rows)
+    while n > 1 and TOTAL.fullmatch(firsts[n - 1]) and firsts.count(firsts[n - 1]) == 1:
+        n -= 1
+    if n == len(rows) or not _name_rows([_cell(row[0], delimiter) for row in rows]):
+        return rows[:n]
+    sums = [row for row in rows[n:] if re.search("total|sum|gesamt|overall", row[0].lower())]
+    for column in (column for row in sums for column in zip(*rows[:n], row)):
+        *parts, total = values = [_cell(cell, delimiter) for cell in column]
+        are_numbers = set(map(type, values)) == {float}
+        if are_numbers and total and math.isclose(sum(parts), total, rel_tol=1e-3):
+            return rows[:n]
+    return rows
+
+
+def _name_rows(labels: Sequence[Any]) -> bool:
+    return all(map(is_label, labels)) and len(set(labels)) == len(labels) <= MAX_NESTED
+
+
+def _columns(lines: list[list[str]], delimiter: str, report: Report) -> Values:
     """Return the columns under a header. If the first one has names, it names the rows."""
     header, rows = lines[0], [[_cell(cell, delimiter) for cell in row] for row in lines]
     labels = [row[0] for row in rows[1:]]
-    has_labels = all(map(is_label, labels)) and len(set(labels)) == len(labels) <= MAX_NESTED
+    has_labels = _name_rows(labels)
     if has_labels and len(header) == 2 and is_label(header[0]) and isinstance(rows[0][1], float):
         return {row[0]: row[1] for row in rows}
     is_data = rows[0][0] is not None and not any(isinstance(cell, str) for cell in rows[0])
     if is_data or len(set(header)) < len(header) or not labels:
         raise ValueError("it needs rows of numbers, or a first row of different names and values")
-    columns = dict(zip(header, map(list, zip(*rows[1:]))))
+    end = len(lines) if has_labels else 1 + len(_without_totals(lines[1:], delimiter))
+    if totals := [next(filter(None, line)) for line in lines[end:]]:
+        report.warn(doubt("total-skipped", "Rows that are left out as totals: {subjects}.", totals))
+    columns = dict(zip(header, map(list, zip(*rows[1:end]))))
     if has_labels and len(labels) > 1:
         named = {name: dict(zip(labels, columns[name])) for name in header[1:]}
         return named[header[1]] if len(named) == 1 else named

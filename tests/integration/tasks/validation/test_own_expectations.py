@@ -83,7 +83,6 @@ def test_failure_names_run_step_and_value_in_any_batch(check, monkeypatch, at_on
         ("sales", "column_values_to_not_be_null", {"column": "price", "mostly": 0.6}, {2}),
         ("sales", "column_values_to_be_of_type", {"column": "price", "type_": "int64"}, {2}),
         ("sales", "column_values_to_be_unique", {"column": "agent", "row_condition": LATE}, {1}),
-        ("sales", "column_values_to_be_between", {"column": ODD, "min_value": 0}, {0, 1, 2}),
         ("runs", "column_mean_to_be_between", {"column": "y", "max_value": 2}, {3}),
         ("runs", "table_row_count_to_equal", {"value": 2}, set()),
         ("runs", "column_values_to_be_of_type", {"column": "y", "type_": "str"}, {0, 1, 2, 3}),
@@ -130,6 +129,8 @@ def test_rules_claim_no_steps_that_were_not_taken_or_not_kept():
 
 
 def test_mistakes_are_named(check):
+    with pytest.raises(ValidationFailed, match="cannot be checked in any run"):
+        check("sales", "column_values_to_be_between", column=ODD, min_value=0)
     with pytest.raises(ValidationFailed, match=r"no table 'sale'.*sales"):
         check("sale", "table_row_count_to_equal", value=1)
     with pytest.raises(ConfigurationError, match="only in SQL"):

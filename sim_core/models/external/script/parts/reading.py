@@ -124,7 +124,11 @@ def named_parts(result: Any, names: list[str]) -> dict[str, Any]:
 
 def attributes(model: Any, names: list[str]) -> dict[str, Any]:
     """Return attributes by their dotted names. Methods are called."""
-    return {name: attribute(model, name.split(".")) for name in names}
+    values = {name: attribute(model, name.split(".")) for name in names}
+    for name, value in list(values.items()):
+        if type(value).__name__ == "ndarray" and value.ndim == 1:  # a value for each agent
+            values.update({f"{name}.{k}": v for k, v in (summary(value.tolist()) or {}).items()})
+    return values
 
 
 def attribute(value: Any, path: list[str]) -> Any:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+import quorumlab
 from tests.support.commands.projects import attempt, ran, write
 from tests.support.own_models.interpreters import environment_with, python_from
 from tests.support.own_models.replayed import numbers_of_script, stored_numbers
@@ -102,11 +103,17 @@ def test_torch_that_computes_at_import(package_index, tmp_path):
 def test_data_recorder_of_mesa(package_index, tmp_path):
     python = environment_with(tmp_path / "venv", "mesa==3.5.*", "networkx", minor=12)
     write({"m.py": RECORDER})
-    found = ran("--model", "m.py:M", "--python", str(python), "simulation.steps=5")
+    found = ran("--model", "m.py:M", "--python", str(python), "simulation.steps=5", name="recorded")
     by_hand = f"import m\nfor seed in {SEEDS}:\n    x = m.M(rng=seed)\n    x.run_for(5)\n    print(x.total)"
     totals = [float(text) for text in subprocess.check_output([python, "-c", by_hand]).split()]
     assert found.values("total") == totals
     assert found.values("wealth.mean") == pytest.approx([total / 10 for total in totals])
+    ((name, table),) = (t for t in found.runs[0]["details"]["tables"].items() if t[1]["rows"] > 6)
+    results = quorumlab.load("recorded", metrics=["wealth.sum"])
+    assert results.runs["wealth.sum"].tolist() == pytest.approx(totals)
+    rows = results.table(name).query("replicate == 0")
+    assert rows.groupby("step")["agent"].nunique().to_dict() == dict.fromkeys(range(6), 10)
+    assert table["last_step"] == 5
     expect_repeatable(found, python)
 
 

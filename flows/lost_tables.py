@@ -1,0 +1,66 @@
+"""Restore the tables that an experiment's runs have lost. Their hashes prove that they are the same."""
+
+from __future__ import annotations
+
+import math
+from collections import deque
+from collections.abc import Iterable
+from dataclasses import replace
+
+from quorumlab.flows.stored_plan import stored_plan
+from quorumlab.sim_core.errors import RunFailed, UserError
+from quorumlab.sim_core.folders.workspace import write_whole
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.sim_core.records.checks import differing_tables, lost_tables
+from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.runs.simulate import RunSpec, simulate
+from quorumlab.sim_core.text.messages import listed
+from quorumlab.tasks.session import Session
+
+NOTES = 10
+"""Lines of progress, at most."""
+
+
+def restore_lost_tables(session: Session) -> None:
+    """Simulate the runs again whose tables are missing or cut off, and store only those tables."""
+    ledger = session.ledger
+    if not (lost := runs_without_tables(ledger, ledger.runs_of(session.name, begun_only=True))):
+        return
+    files = RunFiles(ledger.workspace)
+    specs = {run.spec.run_key: run.spec for run in stored_plan(ledger, session.experiment()).runs}
+    for n, row in enumerate(lost):
+        if n % math.ceil(len(lost) / NOTES) == 0:
+            session.note(f"restoring lost tables: run {n + 1:,} of {len(lost):,}")
+        try:
+            _restore(files, row, specs.get(row.run_key))
+        except (UserError, RunFailed) as error:
+            session.warn(
+                f"run {row.run_key[:12]} has lost its tables, which cannot be restored: {error}. "
+                f"Copy {files.folder} from a backup, or run the experiment under another name"
+            )
+            return
+
+
+def runs_without_tables(ledger: Ledger, rows: Iterable[RunRow]) -> list[RunRow]:
+    """Return the results that have lost a table."""
+    with_tables = (row for row in rows if row.has_result and descriptions(row.details))
+    return [row for row in with_tables if _lost(RunFiles(ledger.workspace), row)]
+
+
+def _lost(files: RunFiles, row: RunRow) -> list[str]:
+    return lost_tables(files.of(row.run_key, row.horizon, row.attempt), row.details)
+
+
+def _restore(files: RunFiles, row: RunRow, spec: RunSpec | None) -> None:
+    if spec is None:
+        raise UserError("the code that simulates it has changed")
+    (last,) = deque(simulate(replace(spec, max_seconds=math.inf)), maxlen=1)
+    names, folder = _lost(files, row), files.of(row.run_key, row.horizon, row.attempt)
+    if others := set(names).intersection(differing_tables(row.details, last.details)):
+        raise UserError(f"its repetition gives other cells in {listed(sorted(others))}")
+    for name in names:
+        file = table_file(name, descriptions(last.details))
+        content = last.files.get(file) or last.large_files[file].path.read_bytes()
+        write_whole(folder / table_file(name, descriptions(row.details)), content)

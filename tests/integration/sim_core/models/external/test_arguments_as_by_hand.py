@@ -1,0 +1,77 @@
+"""Calls that take one line by hand work, or their error prints a wrapper that does."""
+
+import re
+
+import pytest
+
+from tests.support.commands.projects import attempt, ran, shared_project, write
+
+FILES = {
+    "town/prices.py": "RENT = 3",
+    "town/town.py": "from .prices import RENT\ndef simulate(seed=0): return RENT + seed * 0",
+    "calls.py": """
+        import enum
+
+        class Saver:
+            def __init__(self, income):
+                self.saved = income / 2
+
+        def with_class(household, income=10, seed=0):
+            return household(income=income).saved
+
+        class Street:
+            def __init__(self, household, seed=0):
+                self.one = household(income=10)
+
+            def step(self):
+                return {"result": self.one.saved}
+
+        def defaults(free=5):
+            return {"tax": {"rate": 0.1, "free": free}}
+
+        def with_defaults(settings, seed=0):
+            return (15 - settings["tax"]["free"]) * settings["tax"]["rate"]
+
+        Layout = enum.Enum("Layout", "ROW RING")
+
+        def with_number(layout=Layout.ROW, seed=0):
+            return {1: 9, 2: 10}[layout]
+    """,
+}
+RATE = ("classes.settings=defaults", "parameters.settings.tax.rate=0.5")
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _project(tmp_path_factory):
+    with shared_project(tmp_path_factory, FILES):
+        yield
+
+
+@pytest.mark.parametrize(
+    ("words", "by_hand"),
+    [
+        (["town/town.py:simulate"], 3),
+        (["calls.py:with_defaults", *RATE], 5),
+        (["calls.py:with_defaults", *RATE, "parameters.settings.free=1"], 7),
+    ],
+)
+def test_call_works_and_so_does_its_script(words, by_hand):
+    found = ran("--model", *words)
+    assert found.values("result") == [by_hand] * 2
+    assert any(run["details"].get("reproducible") for run in found.runs)
+
+
+@pytest.mark.parametrize(
+    ("name", "setting", "by_hand"),
+    [
+        ("with_class", "classes.household=Saver", 5),
+        ("Street", "classes.household=Saver", 5),
+        ("with_number", "parameters.layout=2", 10),
+    ],
+)
+def test_printed_wrapper_works(name, setting, by_hand):
+    done = attempt("--model", f"calls.py:{name}", setting, "--dry-run")
+    advice = r"save this as (\S+), and use --model (\S+)(.*)\n((?:\s*\n|    .*\n)+)"
+    file, model, without, code = re.search(advice, done.out + done.err).groups()
+    write({file: code})
+    assert ran("--model", model, *[setting] * (not without)).values("result") == [by_hand] * 2
