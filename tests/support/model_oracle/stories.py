@@ -14,6 +14,7 @@ from tests.support.commands.inline import own_environment
 from tests.support.model_oracle import judging, trees
 from tests.support.model_oracle.by_hand import run_by_hand, run_script
 from tests.support.model_oracle.cases import compose
+from tests.support.model_oracle.collecting import ONE_IN, collecting_differences
 from tests.support.model_oracle.judging import Difference, judge_end, judge_unchanged
 from tests.support.model_oracle.parts import EDITED
 from tests.support.model_oracle.projects import build
@@ -47,6 +48,8 @@ def try_model(seed, parent, *, keep=False):
     with own_environment():
         try:
             differences = list(story.tell())
+            if seed % ONE_IN == 0:
+                differences += collecting_differences(seed, folder / "collecting" / "project")
         except Exception:  # noqa: BLE001 - the other seeds are still to be tried
             differences = [Difference("exception", traceback.format_exc())]
     if not (keep and differences):
