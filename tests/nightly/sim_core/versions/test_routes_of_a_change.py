@@ -8,7 +8,6 @@ from pathlib import Path
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.errors import ExperimentConflict
 from quorumlab.sim_core.versions import use
 from quorumlab.sim_core.versions.checkout import Checkout
 from tests.integration.sim_core.versions.test_unused_files import (
@@ -206,7 +205,7 @@ def test_runs_without_a_record_are_simulated_again():
     assert results("m.py:f") == ([1], 0)
 
 
-def test_run_of_a_command_at_the_same_time_is_refused(monkeypatch):
+def test_run_of_a_command_at_the_same_time_is_not_shared(monkeypatch):
     write({"m.py": BY_NAME, "a.txt": "1", "b.txt": "2"})
     run("m.py:f")
     earlier = json.loads(next(Path("workspace/versions").glob("*.json")).read_text())["code"]
@@ -217,9 +216,7 @@ def test_run_of_a_command_at_the_same_time_is_refused(monkeypatch):
         patch.setattr(
             "quorumlab.sim_core.models.external.reuse._Codes.trusted", lambda *_: (earlier, {})
         )
-        with pytest.raises(ExperimentConflict, match="quorumlab resume late"):
-            run("m.py:f", "parameters.name=b", "experiment.name=late")
-    assert call("resume", "late").code == 0
+        run("m.py:f", "parameters.name=b", "experiment.name=late")
     assert numbers("late") == [2]
 
 
