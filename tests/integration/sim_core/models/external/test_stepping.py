@@ -133,7 +133,7 @@ def test_grass_grows_by_scheduled_events(tmp_path):
 
 
 @pytest.mark.nightly
-def test_agentpy_model_is_set_up_stepped_and_ended(tmp_path):
+def test_agentpy_model_is_set_up_stepped_and_ended(package_index, tmp_path):
     python = environment_with_mesa(tmp_path / "environment", "agentpy==0.1.5")
     project = Project(tmp_path / "project", {"m.py": COUNT}, python)
     found = project.run("m.py:Count", "simulation.steps=5")
