@@ -43,7 +43,7 @@ def test_what_would_stop_an_experiment_is_found(tmp_path: Path) -> None:
         "PREFECT_LOGGING_LEVEL": "loud",
         "RAY_TMPDIR": "/proc/ray",
     }
-    done = Program(tmp_path, broken).run("doctor", "--json")
+    done = Program(tmp_path, broken, is_cold=True).run("doctor", "--json")
     assert (done.returncode, done.stderr) == (1, "")
     problems = {f["what"] for f in json.loads(done.stdout)["findings"] if f["state"] == "problem"}
     assert problems == {"disk", "PREFECT_API_URL", "Prefect server", "Ray worker"}

@@ -39,5 +39,6 @@ def test_impossible_part_is_refused(text):
 
 
 def test_recorded_durations_are_of_tests_that_exist():
+    assert recorded(), "CI would run no nightly test"
     for file, _, name in {re.sub(r"\[.*", "", test).partition("::") for test in recorded()}:
         assert f"def {name}" in (ROOT / file).read_text(), "delete its lines in durations.json"
