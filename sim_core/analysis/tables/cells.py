@@ -11,7 +11,13 @@ from functools import cached_property
 
 import pandas as pd
 
-from quorumlab.sim_core.analysis.tables.numbers import TOTAL, decimal_signs, is_number, is_numeric
+from quorumlab.sim_core.analysis.tables.numbers import (
+    TOTAL,
+    decimal_signs,
+    is_number,
+    is_numeric,
+    is_summary,
+)
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.text.delimited import is_filled
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
@@ -288,7 +294,7 @@ def _remarks(data: dict[int, Row]) -> list[int]:
         first = firsts[number]
         is_footnote = sum(map(bool, data[number])) == 1 and not is_number(first)
         is_remark = counts[first] == 1 and (is_footnote or TOTAL.fullmatch(first))
-        if not is_remark and number not in found:
+        if not (is_remark or number in found or is_summary(data[number], [*data.values()])):
             break
         found.add(number)
     return sorted(found)

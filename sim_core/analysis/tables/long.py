@@ -9,6 +9,7 @@ import pandas as pd
 from quorumlab.sim_core.analysis.tables import layouts
 from quorumlab.sim_core.analysis.tables.cells import Cells
 from quorumlab.sim_core.analysis.tables.layouts import named
+from quorumlab.sim_core.analysis.tables.numbers import STATISTIC, is_number
 from quorumlab.sim_core.analysis.tables.request import Request
 from quorumlab.sim_core.errors import UserError
 
@@ -70,7 +71,15 @@ def _side_by_side(frame: pd.DataFrame, keys: list[str], names: str, values: str)
 
 
 def without_summaries(cells: Cells) -> Cells:
-    """Return the table without rows that have no run number, and fill columns that no run does."""
+    """Return the table without the rows that sum up runs.
+
+    They have a word such as `mean` for a run's number, or they have none and fill columns that no run does.
+    """
+    for name in named(f"{layouts.RUNS}|{layouts.SEEDS}", cells.names):
+        column = cells.frame[name]
+        words = [cell for cell in column.unique() if cell and not is_number(cell)]
+        if 0 < len(words) < column.nunique() and all(map(STATISTIC.fullmatch, words)):
+            cells = cells.without_remarks(column.index[column.isin(words)].tolist())
     for name in named(layouts.RUNS, cells.names):
         is_summary = cells.frame[name] == ""
         runs, rest = cells.frame[~is_summary], cells.frame[is_summary]

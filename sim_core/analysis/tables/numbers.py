@@ -11,17 +11,20 @@ import pandas as pd
 
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.models.external.worker.cell_rules import (
+    STATISTIC,
     TOTAL,
     UNGROUPED,
     USE_POINTS,
     UnclearDecimals,
     decimal_sign,
     decimal_signs,
+    is_summary,
     plain_number,
 )
 from quorumlab.sim_core.text.messages import shown
 
-__all__ = ["TOTAL", "UNGROUPED", "decimal_signs"]  # the other readers of tables take them from here
+# The other readers of tables take these from here.
+__all__ = ["STATISTIC", "TOTAL", "UNGROUPED", "decimal_signs", "is_summary"]
 MISSING = frozenset(
     ["", "-", "--", "–", "—", "?", ".", "na", "n/a", "n.a.", "<na>", "nan", "-nan", "none", "null"]
 )

@@ -9,6 +9,11 @@ TOTAL = re.compile(
     r"((grand |sub)?totals?|sum|summe|gesamt|overall|mean|average|avg|median|std|sd|stdev|min|max)\W*",
     re.IGNORECASE,
 )
+STATISTIC = re.compile(
+    rf"(?:{TOTAL.pattern}|(?-i:All)|se|sem|var|variance|count|ci|standard)(?:[\W_].*)?",
+    re.IGNORECASE,
+)
+"""Among numbers, these words also mark a summary. Among names, they may be names."""
 BLANKS = " \u00a0\u202f"
 GROUP_MARKS = {".": f"[,{BLANKS}]", ",": f"[.{BLANKS}]"}
 """The separators that go with each decimal sign."""
@@ -26,6 +31,22 @@ USE_POINTS = "Save the numbers with decimal points and without thousands separat
 
 class UnclearDecimals(ValueError):
     """A column's numbers can be read in two ways. The arguments are one such cell, or two that disagree."""
+
+
+def is_summary(row: Sequence[str], rows: Sequence[Sequence[str]]) -> bool:
+    """Return whether one of the last rows names a statistic in a column in which the others count.
+
+    >>> is_summary(["2", "SE", "5"], [["0", "1", "10"], ["1", "2", "20"], ["2", "SE", "5"]])
+    True
+    """
+    for place, cell in enumerate(row):
+        if STATISTIC.fullmatch(cell):
+            column = [other[place] for other in rows if len(other) > place]
+            counters = [each for each in column if not STATISTIC.fullmatch(each)]
+            if column.count(cell) == 1 and counters and all(map(str.isdecimal, counters)):
+                numbers = set(map(int, counters))
+                return 1 < len(numbers) == max(numbers) - min(numbers) + 1
+    return False
 
 
 def plain_number(cell: str, decimal: str) -> str | None:

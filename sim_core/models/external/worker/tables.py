@@ -10,16 +10,18 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from .cell_rules import (
+    STATISTIC,
     TOTAL,
     USE_POINTS,
     UnclearDecimals,
     decimal_sign,
+    is_summary,
     plain_number,
     possible_signs,
 )
 from .protocol import Unusable, Values, doubt
 from .report import MAX_NESTED, Report, is_label
-from .units import NUMBER
+from .units import NUMBER, returned_quantity
 
 MISSING = ("", "NA", "N/A", "n/a", "null", "None")
 IS_NUMBER = re.compile(NUMBER, re.IGNORECASE).fullmatch
@@ -178,7 +180,8 @@ def _delimited_rows(text: str) -> tuple[list[list[str]], str]:
     lines = [[cell.strip() for cell in row] for row in reader if "".join(row).strip()]
     if not lines or any(len(row) != len(lines[0]) for row in lines):
         raise ValueError("it is empty, or its rows differ in length")
-    return [lines[0], *_with_decimal_points(lines[1:], delimiter)], delimiter
+    n_heads = 0 if len(lines[0]) == 2 and possible_signs(lines[0][1]) else 1  # names and values
+    return [*lines[:n_heads], *_with_decimal_points(lines[n_heads:], delimiter)], delimiter
 
 
 def _with_decimal_points(rows: list[list[str]], delimiter: str) -> list[list[str]]:
@@ -191,7 +194,9 @@ def _with_decimal_points(rows: list[list[str]], delimiter: str) -> list[list[str
         return rows
     columns = [list(column) for column in zip(*rows)]
     numeric = [
-        cells for cells in columns if all(c in MISSING or _has_digits_only(c) for c in cells)
+        cells
+        for cells in columns
+        if all(c in MISSING or IS_NUMBER(c) or possible_signs(c) for c in cells)
     ]
     of_table = "," if any("," in cell for cells in numeric for cell in cells) else None
     for cells in numeric if of_table else ():
@@ -202,13 +207,9 @@ def _with_decimal_points(rows: list[list[str]], delimiter: str) -> list[list[str
                 f"the model's table has {error.args[0]} among decimal commas, where '.' may mark "
                 f"decimals or thousands. {USE_POINTS}"
             ) from None
-        cells[:] = [plain_number(cell, sign) or cell for cell in cells]
+        if not re.search("[%$€£¥]", "".join(cells)):  # such a unit stays with its number
+            cells[:] = [plain_number(cell, sign) or cell for cell in cells]
     return [list(row) for row in zip(*columns)]
-
-
-def _has_digits_only(cell: str) -> bool:
-    """A percent sign or a currency is a unit here, and stays with its number."""
-    return bool(IS_NUMBER(cell) or (possible_signs(cell) and not re.search("[%$€£¥]", cell)))
 
 
 def _without_totals(rows: list[list[str]], delimiter: str) -> list[list[str]]:
@@ -217,7 +218,10 @@ def _without_totals(rows: list[list[str]], delimiter: str) -> list[list[str]]:
     Among rows with names, `mean` or `total` may be a result like any other. It goes only if it is their sum.
     """
     firsts, n = [next(filter(None, row), "") for row in rows], len(rows)
-    while n > 1 and TOTAL.fullmatch(firsts[n - 1]) and firsts.count(firsts[n - 1]) == 1:
+    while n > 1:
+        is_total = TOTAL.fullmatch(firsts[n - 1]) and firsts.count(firsts[n - 1]) == 1
+        if not (is_total or is_summary(rows[n - 1], rows)):
+            break
         n -= 1
     if n == len(rows) or not _name_rows([_cell(row[0], delimiter) for row in rows]):
         return rows[:n]
@@ -245,13 +249,25 @@ def _columns(lines: list[list[str]], delimiter: str, report: Report) -> Values:
     if is_data or len(set(header)) < len(header) or not labels:
         raise ValueError("it needs rows of numbers, or a first row of different names and values")
     end = len(lines) if has_labels else 1 + len(_without_totals(lines[1:], delimiter))
-    if totals := [next(filter(None, line)) for line in lines[end:]]:
+    if totals := [next(filter(STATISTIC.fullmatch, line)) for line in lines[end:]]:
         report.warn(doubt("total-skipped", "Rows that are left out as totals: {subjects}.", totals))
     columns = dict(zip(header, map(list, zip(*rows[1:end]))))
     if has_labels and len(labels) > 1:
         named = {name: dict(zip(labels, columns[name])) for name in header[1:]}
         return named[header[1]] if len(named) == 1 else named
+    if spoilt := [name for name, cells in columns.items() if name and _is_nearly_numeric(cells)]:
+        text = "Not metrics, because some of their cells are not plain numbers: {subjects}"
+        report.warn(
+            doubt("cells-not-numbers", text, spoilt, f"{USE_POINTS}, and leave gaps empty.")
+        )
     return {name: values for name, values in columns.items() if name}
+
+
+def _is_nearly_numeric(cells: Sequence[Any]) -> bool:
+    """Return whether a column has texts that cannot be read, and is mostly meant as numbers."""
+    given = [cell for cell in cells if cell is not None]
+    unread = [cell for cell in given if isinstance(cell, str) and returned_quantity(cell) is None]
+    return bool(unread) and 2 * sum(not possible_signs(cell) for cell in unread) <= len(given)
 
 
 def _cell(text: str, delimiter: str) -> Any:

@@ -3,7 +3,7 @@
 import pandas as pd
 import pytest
 
-from quorumlab.sim_core.analysis.tables.cells import cells_of_frame
+from quorumlab.sim_core.analysis.tables.cells import cells_of_frame, cells_of_rows
 from quorumlab.sim_core.analysis.tables.numbers import numbers_of
 from quorumlab.sim_core.config.calibrate import CalibrateConfig
 from quorumlab.sim_core.config.experiment import TimeConfig
@@ -21,6 +21,42 @@ def test_totals_are_left_out_and_named(days, end):
     text, report = "day,cases\n{},2\n{},3\n".format(*days) + end, Report()
     assert csv_columns(text, report)["cases"] == csv_table(text)["cases"] == [2, 3]
     assert report.warnings[0]["subjects"][0] == end.partition(",")[0]
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        ",day,cost\n0,1,10\n1,2,20\n2,Total,30",
+        "day,cost\n1,10\n2,20\nMean,15\nSE,5",
+        "day,cost\n1,10\n2,20\nAll,30",
+        "day,cost\n1,10\n2,20\nTotal cost,30",
+    ],
+)
+def test_statistic_among_numbered_rows_is_no_value(text):
+    assert csv_columns(text, Report())["cost"] == csv_table(text)["cost"] == [10, 20]
+    rows = [line.split(",") for line in text.splitlines()]
+    assert cells_of_rows(rows, []).frame["cost"].tolist() == ["10", "20"]
+
+
+def test_mean_of_each_point_is_no_run(tmp_path):
+    (file := tmp_path / "runs.csv").write_text(
+        "policy,seed,cost\na,1,10\na,2,20\na,mean,15\nb,1,13\nb,2,25\nb,mean,19"
+    )
+    said = call("compare", str(file), columns=1000).out
+    assert "p = .156" in said  # scipy.stats.ttest_rel([13, 25], [10, 20])
+    assert "skipped as a total" in said
+
+
+@pytest.mark.parametrize("text", ["cost;1.200\nwait;2,5", "day;w;cost\n1;0,5;950 €\n2;0,5;1.200 €"])
+def test_unclear_thousands_are_refused_wherever_they_stand(text):
+    with pytest.raises(Unusable, match=r"1\.200"):
+        csv_columns(text, Report())
+
+
+@pytest.mark.parametrize(("cell", "lost"), [('"1,200"', 1), ("#DIV/0!", 1), ("1200", 0), ("", 0)])
+def test_column_that_one_cell_spoils_is_named(cell, lost):
+    csv_columns(f"day,ward,cost\n1,a,950\n2,a,{cell}", report := Report())
+    assert [list(each["subjects"]) for each in report.warnings] == [["cost"]] * lost
 
 
 def test_row_with_a_name_stays_a_metric():
