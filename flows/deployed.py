@@ -27,7 +27,7 @@ from quorumlab.sim_core.runs.plan import Point
 from quorumlab.tasks.execution.open_executor import preferring_ray
 from quorumlab.tasks.history.generated_names import named_apart
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.prefect.artifacts import show_outcome
+from quorumlab.tasks.prefect.artifacts import inline_figure, show_outcome
 from quorumlab.tasks.report.markdown import findings_in_markdown
 from quorumlab.tasks.session import LISTENER, ProgressListener, Session
 
@@ -96,7 +96,7 @@ def _show_results(outcome: Outcome, links: Mapping[str, str]) -> None:
     ]
     if outcome.effort.executor:
         lines.append(f"Simulated by {outcome.effort.executor}")
-    lines.append(findings_in_markdown(outcome.conclusion, "## {}"))
+    lines.append(findings_in_markdown(outcome.conclusion, "## {}", inline_figure(outcome)))
     lines += ["## More", *(f"- [{text}]({address})" for text, address in links.items())]
     lines.append(f"- `experiments/{outcome.name}/report.html` in the workspace")
     try:

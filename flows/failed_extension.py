@@ -64,10 +64,12 @@ def way_back(ledger: Ledger, now: Experiment) -> str:
     if earlier is None or earlier.key == now.key or now.state == State.FINISHED:
         return ""
     sizes = shlex.join(f"{key}={value}" for key, value in _earlier_sizes(earlier, now).items())
-    if not sizes and method_of(readable_config(now)).chooses_points:  # any command keeps all points
-        return ""
-    how = f"quorumlab resume {now.name} {sizes}" if sizes else "run its earlier command again"
-    return f"To get back the result from before this extension: {how}"
+    how = (
+        f"quorumlab resume {now.name} {sizes}"
+        if sizes
+        else method_of(readable_config(now)).how_to_go_back()
+    )
+    return how and f"To get back the result from before this extension: {how}"
 
 
 def extension_failed(name: str, aside: str, reason: str) -> ExtensionFailed:

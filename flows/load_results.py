@@ -38,12 +38,12 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
         config = readable_config(experiment)
         found = collect_results(ledger, name, metrics=metrics)
         expect_named(ledger, found.records, metrics)
-        method = reading_method(config)
+        method, so_far = reading_method(config), History(ledger, experiment, found)
 
         @cache
         def conclude() -> Findings:
             try:
-                return findings_of(method, History(ledger, experiment, found))
+                return findings_of(method, so_far)
             finally:
                 ledger.dispose()  # it connects again if series are read
 
@@ -64,6 +64,7 @@ def load(name: str, *, workspace: Path | str | None = None, metrics: Sequence[st
             pd.DataFrame(points),
             found,
             conclude,
+            so_far,
         )
 
 

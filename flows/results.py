@@ -7,11 +7,11 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from quorumlab.flows.commands.compare import expect_sample
 from quorumlab.flows.run_data import RunData
 from quorumlab.sim_core.analysis.bands import LEVELS
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import FIELDS
+from quorumlab.sim_core.analysis.comparison.sweeps.sentences import on_effect
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
@@ -23,6 +23,8 @@ from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.ledger.access import opened
 from quorumlab.sim_core.methods.calibration.findings import Calibration
+from quorumlab.sim_core.methods.conclusion import reading_method
+from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.text.escaping import for_file
 from quorumlab.sim_core.text.messages import expect_known, shown
@@ -52,6 +54,7 @@ class Results(RunData):
     _results: ExperimentResults = field(repr=False)
     _conclude: Callable[[], Findings] = field(repr=False)
     """Analyses the runs at its first call, which a reader of tables never makes."""
+    _history: History = field(repr=False)
 
     @property
     def answer(self) -> str:
@@ -70,14 +73,40 @@ class Results(RunData):
         """What speaks against trusting the results."""
         return list(map(str, self._conclude().warnings))
 
-    def plot(self, name: str | None = None) -> alt.TopLevelMixin:
+    @property
+    def effects(self) -> pd.DataFrame:
+        """Of a sweep: a row for each metric and each factor or pair of factors, with its shape and size.
+
+        Examples:
+            >>> load("tills").effects.query("metric == 'wait'")[["factors", "shape"]].values.tolist()
+            [[['tills'], 'falls']]
+        """
+        import pandas as pd
+
+        report = self._conclude().comparison
+        effects = report.sweep.effects if report and report.sweep else []
+        return pd.DataFrame([effect.to_json() for effect in effects], columns=list(FIELDS))
+
+    def plot(
+        self,
+        name: str | None = None,
+        *,
+        metric: str | None = None,
+        x: str | None = None,
+        color: str | None = None,
+        facet: str | Sequence[str] | None = None,
+    ) -> alt.TopLevelMixin:
         """Return a chart of the report as an Altair chart, which you can change, combine and save.
 
         Args:
             name: That of its file in `plots/`, such as `"intervals"`; by default the chart of the answer.
+            metric: In place of `name`, the metric to draw over the factors.
+            x: The factor on the horizontal axis. Factors without a role are averaged.
+            color: The factor that gives each curve its colour.
+            facet: The factor that makes panels, or two for their columns and rows.
 
         Raises:
-            UserError: there is no such chart. The message lists those that there are.
+            UserError: there is no such chart, metric or factor. The message lists those that there are.
 
         Examples:
             >>> chart = load("tills").plot().properties(title="Three tills are enough")
@@ -85,6 +114,17 @@ class Results(RunData):
         """
         from quorumlab.sim_core.charts.theme import without_row_limit
 
+        if metric or x or color or facet:
+            if name is not None:
+                raise UserError(
+                    "pass the name of a chart, or metric, x, color and facet, but not both"
+                )
+            if (views := self._conclude().views) is None:
+                raise UserError(
+                    f"{self.name} has no factors to draw results over. Call plot() without them"
+                )
+            panels = [facet] if isinstance(facet, str) else list(facet or ())
+            return without_row_limit(views().chosen(metric, x, color, panels))
         names = []
         for each, chart in self._charts():
             if name in (None, each):
@@ -209,7 +249,8 @@ class Results(RunData):
         """
         import pandas as pd
 
-        rankings = self.report(metrics=[metric], alpha=alpha).rankings
+        report = self.report(metrics=[metric], alpha=alpha)
+        rankings, sweep = report.rankings, report.sweep
         if not rankings:
             raise UserError(
                 f"no ranking by {metric}: it needs :higher or :lower, and results of three or "
@@ -219,7 +260,7 @@ class Results(RunData):
         frame = pd.DataFrame(ranking.standings).assign(caution=ranking.caution or None)
         frame.attrs = {
             "sentence": ranking.sentence,
-            "effects": [e.sentence for e in ranking.effects],
+            "effects": [on_effect(sweep.layout, e) for e in sweep.effects] if sweep else [],
         }
         return frame
 
@@ -238,8 +279,7 @@ class Results(RunData):
             >>> load("tills").report(metrics=["wait"]).comparisons[0].sentence
             'tills-2 is better in wait: ...'
         """
-        expect_sample(self.name, self.config)
-        question = Question.of(self.config)
+        question = replace(Question.of(self.config), with_bands=False)
         if smallest_effect is not None:
             question = replace(question, smallest=SmallestEffect(smallest_effect))
         question = replace(
@@ -249,16 +289,15 @@ class Results(RunData):
             alpha=alpha or question.alpha,
             tradeoff=None if metrics else question.tradeoff,
         )
-        records = self._results.records
-        if directed(metrics).keys() - metric_names(records):
+        so_far = self._history
+        if directed(metrics).keys() - metric_names(so_far.records):
             with opened(self.folder.parents[1]) as (_, ledger):
-                records = with_expressions(ledger, records, metrics)
-                expect_named(ledger, records, metrics)
-        return compare(
-            records,
-            self._results.labels,
-            replace(question, percentiles=tuple(percentiles) or question.percentiles),
-        )
+                so_far = so_far.with_records(with_expressions(ledger, so_far.records, metrics))
+                expect_named(ledger, so_far.records, metrics)
+        question = replace(question, percentiles=tuple(percentiles) or question.percentiles)
+        report = reading_method(self.config).answer(so_far, question).comparison
+        assert report is not None
+        return report
 
     def percentiles(self, *levels: float, metrics: Sequence[str] = ()) -> pd.DataFrame:
         """Return a row per metric, point and percentile across runs, with its confidence interval.

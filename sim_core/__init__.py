@@ -7,7 +7,7 @@ import hashlib
 import os
 from pathlib import Path
 
-from quorumlab.sim_core.folders.user_folders import is_writable, private_folder
+from quorumlab.sim_core.folders.user_folders import cache_folder
 
 
 def _set_numba_cache_dir() -> None:
@@ -19,16 +19,12 @@ def _set_numba_cache_dir() -> None:
     package = Path(__file__).parent
     if "NUMBA_CACHE_DIR" in os.environ:
         return
-    cache = package / "__pycache__"
-    if not is_writable(str(cache)):
-        home = f"{os.environ.get('XDG_CACHE_HOME') or '~/.cache'}/quorumlab"
-        cache = Path(home).expanduser() if is_writable(home) else private_folder()
     digest = hashlib.sha256()
     for path in sorted((package / "network").rglob("*.py")):
         source = path.read_bytes()
         if b"njit" in source or path.name == "state.py":
             digest.update(source)
-    folder = cache / f"compiled-{digest.hexdigest()[:16]}"
+    folder = cache_folder() / f"compiled-{digest.hexdigest()[:16]}"
     os.environ["NUMBA_CACHE_DIR"] = str(folder)
 
 

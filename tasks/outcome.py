@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer
@@ -65,6 +66,8 @@ class Outcome:
     """Checkpoints that the workspace keeps of its runs."""
     publication: Publication | None = None
     """None unless the results are in MLflow."""
+    figure: Path | None = None
+    """The picture of the answer, once it is written."""
 
     @property
     def warnings(self) -> list[str]:

@@ -49,7 +49,7 @@ def register(session: Session, plan: Plan) -> Plan:
     if existing is not None and existing.key != session.experiment().key:
         go_back(ledger, plan.name)
         session.note(f"{plan.name} goes back to what it was before its unfinished extension")
-    is_same = existing and existing.key == plan.key and not method_of(config).chooses_points
+    is_same = existing and method_of(config).is_identified_by(plan.key, existing.key)
     began = existing.created_at if existing else None  # it identifies failed runs in MLflow too
     if existing is not None and not is_same and not has_results(ledger, existing):
         delete_experiment(ledger, plan.name, partial(remove_files, session.workspace.folder))

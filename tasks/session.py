@@ -13,6 +13,7 @@ from pathlib import Path
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import OwnershipLost
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.folders.workspace import Workspace, open_workspace, remember_ledger
 from quorumlab.sim_core.ledger.engine import open_engine
 from quorumlab.sim_core.ledger.experiment_locks import Presence, present
@@ -49,6 +50,9 @@ class ProgressListener:
     def reused(self, run_key: str) -> None:
         """Another command has finished a run."""
         self.ended(run_key, None)
+
+    def provisional(self, table: Callable[[], ReportTable | None]) -> None:
+        """There may be new means. Calling `table` reads them, which takes time."""
 
     def note(self, text: str) -> None:
         """Something is worth knowing, and nothing is wrong."""

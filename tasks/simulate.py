@@ -11,10 +11,12 @@ from typing import Any
 
 from quorumlab.sim_core.analysis.results import Execution
 from quorumlab.sim_core.config.metrics import named_metrics
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import remove_garbage
 from quorumlab.sim_core.ledger.writer import FLUSH_SECONDS, LedgerWriter, QueueCounts
 from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_interface.capabilities import Placement, SeedCheck
 from quorumlab.sim_core.model_interface.needs import Needs, RunKind
 from quorumlab.sim_core.runs.plan import Plan
@@ -238,6 +240,7 @@ class _Dispatcher:
                 n_steps = context.steps + sum(spec.steps for spec in context.shared.finished)
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 self._show_activity(context)
+                self._session.listener.provisional(self._provisional)
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)
         finally:
@@ -247,6 +250,10 @@ class _Dispatcher:
             if running:
                 executor.close()
                 _await_stopped(list(running))
+
+    def _provisional(self) -> ReportTable | None:
+        session = self._session
+        return method_of(session.config).provisional(History(session.ledger, session.experiment()))
 
     def _show_activity(self, context: BatchContext) -> None:
         if time.monotonic() - self._shown_at >= POLL_SECONDS:

@@ -12,17 +12,16 @@ from typing import TYPE_CHECKING, Any
 
 from rich.console import Console
 
-from quorumlab.flows.terminal.comparison import show_report
+from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.report import compare
 from quorumlab.sim_core.analysis.comparison.verdicts import SmallestEffect
 from quorumlab.sim_core.analysis.frames import steps_in_parts
 from quorumlab.sim_core.analysis.results import RunRecord, collect_results, shared_units
 from quorumlab.sim_core.analysis.run_warnings import run_doubts
-from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import TradeOffConfig
-from quorumlab.sim_core.errors import ConfigurationError, UserError
-from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.in_detail import in_detail
+from quorumlab.sim_core.findings.of_points import compared
 from quorumlab.sim_core.metrics.expressions import parse_expression
 from quorumlab.sim_core.metrics.meanings import directed, merged
 from quorumlab.sim_core.model_interface.provenance import Provenance
@@ -62,9 +61,10 @@ def compare_experiments(
     """
     # Imported here, because `parse_smallest` works without `quorumlab[all]`.
     from quorumlab.sim_core.analysis.series import expect_named, with_expressions
-    from quorumlab.sim_core.analysis.stored_bands import with_bands
     from quorumlab.sim_core.ledger.access import find_experiment
     from quorumlab.sim_core.ledger.row_checks import readable_config
+    from quorumlab.sim_core.methods.conclusion import reading_method
+    from quorumlab.sim_core.methods.history import History
     from quorumlab.tasks.report.origin import origin_of
 
     names = list(dict.fromkeys(names))
@@ -74,8 +74,7 @@ def compare_experiments(
     records: list[RunRecord] = []
     experiments = {name: find_experiment(ledger, name) for name in names}
     configs = {name: readable_config(experiment) for name, experiment in experiments.items()}
-    for name, config in configs.items():
-        expect_sample(name, config)
+    methods = {name: reading_method(config) for name, config in configs.items()}
     settings = configs[names[0]].comparison
     units = shared_units(ledger, names) if len(names) > 1 else None
     metrics, of_tables = _with_tables(ledger, names, metrics, group)
@@ -94,7 +93,10 @@ def compare_experiments(
         )
         prefix = f"{name}/" if len(names) > 1 else ""
         labels += [prefix + label for label in results.labels]
-        records += [replace(record, label=prefix + record.label) for record in runs[name]]
+        records += [
+            replace(record, label=prefix + record.label)
+            for record in methods[name].comparable(runs[name], name)
+        ]
     first, *others = (experiment.config for experiment in experiments.values())
     provenance = Provenance.of(stored_model(first["model"]))
     changes = [
@@ -110,7 +112,8 @@ def compare_experiments(
         settings = settings.model_copy(update={"baseline": f"{names[0]}/{settings.baseline}"})
     own = Question.of(configs[names[0]])
     question = replace(
-        own if len(names) == 1 else replace(own, race=None, one_at_a_time=()),
+        own if len(names) == 1 else replace(own, race=None, one_at_a_time=(), with_effects=False),
+        with_bands=own.with_bands if bands is None else bands,
         baseline=baseline or settings.baseline,
         metrics=tuple(metrics) or settings.metrics,
         alpha=alpha or settings.alpha,
@@ -122,39 +125,25 @@ def compare_experiments(
     if len({str(config.uncertainty.identity()) for config in configs.values()}) > 1:
         question = replace(question, over_draws=False)
         notes.append("the experiments differ in their uncertain inputs, so their means are tested")
-    report, time = compare(records, labels, question), configs[names[0]].output.time
-    if configs[names[0]].has_bands if bands is None else bands:
-        report = with_bands(report, ledger, records, time)
+    if len(names) == 1:
+        so_far = History(ledger, experiments[names[0]]).with_records(runs[names[0]])
+        page = methods[names[0]].answer(so_far, question)
+    else:
+        page = compared(ledger, labels, records, question, configs[names[0]].output.time)
+    report, title = page.comparison, ", ".join(names)
+    assert report is not None
     notes += [*_notes(records, report), *of_tables]
-    title = ", ".join(names)
-    show_report(report, console, title=title, notes=notes)
+    doubts = run_doubts(records, is_exact=question.is_deterministic)
+    page = replace(page, warnings=doubts, footnotes=notes)
+    show_findings(in_detail(page), console, title)
     if html_file is not None:
         from quorumlab.sim_core.charts.gallery import render
         from quorumlab.tasks.report.page import ReportData, write_report
 
-        page = findings_of_points(labels, records, report, time)
-        page = replace(
-            page, warnings=run_doubts(records, is_exact=question.is_deterministic), footnotes=notes
-        )
         pictures = render(page.charts(partial(steps_in_parts, ledger)))
         write_report(ReportData(title, origins, labels, records, page), pictures, html_file)
         console.print(f"report: {html_file}", highlight=False, soft_wrap=True, markup=False)
     return report, {"experiments": about, "notes": notes}
-
-
-def expect_sample(name: str, config: ExperimentConfig) -> None:
-    """Check that the runs of an experiment are a sample that can be compared.
-
-    Raises:
-        ConfigurationError: they are not.
-    """
-    from quorumlab.sim_core.methods.choice import method_of  # it needs `quorumlab[all]`
-
-    if not method_of(config).is_sample:
-        raise ConfigurationError(
-            f"{name} is a calibration, whose runs are a search and no sample. To see its result: "
-            f"quorumlab resume {name}. To compare scenarios under it, run them with uncertainty.table={name}"
-        )
 
 
 def expect_one_version(

@@ -11,7 +11,7 @@ from typing import Any
 from rich.console import Console
 
 from quorumlab.flows.commands.compare import parse_smallest
-from quorumlab.flows.terminal.comparison import show_report
+from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.claims import ONLY_IF_EXACT
 from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question, Report
 from quorumlab.sim_core.analysis.comparison.report import compare
@@ -19,6 +19,8 @@ from quorumlab.sim_core.analysis.tables.layouts import SEEDS, named
 from quorumlab.sim_core.analysis.tables.request import ROW, Request
 from quorumlab.sim_core.analysis.tables.runs import TableResults, results_of_table
 from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.in_detail import in_detail
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.text.doubts import Doubt
@@ -71,6 +73,7 @@ def compare_table(
         smallest=parse_smallest(smallest_effect),
         n_folds=table.n_folds,
         expects_all_seeds=True,
+        is_table=True,
         is_deterministic=deterministic,
         percentiles=tuple(percentiles),
         tradeoff=tradeoff,
@@ -88,20 +91,20 @@ def compare_table(
         notes.append(f"{reason}, points are compared as independent samples")
     for note in notes:
         console.print(for_terminal(note))
-    show_report(report, console, title=source)
+    doubts = [Doubt("table", text) for text in report.warnings]
+    found = replace(findings_of_points(table.labels, table.runs, report), warnings=doubts)
+    show_findings(in_detail(found), console, source)
     if html_file is not None:
-        _write_page(source, table, report, notes, html_file)
+        _write_page(source, table, found, notes, html_file)
         console.print(for_terminal(f"report: {html_file}"), soft_wrap=True)
     return report, {"source": source, "notes": notes + warnings}
 
 
 def _write_page(
-    source: str, table: TableResults, report: Report, notes: Sequence[str], file: Path
+    source: str, table: TableResults, found: Findings, notes: Sequence[str], file: Path
 ) -> None:
     from quorumlab.tasks.report.page import ReportData, write_report
 
-    warnings = [Doubt("table", text) for text in report.warnings]
-    found = replace(findings_of_points(table.labels, table.runs, report), warnings=warnings)
     try:
         from quorumlab.sim_core.charts.gallery import render
 

@@ -59,11 +59,9 @@ def extended(
         ConfigurationError: a value is invalid, or would not extend the experiment.
     """
     values = config.model_dump(mode="json")
-    # Points that were chosen on smaller runs must be chosen anew. Any other conflict is refused.
-    values["experiment"]["keep_old"] = method_of(config).chooses_points
     if keys.get("experiment.seeds"):
         del values["experiment"]["replicates"]  # the schema counts the seeds
-    for key, value in keys.items():
+    for key, value in {**method_of(config).when_extended(), **keys}.items():
         _set(values, key, value)
     grown = config.with_settings(values)
     before, after = config.experiment, grown.experiment

@@ -18,6 +18,7 @@ from rich.table import Table
 
 from quorumlab.flows.failed_extension import way_back
 from quorumlab.flows.stored_plan import stored_plan
+from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.config.experiment import ValidationConfig, validated
 from quorumlab.sim_core.errors import (
     ConfigurationError,
@@ -25,18 +26,21 @@ from quorumlab.sim_core.errors import (
     ValidationFailed,
     WorkspaceError,
 )
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.folders.result_folder import ResultFolder
 from quorumlab.sim_core.folders.workspace import Workspace
 from quorumlab.sim_core.ledger.access import find_experiment, opened, state_of
 from quorumlab.sim_core.ledger.expectations import CHAIN
 from quorumlab.sim_core.ledger.resume_steps import kept_steps
 from quorumlab.sim_core.ledger.retention import damage
-from quorumlab.sim_core.ledger.row_checks import label_of, model_of
+from quorumlab.sim_core.ledger.row_checks import label_of, model_of, readable_config
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
 from quorumlab.sim_core.ledger.validation_report import NOT_CHECKED, ValidationReport
 from quorumlab.sim_core.ledger.verify import verify_runs
+from quorumlab.sim_core.methods.choice import method_of
+from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.model_registry import ABSENT
 from quorumlab.sim_core.records.checks import damaged_tables
 from quorumlab.sim_core.records.stored import descriptions
@@ -137,6 +141,10 @@ def _executing(experiment: Experiment, rows: Sequence[RunRow], activity: Activit
             yield f"{row.run_key[:12]}{others} ({label_of(experiment, row)}) {each}"
 
 
+def _provisional(ledger: Ledger, experiment: Experiment) -> ReportTable | None:
+    return method_of(readable_config(experiment)).provisional(History(ledger, experiment))
+
+
 def show_runs(folder: Path, name: str, console: Console) -> None:
     """Print a summary of an experiment, and its runs.
 
@@ -148,6 +156,7 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
         rows = ledger.runs_of(name)
         state = state_of(ledger, experiment)
         advice = "" if state == State.RUNNING else way_back(ledger, experiment)
+        means = None if state == State.FINISHED else _provisional(ledger, experiment)
         resumes = kept_steps(
             ledger,
             [row for row in rows if not row.has_result and state != State.FINISHED],
@@ -192,6 +201,8 @@ def show_runs(folder: Path, name: str, console: Console) -> None:
             console.print(f"{row.run_key[:12]} {row.state}: {reason}")
     states = Counter(row.state for row in rows)
     console.print(", ".join(f"{n} {state}" for state, n in sorted(states.items())))
+    if means is not None:
+        console.print("", at_a_glance(means, console, MAX_LISTED), "")
     if states[State.FAILED] or states[State.RUNNING]:
         console.print("for the output and the stack of a run: quorumlab logs RUN")
     if states[State.FAILED]:

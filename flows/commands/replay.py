@@ -30,7 +30,6 @@ from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.model_interface.planning_cache import planning_cache
 from quorumlab.sim_core.records.checks import damaged_tables, differing_columns, differing_tables
 from quorumlab.sim_core.records.stored import descriptions, table_file
-from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
@@ -201,11 +200,8 @@ def as_today(ledger: Ledger, experiment: Experiment, row: RunRow) -> RunSpec:
     """Return a stored run as today's code would plan it, but with its stored key."""
     config, points = stored_points(experiment)
     config = config.model_copy(update={"workspace": ledger.workspace})
-    counts = [row.replicate + 1 if index == row.point else 0 for index in range(len(points))]
-    if not method_of(config).is_sample:
-        plan = plan_runs(*renewed(config, points), draws=[row.config[DRAWN]], first=row.replicate)
-    else:
-        plan = plan_runs(*renewed(config, points), counts)
+    asked = method_of(config).stored_round(points, [row])
+    plan = plan_runs(*renewed(config, points), asked.counts, asked.draws, asked.first)
     return replace(plan.runs[-1].spec, run_key=row.run_key)
 
 

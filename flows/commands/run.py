@@ -118,7 +118,9 @@ def _run(
     needs_server = is_flow and not is_in_flow()
     if needs_server:
         begin_server(workspace)
-    terminal = Terminal(console)
+    terminal = Terminal(
+        console, explains=not any(Workspace(workspace).experiment(plan.name).parent.glob("*"))
+    )
     if is_flow:
         with console.status("starting Prefect"):
             if needs_server:
@@ -201,7 +203,7 @@ def resume_experiment(
     if keys and is_unnamed:
         # A name made from the settings stays with them, so that their command can be repeated.
         config = with_name(config, None)
-    launch_experiment(config, [] if method_of(config).chooses_points else points, console=console)
+    launch_experiment(config, method_of(config).given_points(points), console=console)
 
 
 def _is_simulated(ledger: Ledger, stored: Experiment, config: ExperimentConfig) -> bool:

@@ -1,79 +1,109 @@
-"""Print the findings of any study."""
+"""Print findings: those of any study, and of any question about it."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 
-from rich.box import SIMPLE_HEAD
-from rich.console import Console
+from rich.console import Console, Group, RenderableType
 from rich.table import Table
 from rich.text import Text
 
-from quorumlab.flows.terminal.comparison import fits, show_answer
+from quorumlab.flows.terminal.tables import STYLES, at_a_glance, fitting_parts
+from quorumlab.sim_core.analysis.comparison.answer import CAUTION, Statement
 from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.of_points import MARKS
 from quorumlab.sim_core.findings.tables import ReportTable
-from quorumlab.sim_core.text.escaping import for_terminal, printable
+from quorumlab.sim_core.text.escaping import for_terminal
 
-MAX_ROWS, MAX_HEADING_WIDTH = 24, 13
+SCREEN_LINES, SCREEN_WIDTH = 40, 100
+FEWEST_LINES, MOST_LINES = 8, 22
+"""Of the table that shows an answer."""
 
 
-def show_findings(found: Findings, console: Console) -> None:
-    """Print the main tables, the warnings, and last the answer, which then stays in sight."""
-    for table in (each.head(MAX_ROWS) for each in found.overview):
-        console.print(for_terminal(table.title, "italic"))
-        for part in fitting_parts(table, console):
+def show_findings(
+    found: Findings, console: Console, title: str = "", room: int | None = None
+) -> None:
+    """Print the answer, its tables, the warnings and the notes.
+
+    With `room`, tables shrink so that all fits into so many lines. Warnings are never cut.
+    """
+    answer, glance = found.answer, found.glance
+    with _narrowed(console, SCREEN_WIDTH if glance else console.width):
+        heading = for_terminal(f"{title}: {answer.heading}" if title else answer.heading, "bold")
+        above = [heading, _bullets(answer.statements, console)] if answer.statements else []
+        below = [_warning(str(warning)) for warning in found.warnings]
+        below += [for_terminal(note, "dim") for note in answer.notes]
+        left = (room or SCREEN_LINES - 4) - _height([*above, *below], console)
+        tables: list[RenderableType] = []
+        if glance and glance.rows:
+            tables = [
+                "",
+                at_a_glance(glance, console, min(MOST_LINES, max(FEWEST_LINES, left - 2))),
+            ]
+        for table in found.overview[bool(glance) :]:
+            tables += _within(table, console, room and left - _height(tables, console))
+        for part in (*above, *tables, *[""] * bool(tables and below), *below):
             console.print(part)
-    for warning in found.warnings:
-        show_warning(str(warning), console)
-    if found.answer.statements or found.answer.notes:
-        show_answer(found.answer, console)
 
 
 def show_warning(text: str, console: Console) -> None:
     """Print a warning."""
-    console.print("[yellow]warning:[/]", Text("\n").join(map(for_terminal, text.split("\n"))))
+    console.print(_warning(text))
 
 
-def fitting_parts(table: ReportTable, console: Console) -> Iterator[Table]:
-    """Yield a table turned, if it may be and fits so. Otherwise, further tables take what does not fit."""
-    if table.columns_are and fits(turned := _drawn(table.turned()), console):
-        yield turned
-        return
-    wrapped = _drawn(table, wrap=wrap_name)
-    if not table.columns_are and not fits(_drawn(table), console) and fits(wrapped, console):
-        yield wrapped
-        return
-    places = list(range(len(table.heads) - 1))
-    while places:
-        for n in range(len(places), 0, -1):
-            part = _drawn(table.columns(places[:n]))
-            if fits(part, console):
-                break
-        yield part
-        places = places[n:]
+def _warning(text: str) -> Text:
+    return Text.assemble(
+        ("warning: ", "yellow"), Text("\n").join(map(for_terminal, text.split("\n")))
+    )
 
 
-def _drawn(table: ReportTable, wrap: Callable[[str], str] = str) -> Table:
-    drawn = Table(box=SIMPLE_HEAD, pad_edge=False)
-    drawn.add_column(for_terminal(table.heads[0]), no_wrap=True)
-    for head in table.heads[1:]:
-        drawn.add_column(Text(wrap(printable(head))), justify="right", overflow="fold")
-    for row in table.rows:
-        cells = map(for_terminal, [row.name, *row.cells])
-        drawn.add_row(*cells, style="bold" if row.css_class else None)
-    return drawn
+@contextmanager
+def _narrowed(console: Console, width: int) -> Iterator[None]:
+    """Keep lines short enough to read, however wide the terminal is."""
+    before = console.width
+    console.width = min(before, width) if console.is_terminal else before
+    try:
+        yield
+    finally:
+        console.width = before
 
 
-def wrap_name(name: str) -> str:
-    """Wrap a long name at its underscores.
+def _height(parts: Sequence[RenderableType], console: Console) -> int:
+    return len(console.render_lines(Group(*parts), pad=False))
 
-    >>> wrap_name("recall").splitlines(), wrap_name("benign_blocked_share").splitlines()
-    (['recall'], ['benign_', 'blocked_share'])
-    """
-    lines = [""]
-    for word in re.split(r"(?<=_)", name):
-        if lines[-1] and len(lines[-1] + word) > MAX_HEADING_WIDTH:
-            lines.append("")
-        lines[-1] += word
-    return "\n".join(lines)
+
+def _within(table: ReportTable, console: Console, n_lines: int | None) -> list[RenderableType]:
+    """Return a table with its title. What would push the answer off the screen is left to the report."""
+    shown: list[RenderableType] = ["", for_terminal(table.title, "italic")]
+    for number, part in enumerate(fitting_parts(table, console)):
+        if n_lines is not None and _height([*shown, part], console) > max(
+            n_lines, 2 * FEWEST_LINES
+        ):
+            rest = "Its other columns are" if number else f"Its {len(table.rows):,} rows are"
+            return [*shown, Text(f"{rest} in the report.", "dim")]
+        shown += [*[""] * bool(number), part]
+    return [*shown, for_terminal(table.note, "dim")] if table.note else shown
+
+
+def _bullets(statements: Sequence[Statement], console: Console) -> RenderableType:
+    grid = Table.grid(padding=(0, 1, 0, 0))
+    grid.add_column()
+    grid.add_column(overflow="fold")
+    for statement in statements:
+        grid.add_row("•", _styled(statement, console.width - 2))
+    return grid
+
+
+def _styled(statement: Statement, width: int) -> Text:
+    text = for_terminal(statement.claim)
+    colour = STYLES[MARKS[statement.verdict][1]] if statement.verdict else ""
+    text.stylize(f"bold {colour}", 0, len(statement.lead))
+    if statement.caution:
+        return Text.assemble(text, ". ", (CAUTION, "yellow"), " ", for_terminal(statement.caution))
+    aside = for_terminal(f"({statement.aside})")
+    if not statement.aside or not text.plain.endswith(aside.plain):  # a caller may change the claim
+        return text
+    aside.stylize("yellow", 1, 1 + len(statement.reference))
+    words = text[: -len(aside) - 1]
+    return Text.assemble(words, "\n" if len(words) <= width < len(text) else " ", aside)

@@ -7,12 +7,14 @@ import shlex
 import shutil
 import sys
 import threading
+import time
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
-from rich.console import Console
+from rich.console import Console, RenderableType
 from rich.markup import escape
 from rich.progress import (
     BarColumn,
@@ -29,14 +31,22 @@ from quorumlab.flows.environment import workspace_folder
 from quorumlab.flows.services.mlflow_pages import ALL_POINTS, mlflow_links
 from quorumlab.flows.services.prefect_server import is_temporary
 from quorumlab.flows.services.processes import MLFLOW, address_of
-from quorumlab.flows.terminal.findings import show_findings, show_warning
+from quorumlab.flows.terminal.findings import (
+    FEWEST_LINES,
+    MOST_LINES,
+    SCREEN_LINES,
+    show_findings,
+    show_warning,
+)
+from quorumlab.flows.terminal.tables import at_a_glance
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.errors import ServiceUnavailable, UserError
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.ledger.validation_report import RuleResult, tally
 from quorumlab.sim_core.metrics.expressions import parse_expression, parse_threshold
 from quorumlab.sim_core.metrics.names import stored_name
 from quorumlab.sim_core.runs.plan import Plan
-from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION
+from quorumlab.sim_core.runs.run_row import OWN_EXPECTATION, State
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import expect_known, without_logins
 from quorumlab.tasks.monitoring.utilisation import LITTLE
@@ -44,14 +54,32 @@ from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import ProgressListener, Session
 from quorumlab.tasks.write_results import PAGE
 
-MAX_BARS = 24
+MAX_BARS = 8
+LINES_BELOW, LINES_OF_ERROR = 12, 3
+"""What follows the findings on the screen: the state, places and next steps; and why runs failed."""
+PROVISIONAL_COST = 0.02
+"""The share of the time that may go to tables of provisional means."""
+
+
+class _Display(Progress):
+    """Progress bars below a table that can be replaced."""
+
+    table: RenderableType | None = None
+
+    def get_renderables(self) -> Iterator[RenderableType]:
+        if self.table is not None:
+            yield from (self.table, "")
+        yield from super().get_renderables()
 
 
 class Terminal(ProgressListener):
     """Shows a bar per point while runs are executed, then the results."""
 
-    def __init__(self, console: Console) -> None:
-        """Write to `console`. If it is not a terminal, print a line for every 10 % of the steps."""
+    def __init__(self, console: Console, *, explains: bool = False) -> None:
+        """Write to `console`. If it is not a terminal, print a line for every 10 % of the steps.
+
+        With `explains`, the answer says what ± and p mean.
+        """
         self.console = console
         self._lock = threading.Lock()
         self._horizons: dict[str, int] = {}
@@ -62,7 +90,8 @@ class Terminal(ProgressListener):
         self._done, self._total, self._tenth = 0, 1, 0
         self._known_errors = set[str]()
         self._has_answered = self._has_one_bar = False
-        self.display = Progress(
+        self._n_points, self._next_table, self._explains = 0, (0, 0.0), explains
+        self.display = _Display(
             TextColumn("{task.description}", justify="left"),
             BarColumn(bar_width=20),
             TaskProgressColumn(),
@@ -88,7 +117,7 @@ class Terminal(ProgressListener):
         with self._lock:
             for bar in set(self._bar_of.values()):
                 self.display.remove_task(bar)
-            self._bar_of = {}
+            self._bar_of, self._n_points = {}, len(plan.labels)
             self._horizons = steps = {run.spec.run_key: run.spec.steps for run in plan.runs}
             done = {key: committed.get(key, 0) for key in steps}
             self._steps_left = {key: steps[key] - done[key] for key in steps}
@@ -156,6 +185,19 @@ class Terminal(ProgressListener):
         self.committed(run_key, self._steps_left[run_key])
         self.ended(run_key, None)
 
+    def provisional(self, table: Callable[[], ReportTable | None]) -> None:
+        """Show the means above the bars after each tenth of the runs, from when each point can have one."""
+        (n_needed, due), began = self._next_table, time.monotonic()
+        n_first = max(self._n_runs / 10, min(self._n_points, self._n_runs / 2))
+        is_due = began >= due and max(n_needed, n_first) <= self._n_ended < self._n_runs
+        if is_due and self.console.is_terminal:
+            room = min(MOST_LINES, self.console.height - len(self.display.tasks) - 2)
+            found = table() if room >= FEWEST_LINES else None
+            self.display.table = found and at_a_glance(found, self.console, room)
+            self.display.refresh()
+            pause = (time.monotonic() - began) / PROVISIONAL_COST if n_needed else 0.0
+            self._next_table = self._n_ended + max(1, self._n_runs // 10), began + pause
+
     def note(self, text: str) -> None:
         """Show a note."""
         self.console.print(text, markup=False, emoji=False)
@@ -167,7 +209,14 @@ class Terminal(ProgressListener):
     def compared(self, outcome: Outcome) -> None:
         """Show the results and the answer, with what speaks against them."""
         self._has_answered = True
-        show_findings(outcome.conclusion, self.console)
+        found, self.display.table = outcome.conclusion, None
+        notes = (
+            note for note in found.answer.notes if self._explains or note != found.answer.legend
+        )
+        found = replace(found, answer=replace(found.answer, notes=tuple(notes)))
+        room = SCREEN_LINES - LINES_BELOW - LINES_OF_ERROR * (outcome.state != State.FINISHED)
+        self.console.print()
+        show_findings(found, self.console, room=room - 1)
         self.console.print()
 
     def finished(self, outcome: Outcome, session: Session) -> None:
@@ -219,7 +268,8 @@ def _notes(outcome: Outcome, session: Session) -> list[str]:
     lines += map(escape, outcome.conclusion.remarks)
     if not outcome.conclusion.is_sample:
         return lines
-    if n_more := len(outcome.results.meanings.beyond_limit(metric_names(records))):
+    n_more = len(outcome.results.meanings.beyond_limit(metric_names(records)))
+    if n_more and not (outcome.comparison and outcome.comparison.is_sweep):  # that covers all
         more = _counted(n_more, "more metric")
         lines.append(f"{more} in summary.json; choose with comparison.metrics or --metric")
     if shared := sum(record.steps_shared for record in records):

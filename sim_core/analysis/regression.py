@@ -68,7 +68,11 @@ def compare_versions(
             baseline = f"{label} before"
             earlier = [replace(run, label=baseline, meanings=meanings) for run in old[label]]
             part = replace(
-                question, baseline=baseline, metrics=metrics, alpha=question.alpha / len(labels)
+                question,
+                baseline=baseline,
+                metrics=metrics,
+                alpha=question.alpha / len(labels),
+                with_effects=False,
             )
             comparisons += compare([*earlier, *new[label]], [baseline, label], part).comparisons
     gaps = {

@@ -191,6 +191,10 @@ def with_courses(ledger: Ledger, records: Sequence[RunRecord]) -> list[RunRecord
     n_runs = min(RUNS_WITH_COURSES, VALUES_OF_COURSES // max(n_values, 1))
     n_replicates = max(FEWEST_COURSES, n_runs // n_points)
     sample = [r for r in ended if r.point_index < n_points and r.replicate < n_replicates]
+    others_too = [
+        r for r in ended if r.point_index >= n_points and r.replicate < FEWEST_COURSES // 2
+    ]
+    sample += others_too if len(others_too) <= n_runs else []  # a grid's effects need all points
     stored = stored_series(ledger, sample)
     names = {name: stored[name] for name in shown if name in stored}
     if not names:

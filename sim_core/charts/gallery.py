@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import islice
+from itertools import chain
 
 import altair as alt
 import numpy as np
@@ -18,7 +17,8 @@ from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of, metric_names
 from quorumlab.sim_core.analysis.running_sums import Curve
 from quorumlab.sim_core.analysis.spans import mean_samples, span_notes
-from quorumlab.sim_core.charts.points import effects, intervals, over_factors, standings
+from quorumlab.sim_core.charts.factors import Line, factor_charts, line_through
+from quorumlab.sim_core.charts.points import effects, intervals, standings
 from quorumlab.sim_core.charts.theme import (
     MAX_DRAWN,
     Colours,
@@ -37,6 +37,7 @@ from quorumlab.sim_core.charts.uncertainty import (
     tornado_chart,
     value_of_information,
 )
+from quorumlab.sim_core.charts.views import Views
 from quorumlab.sim_core.config.experiment import TimeConfig
 from quorumlab.sim_core.machine.operating_system import allowed_processors
 from quorumlab.sim_core.metrics.meanings import Meanings
@@ -67,16 +68,67 @@ def sections(
     records: Sequence[RunRecord],
     report: Report | None,
     steps_of: StepsOf,
-    time: TimeConfig = STEPS,
+    time: TimeConfig,
+    views: Views,
 ) -> Iterator[Section]:
-    """Yield the charts of an experiment."""
+    """Yield the charts of an experiment. The first one shows its answer."""
     finished = [record for record in records if record.state == "finished"]
     meanings = meanings_of(records)
     drawn = [m for m in metric_names(finished) if any(_can_draw(r, m) for r in finished)]
     shown = meanings.main(drawn)
     if not shown:
         return
-    colours = Colours(point.label for point in points)
+    sweep = report.sweep if report and report.is_sweep else None
+    colours = Colours((point.label for point in points), are_alike=sweep is not None)
+    compared = (
+        [*dict.fromkeys(c.metric for c in (*report.findings, *report.comparisons))]
+        if report
+        else []
+    )
+    ranked = [metric for metric in compared or shown if metric in drawn]
+    told = (
+        [r.metric for n, r in enumerate(sweep.responses[:2]) if r.has_finding or not n]
+        if sweep
+        else []
+    )
+
+    def choose(names: Sequence[str]) -> list[str]:
+        main = meanings.main(names)
+        counts = [m for m in main if meanings.of(m).is_count]
+        lists = [m for m in main if m not in drawn][:2]  # series that have no final value
+        wanted = (*told, shown[0], *counts, *ranked[:2], *lists)
+        behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in wanted)
+        return [name for name in dict.fromkeys(behind) if name is not None]
+
+    def courses() -> Iterator[Section]:
+        has_factors = not (report and (report.tornados or report.uncertainty))
+        yield "Factors", factor_charts(views, ranked, sweep) if has_factors else {}
+        if report and report.bands:
+            yield "Over steps", dict(_band_charts(report, meanings, colours))
+            return
+        line = line_through(sweep) if sweep and sweep.layout.is_grid else None
+        labels = line.names if line else _labels_to_plot(points, report)
+        runs = [record for record in finished if record.label in labels]
+        curves = {
+            f"curve_{metric}": step_curves(
+                own, metric, meanings, len(points), line or colours, time
+            )
+            for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN, MAX_X_VALUES).items()
+        }
+        yield "Over steps", {name: chart for name, chart in curves.items() if chart}
+
+    of_points = _of_points(finished, shown, compared, report, colours)
+    yield from chain(courses(), of_points) if sweep else chain(of_points, courses())
+
+
+def _of_points(
+    finished: Sequence[RunRecord],
+    shown: Sequence[str],
+    compared: Sequence[str],
+    report: Report | None,
+    colours: Colours,
+) -> Iterator[Section]:
+    meanings = meanings_of(finished)
     further = list(_beyond_verdicts(report, meanings, colours)) if report else []
     if report and report.tradeoff and report.tradeoff.is_priced and not report.tornados:
         yield further.pop(0)  # the answer begins with the trade-off
@@ -88,49 +140,13 @@ def sections(
         yield "Ranking", {"ranking": standings(report.rankings[0], colours)}
     yield "Results", {"intervals": intervals(finished, shown, colours)}
     yield from further
-    metrics = (
-        dict.fromkeys(c.metric for c in (*report.findings, *report.comparisons)) if report else {}
-    )
     if report:
         differences = {}
-        for metric in metrics:
+        for metric in compared:
             chart = effects([c for c in report.comparisons if c.metric == metric], colours)
             if chart is not None:
                 differences[f"effects_{metric}"] = chart
         yield f"Differences from {report.baseline}", differences
-    ranked = [metric for metric in metrics or shown if metric in drawn]
-    over = () if report and (report.tornados or report.uncertainty) else ranked
-    found = filter(None, (over_factors(finished, metric, points) for metric in over))
-    yield "Factors", dict(ChainMap(*islice(found, MAX_METRICS)))
-    if report and report.bands:
-        yield "Over steps", dict(_band_charts(report, meanings, colours))
-        return
-    clearest = _labels_to_plot(points, report)
-
-    def choose(names: Sequence[str]) -> list[str]:
-        main = meanings.main(names)
-        counts = [m for m in main if meanings.of(m).is_count]
-        lists = [m for m in main if m not in drawn][:2]  # series that have no final value
-        wanted = (shown[0], *counts, *ranked[:2], *lists)
-        behind = (series_behind(metric, names, has_cost=meanings.has_cost) for metric in wanted)
-        return [name for name in dict.fromkeys(behind) if name is not None]
-
-    runs = [record for record in finished if record.label in clearest]
-    curves = {
-        f"curve_{metric}": step_curves(own, metric, meanings, len(points), colours, time)
-        for metric, own in point_curves(steps_of, runs, choose, MAX_DRAWN, MAX_X_VALUES).items()
-    }
-    yield "Over steps", {name: chart for name, chart in curves.items() if chart}
-
-
-def design_sections(
-    points: Sequence[PointResult], records: Sequence[RunRecord], metrics: Sequence[str]
-) -> Iterator[Section]:
-    """Yield the charts of a sampled design, whose points are known by their parameters alone."""
-    finished = [record for record in records if record.state == "finished"]
-    drawn = [metric for metric in metrics if any(_can_draw(r, metric) for r in finished)]
-    found = [over_factors(finished, metric, points) for metric in drawn]
-    yield "Factors", {name: chart for each in found for name, chart in each.items()}
 
 
 def _beyond_verdicts(report: Report, meanings: Meanings, colours: Colours) -> Iterator[Section]:
@@ -183,7 +199,7 @@ def step_curves(
     metric: str,
     meanings: Meanings,
     n_points: int,
-    colours: Colours,
+    colours: Colours | Line,
     time: TimeConfig = STEPS,
 ) -> alt.TopLevelMixin | None:
     """Plot a metric over steps, one curve per point. Return None if there is too little data.
@@ -208,12 +224,19 @@ def step_curves(
     labels = list(dict.fromkeys(means["label"]))
     up = label.axis + (" so far" if label.is_count else "")
     across = alt.X("step:Q", title=time.unit).scale(nice=False, zero=False).axis(grid=False)
-    base = alt.Chart(means.assign(step=time.at(means["step"])))
-    base = base.encode(across, **colours.series("label:N", labels))
+    few = f"; {len(labels)} of {n_points} points" if len(labels) < n_points else ""
+    if isinstance(colours, Line):
+        means["value"], styles, few = (
+            means["label"].map(colours.names),
+            colours.styles,
+            colours.note,
+        )
+    else:
+        styles = colours.series("label:N", labels)
+    base = alt.Chart(means.assign(step=time.at(means["step"]))).encode(across, **styles)
     band = base.mark_area(opacity=min(0.18, 0.6 / len(labels)), stroke=None)
     band = band.encode(alt.Y("low:Q", title=up).scale(zero=label.is_count), alt.Y2("high"))
     line = base.mark_line().encode(alt.Y("mean:Q"))
-    few = f"; {len(labels)} of {n_points} points" if len(labels) < n_points else ""
     notes = span_notes(max(curve.width for curve in curves.values())) + [CARRIED] * is_carried
     title = heading(label, means, f"mean with 95 % interval{few}", *notes)
     return alt.layer(band, line).properties(width=WIDTH, height=HEIGHT, title=title)

@@ -1,8 +1,7 @@
-"""Charts of points: results, differences from a baseline, and a metric over the factors that vary."""
+"""Charts of points: results, differences from a baseline, and rankings."""
 
 from __future__ import annotations
 
-import math
 from collections.abc import Sequence
 
 import altair as alt
@@ -10,8 +9,6 @@ import numpy as np
 import pandas as pd
 
 from quorumlab.sim_core.analysis.comparison.explanations import ranking_rows, short_verdict
-from quorumlab.sim_core.analysis.comparison.factors import Factor, PointResult, factors_of
-from quorumlab.sim_core.analysis.comparison.formatting import digits_of
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
 from quorumlab.sim_core.analysis.comparison.verdicts import Comparison, Verdict, most_significant
 from quorumlab.sim_core.analysis.events import are_events
@@ -19,18 +16,15 @@ from quorumlab.sim_core.analysis.measurements import per_measurement
 from quorumlab.sim_core.analysis.per_draw import per_draw
 from quorumlab.sim_core.analysis.records import RunRecord, meanings_of
 from quorumlab.sim_core.charts.theme import (
-    BLUE,
     GREY,
     INK,
     PAPER,
     Colours,
     drawable,
-    heading,
     mean_table,
     metric_label,
-    series,
 )
-from quorumlab.sim_core.metrics.meanings import Direction, Metric
+from quorumlab.sim_core.metrics.meanings import Direction
 
 MAX_POINTS = 40
 MAX_RANKS = 20
@@ -39,14 +33,6 @@ MAX_DOTS = 100
 ROW = 26
 MAX_BAND = 4.0
 """The shaded band is clipped to this multiple of the largest difference."""
-MAX_CURVES = 8
-MAX_LEVELS = 24
-"""Maximum number of values of a factor in a heat map."""
-MAX_PANELS = 8
-SHIFT = 0.012
-"""Distance between the marks of neighbouring curves, as a share of the axis."""
-LOGARITHMIC = 100.0
-"""An axis is logarithmic if its values span at least this ratio."""
 X = "M-1,-1L1,1M-1,1L1,-1"
 VERDICTS = {
     Verdict.BETTER: ("circle", True),
@@ -70,12 +56,20 @@ def values_of(runs: Sequence[RunRecord], metric: str) -> pd.DataFrame:
     return pd.DataFrame({"label": [run.label for run in runs], "value": drawable(values)})
 
 
+def evenly(labels: Sequence[str], n: int) -> list[str]:
+    """Return at most `n` labels at even distances, with the first and the last."""
+    return [labels[round(k)] for k in np.linspace(0, len(labels) - 1, min(n, len(labels)))]
+
+
 def intervals(
     runs: Sequence[RunRecord], metrics: Sequence[str], colours: Colours
 ) -> alt.TopLevelMixin:
     """Return mean, interval and single values of each point's runs, a panel for each metric."""
     every = list(dict.fromkeys(run.label for run in runs))
-    labels, meanings = every[:MAX_POINTS], meanings_of(runs)
+    labels, meanings = every, meanings_of(runs)
+    if len(every) > MAX_POINTS:
+        ordered = values_of(runs, metrics[0]).groupby("label")["value"].mean().sort_values()
+        labels = evenly(ordered.index.tolist(), MAX_POINTS)
     has_draws = all(run.drawn for run in runs)
     runs = per_draw([run for run in runs if run.label in labels])
     titles = [metric_label(metric, meanings.of(metric)).axis for metric in metrics]
@@ -108,7 +102,9 @@ def intervals(
     kind, what = ("range", "draws") if has_draws else ("interval", "runs")
     single = f"single {what}" if len(dots) == len(values) else f"the first {MAX_DOTS} {what}"
     notes = [f"mean with 95 % {kind}", f"small dots: {single}"]
-    notes += [f"the first {len(labels)} of {len(every)} points"] * (len(labels) < len(every))
+    notes += [f"{len(labels)} of {len(every)} points, from the lowest to the highest"] * (
+        len(labels) < len(every)
+    )
     chart: alt.FacetChart = (
         panel.facet(alt.Facet("title:N", sort=list(dict.fromkeys(table["title"]))), columns=5)
         .resolve_scale(x="independent")
@@ -191,101 +187,3 @@ def standings(ranking: Ranking, colours: Colours) -> alt.TopLevelMixin:
     name = f"Ranking: {metric_label(ranking.metric, ranking.meaning).title}"
     title = alt.Title(name, subtitle=[note])
     return alt.layer(*layers).properties(width=340, height=ROW * len(shown), title=title)
-
-
-def over_factors(
-    runs: Sequence[RunRecord], name: str, points: Sequence[PointResult]
-) -> dict[str, alt.TopLevelMixin]:
-    """Return charts of a metric over the factors that vary, by the names of their files.
-
-    A grid of one or two factors gets curves and a heat map. Other designs get one panel per
-    factor. A single categorical factor gets no chart.
-    """
-    factors = sorted(factors_of(points), key=lambda f: (f.is_number, len(f.levels)), reverse=True)
-    has_axis = bool(factors) and factors[0].is_number and len(factors[0].levels) > 2
-    if not has_axis and len(factors) < 2:
-        return {}
-    labels = [point.label for point in points]
-    metric = metric_label(name, meanings_of(runs).of(name))
-    table = mean_table(values_of(runs, name), metric, ["label"]).dropna(subset="mean")
-    for number, factor in enumerate(factors):
-        values = factor.values if factor.is_number else map(factor.text, factor.values)
-        table[f"f{number}"] = table["label"].map(dict(zip(labels, values, strict=True)))
-    if table["mean"].nunique() < 2:
-        return {}
-    charts: dict[str, alt.TopLevelMixin] = {}
-    others = factors[1:]
-    n_cells = math.prod(len(factor.levels) for factor in factors)
-    if len(factors) <= 2 and n_cells / 2 < len(points) <= n_cells:
-        if has_axis and all(len(factor.levels) <= MAX_CURVES for factor in others):
-            charts[f"over_{name}"] = curves(table, metric, factors)
-        if others and max(len(factor.levels) for factor in factors) <= MAX_LEVELS:
-            charts[f"map_{name}"] = heat_map(table, metric, factors)
-    return charts or {f"factors_{name}": panels(table, metric, factors[:MAX_PANELS])}
-
-
-def curves(table: pd.DataFrame, metric: Metric, factors: Sequence[Factor]) -> alt.TopLevelMixin:
-    """Return a metric over a number, with a curve for each value of the second factor, if any."""
-    across, *others = factors
-    names, title = [metric.title], None
-    table = table.assign(curve=metric.title)
-    if others:
-        names, title = [*map(others[0].text, others[0].levels)], others[0].name
-        table["curve"] = table["f1"].map(others[0].text)
-    is_log = across.levels[0] > 0 and across.levels[-1] / across.levels[0] >= LOGARITHMIC
-    places = np.log(table["f0"]) if is_log else table["f0"]
-    aside = table["curve"].map(names.index) - (len(names) - 1) / 2
-    places = places + aside * SHIFT * np.ptp(places)
-    table["at"] = np.exp(places) if is_log else places
-    scale = alt.Scale(type="log" if is_log else "linear", zero=False, nice=False, padding=12)
-    ticks = list(across.levels) if len(across.levels) <= MAX_CURVES else alt.Undefined
-    styles = series("curve:N", names, title)
-    base = alt.Chart(table).encode(
-        alt.X("at:Q", title=across.name, scale=scale).axis(grid=False, values=ticks),
-        styles["color"],
-    )
-    up = alt.Y("mean:Q", title=metric.axis).scale(zero=False)
-    line = base.mark_line(point=alt.OverlayMarkDef(size=45)).encode(up, styles["strokeDash"])
-    bars = base.mark_rule(strokeWidth=1.5, opacity=0.7).encode(alt.Y("low:Q"), alt.Y2("high"))
-    name = heading(metric, table, "mean with 95 % interval")
-    return alt.layer(bars, line).properties(width=400, height=220, title=name)
-
-
-def heat_map(table: pd.DataFrame, metric: Metric, factors: Sequence[Factor]) -> alt.TopLevelMixin:
-    """Return the means of a metric for each pair of values of two factors."""
-    across, down = factors
-    low, high = table["mean"].min(), table["mean"].max()
-    digits = min(5, digits_of((high - low) / 10))
-    cells = table.assign(
-        across=table["f0"].map(across.text),
-        down=table["f1"].map(down.text),
-        text=[f"{mean:,.{digits}f}" for mean in table["mean"]],
-        ink=np.where(table["mean"] > low + 0.55 * (high - low), "black", "white"),
-    )
-    base = alt.Chart(cells).encode(
-        alt.X("across:N", title=across.name, sort=[*map(across.text, across.levels)]).axis(ticks=False, domain=False, labelAngle=0),
-        alt.Y("down:N", title=down.name, sort=[*map(down.text, down.levels)]).axis(ticks=False, domain=False),
-    )  # fmt: skip
-    fill = alt.Fill("mean:Q", legend=None).scale(scheme="viridis")
-    text = base.mark_text().encode(alt.Text("text:N"), alt.Color("ink:N", scale=None))
-    title = heading(metric, table, "means")
-    chart = alt.layer(base.mark_rect(stroke="white").encode(fill), text)
-    return chart.properties(width=alt.Step(62), height=alt.Step(34), title=title)
-
-
-def panels(table: pd.DataFrame, metric: Metric, factors: Sequence[Factor]) -> alt.TopLevelMixin:
-    """Return a metric over each of many factors: a dot for each point."""
-    charts = []
-    for index, factor in enumerate(factors):
-        kind = "Q" if factor.is_number else "N"
-        across = alt.X(f"f{index}:{kind}", title=factor.name)
-        across = across.scale(zero=False) if factor.is_number else across
-        up = alt.Y("mean:Q", title=metric.axis if index % 3 == 0 else None)
-        base = alt.Chart(table).encode(across.axis(grid=False, tickCount=4), up.scale(zero=False))
-        bars = base.mark_rule(strokeWidth=1, opacity=0.4, color=BLUE).encode(
-            alt.Y("low:Q"), alt.Y2("high")
-        )
-        dots = base.mark_circle(size=45, opacity=0.8, color=BLUE)
-        charts.append(alt.layer(bars, dots).properties(width=220, height=170))
-    title = heading(metric, table, "a dot for each point, with its 95 % interval")
-    return alt.concat(*charts, columns=3, title=title)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import zlib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from html import escape
@@ -60,6 +61,7 @@ CONFIG: dict[str, Any] = {
         "symbolType": "stroke", "symbolSize": 300, "symbolOpacity": 1, "symbolFillColor": "transparent",
         "symbolStrokeWidth": 2,
     },
+    "header": {"labelColor": INK, "labelFontSize": 12},
     "headerFacet": {"title": None, "labelColor": INK, "labelFontSize": 12, "labelAnchor": "start"},
     "line": {"strokeWidth": 2, "strokeCap": "round", "strokeJoin": "round"},
     "text": {"color": INK, "fontSize": 12},
@@ -70,12 +72,13 @@ CONFIG: dict[str, Any] = {
 class Colours:
     """Gives each point the same colour and line style in every chart."""
 
-    def __init__(self, labels: Iterable[str]) -> None:
-        """`labels` are all points, in their order."""
+    def __init__(self, labels: Iterable[str], *, are_alike: bool = False) -> None:
+        """`labels` are all points, in their order. Those of a sweep `are_alike`, except as curves."""
+        self._are_alike = are_alike
         self._places = {label: place for place, label in enumerate(dict.fromkeys(labels))}
 
     def __getitem__(self, label: str) -> str:
-        return PALETTE[self._places[label] % len(PALETTE)]
+        return BLUE if self._are_alike else PALETTE[self._places[label] % len(PALETTE)]
 
     def series(self, shorthand: str, labels: Sequence[str]) -> dict[str, Any]:
         """Return encodings for curves of some of the points."""
@@ -192,7 +195,15 @@ def render_chart(name: str, chart: alt.TopLevelMixin) -> Picture:
     text = re.sub(CONTROL, lambda found: found[1] or "\ufffd", text)
     kind = "chart wide" if isinstance(chart, alt.FacetChart | alt.ConcatChart) else "chart"
     head = f'class="{kind}" role="img" aria-label="{escape(description)}"'
-    return Picture(name, as_svg(text, CONFIG).replace('class="marks"', head, 1))
+    return Picture(name, _with_own_ids(as_svg(text, CONFIG)).replace('class="marks"', head, 1))
+
+
+def _with_own_ids(svg: str) -> str:
+    """Name gradients by their content. Vega counts them, so their ids would differ each time, and clash in a page."""
+    for counted, content in re.findall(r'<linearGradient id="(\w+)"(.*?)</linearGradient>', svg):
+        own = f"shades-{zlib.crc32(content.encode()):x}"
+        svg = svg.replace(f'id="{counted}"', f'id="{own}"').replace(f"#{counted})", f"#{own})")
+    return svg
 
 
 def without_row_limit(chart: alt.TopLevelMixin) -> alt.TopLevelMixin:

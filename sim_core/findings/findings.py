@@ -17,6 +17,8 @@ from quorumlab.sim_core.text.doubts import Doubt
 if TYPE_CHECKING:  # it is slow to import
     import altair as alt
 
+    from quorumlab.sim_core.charts.views import Views
+
 Section = tuple[str, Mapping[str, "alt.TopLevelMixin"]]
 """A title, and Vega-Lite charts by name. They hold data, and are not drawn yet."""
 Charts = Callable[[StepsOf], Iterable[Section]]
@@ -73,6 +75,10 @@ class Findings:
     main_files: Mapping[str, str] = field(default_factory=dict)
     """The files to point out, by what to call them."""
     next_steps: Sequence[NextStep] = ()
+    glance: ReportTable | None = None
+    """The first chart as a table, for outputs without pictures. It replaces the first of the `overview`."""
+    views: Callable[[], Views] | None = None
+    """Makes the charts whose metric and axes the reader chooses."""
 
     @property
     def headline(self) -> Sequence[Statement]:

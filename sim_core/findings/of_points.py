@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import cache
+from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
 from quorumlab.sim_core.analysis.comparison.explanations import (
@@ -16,10 +18,16 @@ from quorumlab.sim_core.analysis.comparison.explanations import (
     short_verdict,
     size_of,
 )
-from quorumlab.sim_core.analysis.comparison.factors import factors_of_runs, point_results
-from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.factors import (
+    factors_of,
+    factors_of_runs,
+    point_results,
+)
+from quorumlab.sim_core.analysis.comparison.findings import Question, Report
 from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.analysis.comparison.verdicts import Verdict, most_significant
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
@@ -32,9 +40,17 @@ from quorumlab.sim_core.findings.point_tables import (
     means_of,
     settings_in_words,
 )
+from quorumlab.sim_core.findings.sweep_tables import effects_table, glance_at
 from quorumlab.sim_core.findings.tables import MAX_ROWS, ReportTable, Row
+from quorumlab.sim_core.text.escaping import for_file
 
-MAX_STATEMENTS = 12
+if TYPE_CHECKING:  # they need `quorumlab[all]`
+    from quorumlab.sim_core.charts.views import Views
+    from quorumlab.sim_core.ledger.store import Ledger
+
+MAX_STATEMENTS, MAX_LEADING = 12, 4
+FEW_ROWS = 12
+"""More points are shown by their factors, even if verdicts are the answer."""
 NOT_COMPARED = Answer("Results", (), ())
 MARKS = {
     Verdict.BETTER: ("●", "good"),
@@ -43,6 +59,27 @@ MARKS = {
     Verdict.LOWER: ("◀", "other"),
 }
 """Symbol and CSS class of each verdict. The symbols match the charts."""
+
+
+def compared(
+    ledger: Ledger,
+    labels: Sequence[str],
+    records: Sequence[RunRecord],
+    question: Question,
+    time: TimeConfig,
+    intervals: Sequence[Mapping[str, Interval]] = (),
+) -> Findings:
+    """Return the findings on a question about stored runs.
+
+    Raises:
+        UserError: a point or a metric is unknown.
+    """
+    report = compare(records, labels, question)
+    if question.with_bands:
+        from quorumlab.sim_core.analysis.stored_bands import with_bands  # imports pandas
+
+        report = with_bands(report, ledger, records, time)
+    return findings_of_points(labels, records, report, time, intervals)
 
 
 def findings_of_points(
@@ -55,17 +92,42 @@ def findings_of_points(
     """Return the answer, tables and charts of points. Pass their `intervals` if these are known."""
     points = point_results(labels, records, intervals)
     answer, tables = NOT_COMPARED, [means_of(points, meanings_of(records))]
+    overview, sweep, glance = tables[:1], report.sweep if report else None, None
     if report is not None:
         answer = _with_settings(answer_of(report, MAX_STATEMENTS), labels, records)
         tables += map(ranking_table, report.rankings)
         tables += [*comparisons_of(report), *further_tables(report)]
+        overview += percentile_tables(report)
+    if report and sweep and (report.is_sweep or len(labels) > FEW_ROWS):
+        glance = glance_at(sweep, {point.label: point.intervals for point in points})
+    if report and sweep and (report.is_sweep or len(sweep.layout.factors) > 1):
+        tables[1:1] = [table for table in [effects_table(sweep)] if table.rows]
+    layout = sweep.layout if sweep else layout_of(points)
+    layout = layout or Layout(tuple(labels), tuple(factors_of(points)), False, True)
+
+    @cache
+    def views() -> Views:
+        from quorumlab.sim_core.charts.views import Views  # slow
+
+        return Views(layout, records, sweep)
 
     def charts(steps_of: StepsOf) -> Iterator[Section]:
         from quorumlab.sim_core.charts.gallery import sections  # slow
 
-        return sections(points, records, report, steps_of, time or TimeConfig())
+        return sections(points, records, report, steps_of, time or TimeConfig(), views())
 
-    return Findings(answer, tables=tables, charts=charts, comparison=report)
+    figure = for_file(sweep.figure) if report and sweep and report.is_sweep else "intervals"
+    return Findings(
+        answer,
+        tables=tables,
+        charts=charts,
+        comparison=report,
+        short_answer=answer.statements[:MAX_LEADING] if report and report.is_sweep else (),
+        short_tables=overview,
+        main_files={"plot": f"plots/{figure}.png"},
+        glance=glance,
+        views=views if layout.factors and any(record.metrics for record in records) else None,
+    )
 
 
 def _with_settings(answer: Answer, labels: Sequence[str], records: Sequence[RunRecord]) -> Answer:
@@ -85,15 +147,15 @@ def _with_settings(answer: Answer, labels: Sequence[str], records: Sequence[RunR
     return replace(answer, statements=tuple(map(explained, answer.statements)))
 
 
-def ranking_table(ranking: Ranking) -> ReportTable:
+def ranking_table(ranking: Ranking, n_rows: int = MAX_ROWS) -> ReportTable:
     """Return the table of a ranking."""
     rows = [
         Row(label, cells, "good" if standing.can_be_best else "")
         for standing, (label, *cells) in zip(ranking.standings, ranking_rows(ranking), strict=True)
     ]
-    few = f"the first {MAX_ROWS} of {len(rows):,} points; use --json for all"
+    few = f"the best {n_rows} of {len(rows):,} points; use --json for all"
     title = f"Ranking by {ranking.metric}"
-    return ReportTable(title, RANKING_HEADS, rows[:MAX_ROWS], few if rows[MAX_ROWS:] else "")
+    return ReportTable(title, RANKING_HEADS, rows[:n_rows], few if rows[n_rows:] else "")
 
 
 def comparisons_of(report: Report) -> list[ReportTable]:
@@ -115,6 +177,7 @@ def comparisons_of(report: Report) -> list[ReportTable]:
                 (part.first, "n", *figures, "verdict"),
                 rows,
                 few if len(rows) < len(part.rows) else "",
+                optional=("saved", "d", "higher in", "baseline", "mean"),
             )
         )
     return tables

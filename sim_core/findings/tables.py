@@ -5,6 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+import numpy as np
+
+from quorumlab.sim_core.analysis.events import Values, scale_of
+
 MAX_ROWS = 100
 
 
@@ -14,6 +18,8 @@ class Row(NamedTuple):
     name: str
     cells: Sequence[str]
     css_class: str = ""
+    values: Sequence[float] = ()
+    """In a table of means over a factor: those of the first metric, with NaN for a missing one."""
 
 
 class ReportTable(NamedTuple):
@@ -25,6 +31,27 @@ class ReportTable(NamedTuple):
     note: str = ""
     columns_are: str = ""
     """What the columns stand for, if they may change places with the rows."""
+    optional: Sequence[str] = ()
+    """The headings of columns that a narrow terminal may leave out, the least important first."""
+
+    @property
+    def is_map(self) -> bool:
+        """Whether all cells are means of one metric, over two factors."""
+        return any(len(row.values) > 1 for row in self.rows[:1])
+
+    def thinned(self, n_rows: int, n_columns: int) -> ReportTable:
+        """Return a table of means without the rows and columns that their neighbours imply best."""
+        values = np.array([row.values for row in self.rows])
+        if not values.size:
+            return self
+        rows, columns = _telling(values, n_rows), _telling(values.T, n_columns)
+        part = self._replace(
+            rows=[self.rows[k]._replace(values=values[k, columns].tolist()) for k in rows]
+        )
+        sizes = zip((rows, columns), values.shape, ("rows", "columns"), strict=True)
+        cut = ", ".join(f"{len(kept)} of {n:,} {noun}" for kept, n, noun in sizes if len(kept) < n)
+        part = part.columns(columns) if self.is_map else part
+        return part._replace(title=f"{self.title} ({cut})") if cut else part
 
     def turned(self) -> ReportTable:
         """Return the table with a row for each column."""
@@ -47,3 +74,21 @@ class ReportTable(NamedTuple):
         noun = self.heads[0] if self.columns_are else "row"
         title = f"{self.title} (the first {n_rows} of {len(self.rows)} {noun}s)"
         return self._replace(title=title, rows=self.rows[:n_rows])
+
+
+def _telling(values: Values, n: int) -> list[int]:
+    """Return the extreme and the outer rows, then one by one the row furthest from the lines between those."""
+    if len(values) <= n:
+        return list(range(len(values)))
+    values = values / scale_of(values[np.isfinite(values)])
+    span = np.nanmax(values) - np.nanmin(values) or 1.0
+    values = np.nan_to_num(values / span, nan=np.nanmin(values) / span - 1)  # a gap stands out
+    places, means = np.arange(len(values)), values.mean(axis=1)
+    kept = sorted(
+        [*dict.fromkeys([int(means.argmax()), int(means.argmin()), 0, len(values) - 1])][:n]
+    )
+    while len(kept) < n:
+        lines = np.array([np.interp(places, kept, column[kept]) for column in values.T]).T
+        distance = np.abs(places[:, None] - kept).min(axis=1) / len(values)
+        kept = sorted([*kept, int((np.abs(values - lines).max(axis=1) + distance).argmax())])
+    return kept

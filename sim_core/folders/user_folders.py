@@ -25,3 +25,12 @@ def private_folder() -> Path:
     found = folder.lstat()  # another user could have put code there
     is_private = found.st_uid == os.getuid() and stat.filemode(found.st_mode) == "drwx------"
     return folder if is_private else Path(tempfile.mkdtemp(prefix="quorumlab-"))
+
+
+def cache_folder() -> Path:
+    """Return the folder for files that are made once for an installation."""
+    own = Path(__file__).parents[1] / "__pycache__"
+    if is_writable(str(own)):
+        return own
+    home = f"{os.environ.get('XDG_CACHE_HOME') or '~/.cache'}/quorumlab"
+    return Path(home).expanduser() if is_writable(home) else private_folder()

@@ -3,19 +3,24 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any, ClassVar
 
+from quorumlab.sim_core.analysis.comparison.findings import Question
+from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.errors import ConfigurationError
+from quorumlab.sim_core.errors import ConfigurationError, UserError
 from quorumlab.sim_core.findings.findings import Findings
-from quorumlab.sim_core.hashing import content_hash
+from quorumlab.sim_core.findings.of_inputs import findings_of_inputs
+from quorumlab.sim_core.findings.of_points import compared
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.model_interface.model import Note
-from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs, result_relevant
-from quorumlab.sim_core.runs.point_values import flatten
+from quorumlab.sim_core.runs.plan import Plan, Point, plan_runs
+from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.text.doubts import Doubt
 from quorumlab.sim_core.text.messages import shortened
 
@@ -37,8 +42,8 @@ class Method(ABC):
     """The key with which `resume` extends it."""
     is_adaptive: ClassVar[bool] = True
     """Whether results decide on further runs."""
-    chooses_points: ClassVar[bool] = False
-    """Whether it makes all points itself. A later command then continues with the stored ones."""
+    explores: ClassVar[bool] = False
+    """Whether it chooses the values of parameters. Some may fail, and no two studies share them."""
     is_sample: ClassVar[bool] = True
     """Whether the runs of a point are replicates. If not, means say nothing, and a run may fail."""
     n_trial_runs: ClassVar[int] = 0
@@ -57,14 +62,7 @@ class Method(ABC):
 
         Points that the user gives are compared one by one, and so are the seed and uncertain inputs.
         """
-        if not self.chooses_points:
-            return {}
-        config = self.config
-        return flatten(result_relevant(config.model_part())) | {
-            STEPS: config.simulation.steps,
-            "experiment.replicates": config.experiment.replicates,
-            "comparison.cost": dict(config.comparison.cost),
-        }
+        return {}
 
     def first_round(self, points: Sequence[Point]) -> Round:
         """Check the settings, and return the runs to begin with, given the user's points."""
@@ -83,14 +81,48 @@ class Method(ABC):
     def conclude(self, so_far: History) -> Findings:
         """Return what the runs show. Some may be missing. The engine adds `warnings_of_runs`."""
 
+    def comparable(self, records: Sequence[RunRecord], name: str) -> Sequence[RunRecord]:
+        """Return those runs of the study `name` on which its points can be compared.
+
+        Raises:
+            ConfigurationError: its runs are no sample.
+        """
+        del name
+        return records
+
+    def answer(self, so_far: History, question: Question) -> Findings:
+        """Return what the runs say to a user's own question, with a `comparison`.
+
+        Raises:
+            UserError: the runs cannot be compared, or a point or a metric is unknown.
+        """
+        records, time = self.comparable(so_far.records, so_far.name), self.config.output.time
+        means = so_far.results.points if records is so_far.records else ()
+        return compared(so_far.ledger, so_far.labels, records, question, time, means)
+
+    def sensitivity(self, so_far: History, metrics: Sequence[str]) -> Findings:
+        """Return how much each factor or uncertain input matters, with the document `SENSITIVITY`.
+
+        Raises:
+            UserError: the design cannot show that, or runs are missing.
+        """
+        question = replace(Question.of(self.config), tradeoff=None)
+        if not question.one_at_a_time and not question.over_draws:
+            raise UserError(
+                f"experiment {so_far.name} has design={self.config.design.kind}; sensitivity needs points "
+                "of design=saltelli (indices), design=morris (screening) or design=one_at_a_time, or uncertain inputs"
+            )
+        question = replace(question, metrics=tuple(metrics) or question.metrics)
+        return findings_of_inputs(compare(so_far.records, so_far.labels, question))
+
+    def provisional(self, so_far: History) -> ReportTable | None:
+        """Return a table of the means so far, if the study has one. It claims nothing."""
+        del so_far
+        return None
+
     def warnings_of_runs(self, results: ExperimentResults) -> Sequence[Doubt]:
         """Return those warnings of the runs that bear on the answer."""
         return results.doubts
-
-    @property
-    def explores(self) -> bool:
-        """Whether it chooses the values of parameters. Some may fail, and no two studies share them."""
-        return self.chooses_points or not self.is_sample
 
     def changes(self, before: Method) -> dict[str, Any]:
         """Return the keys of the identity in which a stored study differs, with its values."""
@@ -108,10 +140,57 @@ class Method(ABC):
             for key, old in self.changes(before).items()
         ]
 
-    def continued_points(self, before: ExperimentConfig, points: Sequence[Point]) -> list[Point]:
-        """Return the points that it chose under a stored configuration, as points of this one."""
+    def conflicts_of_checks(self, judge_otherwise: Callable[[], bool]) -> list[str]:
+        """Return why it cannot continue under other checks, given a test whether they fail other runs."""
+        del judge_otherwise
+        return []
+
+    def is_identified_by(self, key: str, other: str) -> bool:
+        """Return whether the keys of two plans show that they are the same study."""
+        return key == other
+
+    def starts_over(self, before: Method) -> bool:
+        """Return whether a stored study that it conflicts with makes way for it unasked."""
         del before
-        return list(points)
+        return False
+
+    def continued(
+        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Sequence[RunRow]
+    ) -> Plan:
+        """Return a first plan with what the rounds of a stored study have added to it."""
+        del before, points, rows
+        return first
+
+    def stored_round(self, points: Sequence[Point], rows: Sequence[RunRow]) -> Round:
+        """Return the smallest round that has these stored runs."""
+        counts = {row.point: row.replicate + 1 for row in sorted(rows, key=lambda r: r.replicate)}
+        return Round(points, [counts.get(index, 0) for index in range(len(points))])
+
+    def given_points(self, stored: Sequence[Point]) -> list[Point]:
+        """Return those of the stored points with which the user has started it."""
+        return list(stored)
+
+    def when_extended(self) -> dict[str, Any]:
+        """Return the settings with which `resume` extends it. By default, any conflict is refused."""
+        return {"experiment.keep_old": False}
+
+    def how_to_extend(self, name: str) -> str:
+        """Return the command that adds runs with the files that the study began with, if there is one."""
+        return f"quorumlab resume {name} {self.size_key}=N"
+
+    def how_to_go_back(self) -> str:
+        """Say how to get the result from before points were added, if that is possible."""
+        return "run its earlier command again"
+
+    def advice_on_conflict(self, name: str, *, has_other_files: bool) -> str:
+        """Say what to do if the name belongs to a study that this one cannot continue."""
+        command = self.how_to_extend(name) if has_other_files else ""
+        return (
+            f"You can only add {self.can_add}. Change or omit experiment.name, or add "
+            "experiment.keep_old=true to keep the old experiment under a dated name"
+            + ("" if self.explores else " and compare with it")
+            + (f". To extend it with the files that it began with: {command}" if command else "")
+        )
 
     def plan(self, asked: Round) -> Plan:
         """Return the runs of a round, with their keys.
@@ -137,9 +216,11 @@ class Method(ABC):
 
     def name_key(self, key: str) -> str:
         """Return the hash in a generated name, given the key, which changes with each new point."""
-        if not self.chooses_points:
-            return key
-        return content_hash([self.identity(), self.config.experiment.seed])
+        return key
+
+    def beyond_key(self) -> list[Any]:
+        """Return what else tells two of its experiments apart, if their generated names are the same."""
+        return []
 
     @property
     def most_replicates(self) -> int:

@@ -80,6 +80,11 @@ class History:
         counted = Counter(record.point_index for record in self.records)
         return [counted[index] for index in range(len(self.labels))]
 
+    def with_records(self, records: Sequence[RunRecord]) -> History:
+        """Return the history with the same runs, read with further metrics or in other units."""
+        results = ExperimentResults(list(records), self.experiment.points, self.ledger)
+        return History(self.ledger, self.experiment, results)
+
     def records_of(self, replicates: range) -> list[RunRecord]:
         """Return the runs of some replicates, without reading the others."""
         values = [point["values"] for point in self.experiment.points]

@@ -46,6 +46,4 @@ def _judgement(config: ExperimentConfig) -> list[Any]:
     """Return the settings that change the states or numbers of stored runs, or the points chosen."""
     checks = config.validation.expectations if config.validation.mode == "strict" else ()
     found = [[dump_for_key(each) for each in checks], dict(config.comparison.cost)]
-    if (method := method_of(config)).chooses_points:
-        return [*found, method.identity(), config.uncertainty.identity()]
-    return found
+    return [*found, *method_of(config).beyond_key()]

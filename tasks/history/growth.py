@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Sequence
 from functools import cached_property
 from importlib.metadata import version
@@ -15,7 +14,6 @@ from quorumlab.sim_core.ledger.row_checks import label_of, readable_config, stor
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.ledger.validation import finished_runs
-from quorumlab.sim_core.methods.base import STEPS
 from quorumlab.sim_core.methods.choice import method_of
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.model_interface.provenance import Provenance
@@ -36,10 +34,9 @@ def experiment_to_continue(
     existing = ledger.experiment(plan.name)
     if existing is None or existing.key == plan.key or existing.state == State.FINISHED:
         return existing
-    if method_of(config).chooses_points:  # its key changes with each round
-        return existing
     earlier = earlier_experiment(ledger, plan.name)
-    return earlier if earlier is not None and earlier.key == plan.key else existing
+    is_earlier = earlier is not None and method_of(config).is_identified_by(plan.key, earlier.key)
+    return earlier if is_earlier else existing
 
 
 def has_results(ledger: Ledger, existing: Experiment) -> bool:
@@ -65,16 +62,7 @@ class Growth:
         method, plan = self._method, self._first
         if not method.is_adaptive or plan.replicates or self._other_steering:
             return plan
-        rows = self._ledger.runs_of(plan.name)
-        registered = Counter(row.point for row in rows)
-        if method.chooses_points:
-            points = method.continued_points(*self._stored)
-            return method.plan(Round(points, [registered[index] for index in range(len(points))]))
-        had = {row.run_key: registered[row.point] for row in rows}
-        asked = Counter(run.point for run in plan.runs)
-        first = (run for run in plan.runs if run.spec.replicate == 0)
-        counts = [max(asked[run.point], had.get(run.spec.run_key, 0)) for run in first]
-        return method.plan(Round(plan.points, counts))
+        return method.continued(plan, *self._stored, self._ledger.runs_of(plan.name))
 
     def check(self) -> None:
         """Check that the command only repeats or extends the experiment.
@@ -84,15 +72,10 @@ class Growth:
         """
         if not self._conflicts:
             return
-        name, method = self._first.name, self._method
-        way_out = f". To extend it with the files that it began with: quorumlab resume {name} {method.size_key}=N"
-        has_way_out = not method.chooses_points and _changed_files(self._existing, self._config)
+        name, files = self._first.name, _changed_files(self._existing, self._config)
         raise ExperimentConflict(
             f"experiment {name!r} exists with different settings: {'; '.join(self._conflicts)}. "
-            f"You can only add {method.can_add}. Change or omit experiment.name, or add "
-            "experiment.keep_old=true to keep the old experiment under a dated name"
-            + ("" if method.explores else " and compare with it")
-            + (way_out if has_way_out else "")
+            + self._method.advice_on_conflict(name, has_other_files=bool(files))
         )
 
     def why_start_over(self) -> str | None:
@@ -102,7 +85,7 @@ class Growth:
             return None
         if existing.key != self.plan.key and (reason := self._why_outdated()):
             return reason
-        if self._conflicts and (config.experiment.keep_old or self._only_gets_longer()):
+        if self._conflicts and (config.experiment.keep_old or self._makes_way()):
             return f"{existing.name} exists with different settings: {'; '.join(self._conflicts)}"
         return None
 
@@ -110,16 +93,9 @@ class Growth:
     def _stored(self) -> tuple[ExperimentConfig, list[Point]]:
         return stored_points(self._existing)
 
-    def _only_gets_longer(self) -> bool:
-        """Return whether it gets more steps, as any study may, but had chosen its points with fewer."""
-        method, before = self._method, method_of(self._stored[0])
-        if (
-            not (method.chooses_points and before.chooses_points)
-            or self._conflicts != self._other_steering
-        ):
-            return False
-        is_longer = before.config.simulation.steps < self._config.simulation.steps
-        return is_longer and method.changes(before).keys() == {STEPS}
+    def _makes_way(self) -> bool:
+        before = method_of(self._stored[0])
+        return self._method.starts_over(before) and self._conflicts == self._other_steering
 
     def _why_outdated(self) -> str | None:
         """Return why today's code cannot add to the experiment, or None if it can."""
@@ -140,23 +116,25 @@ class Growth:
     @cached_property
     def _other_steering(self) -> list[str]:
         """Why the method would not have chosen the stored runs."""
+        method, before = self._method, method_of(self._stored[0])
+        return method.conflicts(before) or method.conflicts_of_checks(self._checks_fail_other_runs)
+
+    def _checks_fail_other_runs(self) -> bool:
         before, config = self._stored[0], self._config
-        conflicts = self._method.conflicts(method_of(before))
-        if conflicts or not self._method.chooses_points:
-            return conflicts
-        if steering_checks(before) != steering_checks(config):
-            runs = finished_runs(self._ledger, self._existing.name)
-            then, now = (Steering(self._ledger, each).failing(runs) for each in (before, config))
-            if then.keys() != now.keys():
-                return ["its points were chosen while other runs passed validation.expectations"]
-        return []
+        if steering_checks(before) == steering_checks(config):
+            return False
+        runs = finished_runs(self._ledger, self._existing.name)
+        then, now = (Steering(self._ledger, each).failing(runs) for each in (before, config))
+        return then.keys() != now.keys()
 
     @cached_property
     def _conflicts(self) -> list[str]:
         existing, config = self._existing, self._config
         if existing.key == self.plan.key:
-            was_chosen = method_of(readable_config(existing)).chooses_points
-            return self._other_steering if self._method.is_adaptive or was_chosen else []
+            is_same = method_of(readable_config(existing)).is_identified_by(
+                existing.key, self.plan.key
+            )
+            return [] if is_same and not self._method.is_adaptive else self._other_steering
         before, points = self._stored
         conflicts = _other_inputs(existing, before, config) or self._other_steering
         if not conflicts and before.simulation.steps > config.simulation.steps:

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.tasks.mlflow.client import search_runs
+from quorumlab.tasks.mlflow.creation import OWN_RUN
 
 if TYPE_CHECKING:
     from mlflow import MlflowClient
@@ -78,7 +79,7 @@ def additions_to(
     def is_added(*item: object) -> bool:
         return _hash(*item) not in written
 
-    lines = [line for line in data.tags.get(NOTE, "").splitlines() if is_added("line", line)]
+    lines = [line for line in _note_of(run).splitlines() if is_added("line", line)]
     tags = {key: value for key, value in data.tags.items() if not key.startswith(NEVER_COPIED)}
     return Additions(
         run=run,
@@ -113,11 +114,16 @@ def tags_to_update(run: Run, wanted: Mapping[str, str]) -> dict[str, str]:
     present, written, tags = run.data.tags, _written(run.data.tags), dict(wanted)
     if _hash("tag", NAME, present.get(NAME)) not in written:
         del tags[NAME]
-    lines = (x for x in present.get(NOTE, "").splitlines() if _hash("line", x) not in written)
+    lines = (x for x in _note_of(run).splitlines() if _hash("line", x) not in written)
     if note := "\n".join(lines).strip():
         joined = f"{tags[NOTE]}\n\n{note}".strip()
         tags[NOTE] = joined if len(joined) <= MAX_TAG else note
     return {key: value for key, value in tags.items() if present.get(key) != value}
+
+
+def _note_of(run: Run) -> str:
+    """Return a run's description as it was before the run had its id."""
+    return str(run.data.tags.get(NOTE, "")).replace(f"&run_uuid={run.info.run_id}", OWN_RUN)
 
 
 def _written(tags: Mapping[str, str]) -> set[str]:

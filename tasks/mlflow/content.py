@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from pathlib import Path
 from typing import Any, Literal
+from urllib.parse import quote
 
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.intervals import Interval
@@ -25,6 +26,7 @@ from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.runs.run_row import ENDED, State
 from quorumlab.sim_core.text.escaping import csv_lines, for_json, for_markdown, mlflow_keys
 from quorumlab.sim_core.text.messages import shortened
+from quorumlab.tasks.mlflow.creation import OWN_RUN
 from quorumlab.tasks.mlflow.curves import (
     BOUNDS,
     MAX_ROWS,
@@ -35,7 +37,7 @@ from quorumlab.tasks.mlflow.curves import (
     system_metrics,
 )
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import findings_in_markdown
+from quorumlab.tasks.report.markdown import figure_of, findings_in_markdown
 
 FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
@@ -132,7 +134,7 @@ def contents_of(
         metrics=found.metrics,
         curves=lambda: [*_round_curves(outcome), *system_metrics(folder)],
         folder=folder,
-        note=_within_limit(describe_experiment(outcome)),
+        note=_within_limit(describe_experiment(outcome, figure_of(folder, found))),
         lacks_runs=outcome.state != State.FINISHED,
         accepts_failures=not found.is_sample,
     )
@@ -335,7 +337,7 @@ def _within_limit(note: str) -> str:
     return note[:MAX_NOTE].rpartition("\n")[0] + "\n\nThe rest is in `report.html`."
 
 
-def describe_experiment(outcome: Outcome) -> str:
+def describe_experiment(outcome: Outcome, figure: Path | None = None) -> str:
     """Return a text for the experiment's run, in Markdown: its answer, and how it ended."""
     counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
     verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
@@ -344,7 +346,8 @@ def describe_experiment(outcome: Outcome) -> str:
         text += " In curves, runs that stopped early keep their final value."
     if any(max(r.horizon, r.ledger_rows) > FEWER_ROWS for r in outcome.results.records):
         text += f" {SPANS}" * outcome.conclusion.is_sample
-    parts = [findings_in_markdown(outcome.conclusion, "**{}**"), text]
+    address = f"get-artifact?path=plots/{quote(figure.name)}{OWN_RUN}" if figure else ""
+    parts = [findings_in_markdown(outcome.conclusion, "**{}**", address), text]
     if comparison is not None:
         adjusted = ", adjusted after Holm" * bool(comparison.n_tests)
         parts.append(f"All comparisons{adjusted}: `comparison.json`")

@@ -25,6 +25,8 @@ if TYPE_CHECKING:  # importing it takes seconds
     from mlflow.entities import Run
 
 LACKS_FILES = "quorumlab.lacks_files"
+OWN_RUN = "&run_uuid=RUN"
+"""In a tag, this ends the address of a file of the same run, whose id is not known before."""
 
 
 class NewRun(NamedTuple):
@@ -56,7 +58,12 @@ def create_run(client: MlflowClient, new: NewRun, upload: Callable[[str], bool])
     fault_point("publish.created")
     has_files = upload(run)  # now, because MLflow reads all values of a run to find its folder
     metrics = [Metric(*value) for value in new.metrics]
-    client.log_batch(run, metrics, [Param(*param) for param in new.params.items()])
+    links = [
+        RunTag(k, v.replace(OWN_RUN, f"&run_uuid={run}"))
+        for k, v in new.tags.items()
+        if OWN_RUN in v
+    ]
+    client.log_batch(run, metrics, [Param(*param) for param in new.params.items()], links)
     fault_point("publish.logged")
     if not has_files:
         client.set_tag(run, LACKS_FILES, "true")

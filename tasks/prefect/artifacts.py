@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import contextvars
 import logging
 import threading
@@ -31,7 +32,7 @@ from quorumlab.tasks.report.markdown import findings_in_markdown
 
 LOG = logging.getLogger("quorumlab")
 UPDATE_SECONDS, CLOSE_SECONDS = 3.0, 5.0
-MAX_VERDICTS = 500
+MAX_VERDICTS, MAX_FIGURE_BYTES = 500, 500_000
 MAX_SENTENCES = 20
 MAX_COLUMNS = 4
 """Points with a column each in the table of results; more points have a row each."""
@@ -101,9 +102,16 @@ def show_outcome(outcome: Outcome, log: Log = LOG) -> None:
     if (answer := outcome.answer) is not None:
         lines = [*(f"- {text}" for text in answer.texts), *(f"Warning: {t}" for t in warnings)]
         log.info("%s", "\n".join([answer.heading, *lines]))
-        text = findings_in_markdown(outcome.conclusion)
+        text = findings_in_markdown(outcome.conclusion, figure=inline_figure(outcome))
         first = for_markdown(next(iter(answer.texts), "the answer"))
         create_markdown_artifact(text, key="best", description=f"{name}: {first}")
+
+
+def inline_figure(outcome: Outcome) -> str:
+    """Return the answer's picture as an address that holds it, since Prefect serves no files."""
+    if outcome.figure is None or outcome.figure.stat().st_size > MAX_FIGURE_BYTES:
+        return ""
+    return f"data:image/png;base64,{base64.b64encode(outcome.figure.read_bytes()).decode()}"
 
 
 def _show_tables(name: str, found: Findings) -> None:

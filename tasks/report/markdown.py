@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from pathlib import Path
 
 from quorumlab.sim_core.analysis.comparison.answer import Statement
 from quorumlab.sim_core.findings.findings import Findings
@@ -11,10 +12,11 @@ from quorumlab.sim_core.text.escaping import for_markdown
 MAX_WARNINGS = 20
 
 
-def findings_in_markdown(found: Findings, title: str = "# {}") -> str:
+def findings_in_markdown(found: Findings, title: str = "# {}", figure: str = "") -> str:
     """Return the answer below a heading in the format `title`.
 
     The warnings follow its headline, so a page that shows only the beginning has both.
+    `figure` is the address of the answer's picture.
     """
     answer = found.answer
     first = found.headline if found.warnings else answer.statements
@@ -23,9 +25,16 @@ def findings_in_markdown(found: Findings, title: str = "# {}") -> str:
         _as_list(first),
         *(f"**Warning:** {for_markdown(str(each))}" for each in found.warnings[:MAX_WARNINGS]),
         _as_list(each for each in answer.statements if each not in first),
+        f"![The answer as a chart]({figure})" if figure else "",
         *map(for_markdown, answer.notes),
     ]
     return "\n\n".join(filter(None, parts))
+
+
+def figure_of(folder: Path, found: Findings) -> Path | None:
+    """Return the picture of the answer, if an experiment's folder has it."""
+    file = folder / found.main_files.get("plot", "")
+    return file if file.is_file() else None
 
 
 def _as_list(statements: Iterable[Statement]) -> str:

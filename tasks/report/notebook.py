@@ -21,6 +21,6 @@ def notebook_view(name: str, records: Sequence[RunRecord], found: Findings, svg:
         n_finished=sum(record.state == State.FINISHED for record in records),
         error=next((record.error.partition("\n")[0] for record in records if record.error), None),
         found=found,
-        tables=[table.head(MAX_ROWS) for table in found.overview],
+        tables=[table.head(MAX_ROWS) for table in found.overview[bool(found.glance) :]],
         picture=svg and base64.b64encode(svg.encode()).decode(),
     )

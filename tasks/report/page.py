@@ -21,6 +21,7 @@ from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
 from quorumlab.sim_core.analysis.comparison.verdicts import MIN_MEAN
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import ExperimentResults
+from quorumlab.sim_core.charts.browser import vega_script
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import MARKS
@@ -77,8 +78,14 @@ def template(name: str = "report") -> Template:
     from jinja2 import Environment
 
     environment = Environment(autoescape=True, trim_blocks=True)
-    environment.filters |= {"percent": percent, "plain": plain}
+    environment.filters |= {"percent": percent, "plain": plain, "digest": _digest}
+    environment.policies["json.dumps_kwargs"] = {"separators": (",", ":"), "allow_nan": False}
     return environment.from_string((FOLDER / f"{name}.html.jinja").read_text("utf-8"))
+
+
+def _digest(text: str) -> str:
+    """Return what allows a style or a script under a content security policy."""
+    return f"'sha256-{base64.b64encode(hashlib.sha256(text.encode()).digest()).decode()}'"
 
 
 def write_report(subject: ReportData, pictures: Gallery, file: Path) -> None:
@@ -100,11 +107,16 @@ def report_page(subject: ReportData, pictures: Gallery) -> str:
     sections = {title: list(charts) for title, charts in pictures.items()}
     appendix = sections.pop(APPENDIX, [])
     lead = next(iter(sections.values())).pop(0) if sections else None
-    digest = base64.b64encode(hashlib.sha256(style.encode()).digest()).decode()
+    is_sweep = found.comparison is not None and found.comparison.is_sweep
+    has_factors = found.views is not None and "Factors" in pictures
+    views = found.views().for_page() if found.views and has_factors else None
+    scripts = [vega_script(), (FOLDER / "explorer.js").read_text("utf-8")] if views else []
     return template().render(
         subject=subject,
         report=report,
-        style_digest=digest,
+        is_sweep=is_sweep,
+        views=views,
+        scripts=scripts,
         style=style,
         found=found,
         marks=MARKS,

@@ -17,11 +17,12 @@ from quorumlab.sim_core.analysis.comparison.claims import (
     worded,
 )
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
-from quorumlab.sim_core.analysis.comparison.effects import Effect
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent, some
 from quorumlab.sim_core.analysis.comparison.further import on_curves, on_inputs, on_ranges
 from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking
+from quorumlab.sim_core.analysis.comparison.sweeps import sentences
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
 from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.analysis.comparison.verdicts import (
     EXPLAINED,
@@ -36,6 +37,8 @@ CAUTION = "Caution:"
 MAX_FINDINGS = 8
 MAX_OTHERS = 3
 MAX_RANKINGS = 3
+MAX_RESPONSES, ROOM = 5, 600
+"""The metrics of a sweep that get a sentence, and the characters after which no further one does."""
 FEW_RUNS = 20
 """Up to this many runs per point, the answer says what they can miss."""
 COUNTED = {
@@ -80,6 +83,8 @@ class Answer:
     statements: tuple[Statement, ...]
     notes: tuple[str, ...]
     """What is true of all statements, and what to ask next. Each is said once, below them."""
+    legend: str = ""
+    """The one of the `notes` that explains ± and p."""
 
     @property
     def texts(self) -> list[str]:
@@ -99,6 +104,8 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
         legend = "There is only one point. ± gives the 95 % confidence interval of its mean."
         notes = tuple(on_ranges(report)) or (legend,)
         return Answer(f"{report.baseline}{step}", (*means, *further), notes)
+    if report.is_sweep and report.sweep is not None:
+        return _of_sweep(report, report.sweep, further)
     rest = () if report.tornados else report.beside_rankings.comparisons
     findings = most_significant([c for c in rest if _is_told(c)], limit)
     leading, more = _leading_rankings(report)
@@ -108,9 +115,9 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     statements += tradeoff if is_priced else []
     statements += [*map(_of_ranking, leading), *more, *([] if is_priced else tradeoff)]
     statements += [] if report.tornados else _other_metrics(report, findings)
-    for ranking in report.rankings[:1]:
-        prefix = f"{ranking.metric}: " if len(report.rankings) > 1 else ""
-        statements += [s._replace(claim=prefix + s.claim) for s in _of_effects(ranking.effects)]
+    if (sweep := report.sweep) is not None and len(sweep.layout.factors) > 1:
+        ranked = [r for r in sweep.responses if r.metric in [*report.best][:1] and r.shown]
+        statements += [_of_response(sweep, response) for response in ranked]
     statements += map(_of_comparison, _by_metric(findings, report))
     is_part = len(rest) < len(report.comparisons)
     if untold := [c for c in rest if _is_told(c) and c not in findings]:
@@ -120,7 +127,70 @@ def answer_of(report: Report, limit: int = MAX_FINDINGS) -> Answer:
     statements += further
     heading = "Which point is best?" if leading else f"Compared with {report.baseline}{step}"
     heading = "Which factor matters?" if report.tornados else heading
-    return Answer(heading, tuple(_said_once(statements)), tuple(_notes(report, rest)))
+    return Answer(
+        heading, tuple(_said_once(statements)), tuple(_notes(report, rest)), _legend(report, rest)
+    )
+
+
+def _of_sweep(report: Report, sweep: Sweep, further: Sequence[Statement]) -> Answer:
+    """Return what is missing, then how each metric depends on the factors, with its best point."""
+    statements = [Statement(text) for text in sentences.on_gaps(sweep)]
+    rankings = {ranking.metric: ranking for ranking in report.rankings}
+    n_told, n_found = 0, sum(response.has_finding for response in sweep.responses)
+    is_ranked = False
+    for n_told, response in enumerate(sweep.responses[:n_found], 1):
+        ranking = rankings.get(response.metric)
+        if response.has_sentence:
+            statements.append(_of_response(sweep, response, ranking if is_ranked else None))
+        if response.outcomes and not (response.shown and n_told > 1):
+            statements.append(
+                Statement(sentences.on_outcomes(sweep, response), lead=response.metric)
+            )
+        if ranking and not is_ranked:
+            statements, is_ranked = [*statements, _of_ranking(ranking)], True
+        is_full = n_told >= MAX_RESPONSES or sum(len(each.text) for each in statements) > ROOM
+        if is_full and n_found - n_told > 1:
+            break
+    statements += map(Statement, sentences.on_the_rest(sweep, sweep.responses[n_told:]))
+    statements += map(_of_ranking, () if is_ranked else report.rankings[:1])
+    statements += _of_tradeoff(report.tradeoff)[:1] if report.tradeoff else []
+    factors = [factor.name for factor in sweep.layout.factors]
+    names = some(factors) if len(factors) < 4 else f"the {len(factors)} factors"
+    heading = f"How do the results{' at the last step' * report.is_last_step} depend on {names}?"
+    return Answer(heading, (*_said_once(statements), *further), tuple(_notes_on_sweep(sweep)))
+
+
+def _of_response(sweep: Sweep, response: Response, ranking: Ranking | None = None) -> Statement:
+    cautions = [caution for effect in response.shown for caution in effect.cautions]
+    cautions = list({caution.gist: caution for caution in reversed(cautions)}.values())[::-1]
+    if undefined := sentences.on_undefined(sweep.layout, response):
+        cautions.insert(0, Caution(undefined))
+    claim = Claim(sentences.on_response(sweep.layout, response))
+    if ranking is not None:
+        leader, n_more = ranking.standings[0].label, len(ranking.best) - 1
+        others = (
+            f", or one of {n_more:,} others" if n_more > 1 else f" or {ranking.best[-1]}" * n_more
+        )
+        claim = Claim(f"{claim.words}. Best: {leader}{others}", (leader,))
+        cautions += [Caution(each.gist) for each in ranking.cautions if not n_more]
+    return _stated(claim, tuple(cautions), response.metric)
+
+
+def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
+    first = sweep.responses[0]
+    column, sizes = first.column, sorted(map(len, first.column.finite.values()))
+    yield from sentences.on_fit(first)
+    if any(response.unconfirmed for response in sweep.responses):
+        yield "So few replicates can confirm little. Run five or more."
+        return
+    if column.is_exact or column.are_copies or not sweep.layout.is_grid:
+        return
+    if (n := sizes[(len(sizes) - 1) // 2]) == 1:
+        yield "With one run of each point, nothing is tested. These shapes may owe something to chance."
+    elif first.outcomes and n <= FEW_RUNS:
+        yield f"With {n:,} replicates, the shares of the two outcomes are rough. For better ones, run 100."
+    elif not first.shown and not all(effect.is_small or effect.is_zero for effect in first.effects):
+        yield f"An effect can hide in the noise of {n:,} replicates. Four times as many halve the noise."
 
 
 def _stated(
@@ -191,16 +261,6 @@ def _other_metrics(report: Report, findings: Sequence[Comparison]) -> list[State
         names = names if set(names[:2]) != set(names) and report.n_points > 2 else []
         text = "the points differ in {}"
     return [Statement(text.format(some(list(dict.fromkeys(names)))))] if names else []
-
-
-def _of_effects(effects: Sequence[Effect]) -> list[Statement]:
-    """Return a statement per effect, but only one for all interactions that are not shown."""
-    absent = [effect for effect in effects if not effect.means and not effect.is_shown]
-    if len(absent) < 2:
-        absent = []
-    found = [_stated(effect.claim, effect.cautions) for effect in effects if effect not in absent]
-    counted = Statement(f"{len(absent)} pairs of factors have no clear interaction")
-    return [*found, counted] if absent else found
 
 
 def _by_metric(comparisons: Iterable[Comparison], report: Report) -> list[Comparison]:
@@ -307,18 +367,23 @@ def _notes(report: Report, shown: Sequence[Comparison]) -> Iterator[str]:
     for expression in list(dict.fromkeys(c.expression for c in crossings if c))[:MAX_OTHERS]:
         yield f"To judge by {expression} instead, run compare with --metric {shlex.quote(expression)}"
     yield from on_ranges(report)
-    if any(c.found.ci_low is not None and c.spread is None for c in shown):
-        pairs = f", from {report.pairs}" if report.beside_rankings.saved else ""
-        yield (
-            f"± is the {percent(1 - report.alpha)} margin of error{pairs}. "
-            "The smaller p, the less chance explains a difference."
-        )
+    yield from filter(None, [_legend(report, shown)])
     if line := few_runs(report):
         yield line
     if not report.rankings and not report.tornados and report.n_points >= MIN_POINTS:
         yield "To find the best point, run compare with --metric NAME:higher or :lower."
     if report.hint and shown:
         yield report.hint
+
+
+def _legend(report: Report, shown: Sequence[Comparison]) -> str:
+    if not any(c.found.ci_low is not None and c.spread is None for c in shown):
+        return ""
+    pairs = f", from {report.pairs}" if report.beside_rankings.saved else ""
+    return (
+        f"± is the {percent(1 - report.alpha)} margin of error{pairs}. "
+        "The smaller p, the less chance explains a difference."
+    )
 
 
 def few_runs(report: Report) -> str:

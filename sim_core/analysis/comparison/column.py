@@ -24,9 +24,9 @@ from quorumlab.sim_core.analysis.comparison.over_steps import (
     crossing,
     early_ends,
 )
-from quorumlab.sim_core.analysis.comparison.pairing import Key, Outcomes, as_values, sample
+from quorumlab.sim_core.analysis.comparison.pairing import Key, Outcomes, Sample, as_values, sample
 from quorumlab.sim_core.analysis.comparison.tails import Tails
-from quorumlab.sim_core.analysis.events import Values, is_constant
+from quorumlab.sim_core.analysis.events import ROUNDING, Values, is_constant, scale_of
 from quorumlab.sim_core.metrics.meanings import Direction, Metric
 
 READINGS_APART = 0.1
@@ -115,6 +115,21 @@ class Column:
         found = (self.finite.get(label, np.empty(0)) for label in labels)
         return all(len(values) >= least and is_constant(values) for values in found)
 
+    def is_shifted(self, pairs: Sample) -> bool:
+        """Return whether the runs of two points vary, but always differ by the same amount.
+
+        Small counts do so by chance. So the difference must far exceed their spread, or hold for
+        several different values.
+        """
+        own, other = pairs.values, pairs.baseline
+        if self.is_binary or self.is_measured or not pairs.is_paired or len(own) < RUNS_FOR_A_FACT:
+            return False
+        scale = scale_of(own, other)
+        apart, spread = own / scale - other / scale, np.ptp(other / scale)
+        if np.ptp(apart) > ROUNDING or min(abs(apart[0]), spread) <= ROUNDING:
+            return False
+        return bool(abs(apart[0]) > 2 * spread) or len(np.unique(other)) >= RUNS_FOR_A_FACT
+
     def is_measured_once(self, label: str) -> bool:
         """Return whether the runs of a point share a single measurement."""
         return label in self.batch_sizes and len(self.finite[label]) == 1
@@ -176,7 +191,9 @@ class Column:
             sides = (claim.sample.values, claim.sample.baseline)
             if not self.has_chance and all(map(is_constant, sides)):
                 yield SEED_WITHOUT_EFFECT
-        elif not self.is_exact and claim.found.test != Method.NONE:
+        elif not (
+            self.is_exact or claim.found.test == Method.NONE or self.is_shifted(claim.sample)
+        ):
             yield self.tails.caution(claim)
 
     def crossing(self, evidence: Evidence, shown: int) -> Crossing | None:

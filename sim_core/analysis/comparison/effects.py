@@ -1,4 +1,4 @@
-"""The effect of each factor of a grid, and whether two factors interact.
+"""The released field `effects` of a ranking. Answers use the stronger tests of `sweeps`.
 
 The F tests do not assume equal variances or correlations. They are those of Greenhouse and
 Geisser (1959) for shared seeds, and of Brunner, Dette and Munk (1997) for independent runs.
@@ -121,7 +121,7 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
         caution = None
         if is_shown and p is not None and not column.is_binary:
             effect, name = _projection(shape, term) @ means, " and ".join(names)
-            caution = _tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
+            caution = tail_caution(effect, samples, p, alpha, name, is_paired=not is_independent)
         elif is_shown and p is None and not (column.has_chance or column.is_exact):
             caution = ONLY_IF_EXACT if column.are_copies else SEED_WITHOUT_EFFECT
         cautions = (timing if is_shown else ()) + ((caution,) if caution else ())
@@ -131,7 +131,7 @@ def factor_effects(factors: Sequence[Factor], column: Column) -> tuple[Effect, .
     return tuple(effects)
 
 
-def _tail_caution(
+def tail_caution(
     effect: Values, samples: Sequence[Values], p: float, alpha: float, name: str, *, is_paired: bool
 ) -> Caution | None:
     """Return a caution if the runs on one side of an effect have a long tail towards the other."""

@@ -78,7 +78,7 @@ FIGURES: dict[str, Callable[[Comparison], str]] = {
     "mean": lambda c: plain(c.found.mean),
     "difference": lambda c: c.amount,
     "d": lambda c: "-" if c.found.effect_size is None else f"{c.found.effect_size:+.2f}",
-    "p": lambda c: _probability(c.p_adjusted),
+    "p": lambda c: _probability(None if c.is_fact else c.p_adjusted),
     "saved": lambda c: c.saved,
 }
 """Cell formatters by column heading, from left to right."""
@@ -142,8 +142,8 @@ def inconclusive(n: int) -> str:
     return f"inconclusive (n≈{n})" if n < 1_000 else f"inconclusive (n≈{n / 1_000:g}k)"
 
 
-def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
-    """Return the legend of the tables. Narrow tables have no `d` and `saved` columns."""
+def explanations(report: Report) -> list[str]:
+    """Return the legend of the tables."""
     if report.uncertainty is not None and report.comparisons:
         return [
             f"( ): the central {percent(1 - report.alpha)} of the draws.",
@@ -155,9 +155,8 @@ def explanations(report: Report, *, is_wide: bool = True) -> list[str]:
     lines = [
         f"±: {percent(1 - report.alpha)} confidence interval, not adjusted for multiple tests.",
         f"p: Holm-adjusted for {report.n_tests} test{'s' * (report.n_tests != 1)}; significant below {report.alpha:g}.",
+        "d: effect size. saved: share of the variance that pairing removed.",
     ]
-    if is_wide:
-        lines.append("d: effect size. saved: share of the variance that pairing removed.")
     is_open = any(c.replicates_needed for c in report.comparisons)
     is_small = any(c.is_small and c.verdict != Verdict.EQUAL for c in report.comparisons)
     if is_open:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -9,11 +10,12 @@ from functools import cached_property
 from operator import ne
 from typing import Any
 
-from quorumlab.sim_core.analysis.comparison.formatting import plain
 from quorumlab.sim_core.analysis.intervals import Interval, point_intervals
 from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.model_registry import point_names
 from quorumlab.sim_core.runs.point_values import differing_settings
+
+TYPED_DIGITS = 6
 
 
 @dataclass(frozen=True)
@@ -53,9 +55,10 @@ class Factor:
 
     @cached_property
     def is_number(self) -> bool:
-        """Whether all values are numbers."""
+        """Whether all values are finite numbers."""
         return all(
-            isinstance(value, int | float) and not isinstance(value, bool) for value in self.values
+            isinstance(value, int | float) and not isinstance(value, bool) and abs(value) < math.inf
+            for value in self.values
         )
 
     @cached_property
@@ -70,7 +73,36 @@ class Factor:
             return "(none)"
         if isinstance(value, bool):
             return "true" if value else "false"
-        return plain(value) if isinstance(value, float) else str(value)
+        if not isinstance(value, float):
+            return str(value)
+        is_whole = value.is_integer() or abs(value) >= 10**self._digits
+        return f"{value:.0f}" if is_whole and abs(value) < 1e9 else f"{value:.{self._digits}g}"
+
+    @cached_property
+    def _digits(self) -> int:
+        """Values are shown as they were typed. Computed ones get the digits that tell them apart."""
+        numbers = [level for level in self.levels if isinstance(level, float)]
+        are_typed = all(f"{x:.{TYPED_DIGITS}g}" == f"{x:.12g}" or x.is_integer() for x in numbers)
+        least = TYPED_DIGITS if are_typed else 3
+        return next(
+            n
+            for n in range(least, 18)
+            if len({f"{x:.{n}g}" for x in numbers}) == len(numbers) or n == 17
+        )
+
+
+def varying_factors(points: Sequence[PointResult]) -> list[Factor]:
+    """Return a factor for each setting that varies."""
+    keys = dict.fromkeys(key for point in points for key in point.values)
+    factors = [
+        Factor(_name_of(key), tuple(point.values.get(key) for point in points)) for key in keys
+    ]
+    return [factor for factor in factors if len(factor.levels) > 1]
+
+
+def _name_of(key: str) -> str:
+    """A parameter that is called `kind` has the key of its section, as the choice of a group does."""
+    return "kind" if key == "parameters" else key.removeprefix("parameters.")
 
 
 def factors_of(points: Sequence[PointResult]) -> list[Factor]:
@@ -82,12 +114,7 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
     >>> [factor.name for factor in factors_of([PointResult("", v, {}) for v in values])]
     ['a', 'b']
     """
-    keys = dict.fromkeys(key for point in points for key in point.values)
-    factors = [
-        Factor(key.removeprefix("parameters."), tuple(point.values.get(key) for point in points))
-        for key in keys
-    ]
-    kept = [factor for factor in factors if len(factor.levels) > 1]
+    kept = varying_factors(points)
     for factor in sorted(kept, key=lambda f: len(f.name), reverse=True):
         if any(other is not factor and _follows(factor, other) for other in kept):
             kept = [other for other in kept if other is not factor]
@@ -96,8 +123,12 @@ def factors_of(points: Sequence[PointResult]) -> list[Factor]:
 
 def factors_of_runs(labels: Sequence[str], records: Sequence[RunRecord]) -> list[Factor]:
     """Return the factors that vary between the points of some runs."""
-    settings = _differing_settings(labels, records)
-    return factors_of([PointResult("", values, {}) for values in settings])
+    return factors_of(points_of(labels, records))
+
+
+def points_of(labels: Sequence[str], records: Sequence[RunRecord]) -> list[PointResult]:
+    """Return the points with their settings, and without results."""
+    return point_results(labels, records, [{}] * len(labels))
 
 
 def baseline_hint(labels: Sequence[str], factors: Sequence[Factor], baseline: str) -> str:

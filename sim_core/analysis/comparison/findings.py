@@ -16,6 +16,7 @@ from quorumlab.sim_core.analysis.comparison.pairing import (
     LeftOut,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import Ranking
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
 from quorumlab.sim_core.analysis.comparison.tornado import Tornado
 from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff
 from quorumlab.sim_core.analysis.comparison.verdicts import (
@@ -31,7 +32,7 @@ from quorumlab.sim_core.analysis.selection import Race, race_of
 from quorumlab.sim_core.analysis.uncertainty.ranges import Percentile, Spread
 from quorumlab.sim_core.compat import bootstrap
 from quorumlab.sim_core.config import ExperimentConfig
-from quorumlab.sim_core.config.design import OneAtATimeDesign, TradeOffConfig
+from quorumlab.sim_core.config.design import OneAtATimeDesign, SampledDesign, TradeOffConfig
 
 ALPHA = 0.05
 """Default family-wise error rate."""
@@ -64,6 +65,14 @@ class Question:
     tradeoff: TradeOffConfig | None = None
     one_at_a_time: tuple[str, ...] = ()
     """The factors of such a design."""
+    is_sampled: bool = False
+    """Whether a design has drawn the points."""
+    is_table: bool = False
+    """Whether the runs are another program's, whose labels are values of columns."""
+    with_bands: bool = False
+    with_effects: bool = True
+    with_verdicts: bool = True
+    """Without them, no point is compared with the baseline, and only the first metric is ranked."""
 
     @classmethod
     def of(cls, config: ExperimentConfig) -> Question:
@@ -80,6 +89,8 @@ class Question:
             percentiles=settings.percentiles,
             tradeoff=settings.tradeoff,
             one_at_a_time=tuple(design.factors) if isinstance(design, OneAtATimeDesign) else (),
+            is_sampled=isinstance(design, SampledDesign),
+            with_bands=config.has_bands,
         )
 
 
@@ -118,10 +129,16 @@ class Report:
     """See `stored_bands.with_bands`."""
     batched: tuple[str, ...] = ()
     """The metrics in which runs share measurements. Their sample sizes count these."""
+    sweep: Sweep | None = field(default=None, repr=False, compare=False)
+    """How the metrics depend on the factors, if the points can show that."""
+    is_sweep: bool = False
+    """Whether that is the answer. Otherwise the verdicts are."""
 
     @property
     def n_points(self) -> int:
         """Number of points, with the baseline."""
+        if self.sweep is not None:
+            return len(set(self.sweep.layout.labels))
         return 1 + len({c.point for c in self.comparisons})
 
     @property
@@ -178,6 +195,7 @@ class Report:
             },
             "left_out": [asdict(gap) for gap in self.left_out],
             "comparisons": self.rows(),
+            "effects": [effect.to_json() for effect in self.sweep.effects] if self.sweep else [],
             "best": self.best,
             "rankings": [
                 {

@@ -54,6 +54,39 @@ def apart(values: Sequence[float]) -> list[str]:
     return [f"{value:,.{digits}f}" for value in values]
 
 
+def distinct(values: Sequence[float]) -> list[str]:
+    """Format numbers with three significant digits, or with more if their range needs them.
+
+    >>> distinct([0.5, 941.2]), distinct([100.04, 100.31])
+    (['0.5', '941'], ['100.04', '100.31'])
+    """
+    finite = [value for value in values if math.isfinite(value)] or [0.0]
+    size, span = max(map(abs, finite)), max(finite) - min(finite)
+    if not 1e-12 * size < span < size / 20:
+        return [plain(value + 0.0 if abs(value) > 1e-12 * size else 0.0) for value in values]
+    if span >= SMALLEST_PLAIN and size < LARGEST_PLAIN:
+        return [f"{value:,.{digits_of(span)}f}" for value in values]
+    return [f"{value:.{2 + math.ceil(math.log10(size / span))}g}" for value in values]
+
+
+def number_format(values: Sequence[float]) -> str:
+    """Return a format, for Python and for charts, with the digits that tell a table's values apart.
+
+    >>> number_format([54.2, 100]), number_format([0.51, 0.58]), number_format([0.02, 40])
+    (',.0f', ',.3f', ',.2f')
+    """
+    finite = [value for value in values if math.isfinite(value)] or [0.0]
+    size, span = max(map(abs, finite)), max(finite) - min(finite)
+    if span <= 1e-12 * size:
+        return ".6g"
+    if span < 1e-4 or size >= 1e9:
+        return f".{3 + max(0, math.floor(math.log10(size / min(span, size))))}g"
+    smallest = min(abs(value) for value in finite if abs(value) > 1e-12 * size)
+    extra = min(2, digits_of(smallest) - digits_of(span)) if min(finite) >= 0 and size < 100 else 0
+    digits = digits_of(span) + max(0, extra)
+    return ".3g" if 0 < min(finite) < 10.0**-digits / 2 else f",.{digits}f"
+
+
 def some(labels: Sequence[str]) -> str:
     """Name the first labels and count the rest.
 

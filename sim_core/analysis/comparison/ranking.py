@@ -258,6 +258,8 @@ class _Field:
             both = np.array([column.finite[higher][0], column.finite[lower][0]])
             return bool(both[0] > both[1]) and not is_constant(both)
         part = sample(column.points[higher], column.points[lower])
+        if column.is_shifted(part):
+            return bool(part.values[0] > part.baseline[0])
         p = p_of_lead(
             part.values, part.baseline, is_paired=part.is_paired, is_binary=column.is_binary
         )

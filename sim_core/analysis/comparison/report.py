@@ -21,8 +21,14 @@ from quorumlab.sim_core.analysis.comparison.differences import (
     holm,
 )
 from quorumlab.sim_core.analysis.comparison.effects import factor_effects
-from quorumlab.sim_core.analysis.comparison.factors import Factor, baseline_hint, factors_of_runs
-from quorumlab.sim_core.analysis.comparison.findings import Question, Report
+from quorumlab.sim_core.analysis.comparison.factors import (
+    Factor,
+    PointResult,
+    baseline_hint,
+    factors_of,
+    points_of,
+)
+from quorumlab.sim_core.analysis.comparison.findings import FEW_POINTS, Question, Report
 from quorumlab.sim_core.analysis.comparison.over_draws import Draws, Uncertainty, ranking_over_draws
 from quorumlab.sim_core.analysis.comparison.pairing import (
     Key,
@@ -32,6 +38,9 @@ from quorumlab.sim_core.analysis.comparison.pairing import (
     outcomes_of,
 )
 from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking, rank_points
+from quorumlab.sim_core.analysis.comparison.sweeps.analysis import sweep_of
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout, layout_of
 from quorumlab.sim_core.analysis.comparison.tornado import tornados
 from quorumlab.sim_core.analysis.comparison.tradeoffs import TradeOff, tradeoff_of
 from quorumlab.sim_core.analysis.comparison.verdicts import (
@@ -83,14 +92,17 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     runs, records = records, per_draw(records)
     draws = Draws(runs) if question.over_draws and all(run.drawn for run in runs) else None
     columns = list(_columns(records, labels, question))
-    places = [(label, column) for label in labels if label != baseline for column in columns]
+    others = [label for label in labels if label != baseline and question.with_verdicts]
+    places = [(label, column) for label in others for column in columns]
     found = [column.evidence(label, baseline) for label, column in places]
     are_drawn = [draws is not None and e.found.is_paired and e.found.n > 1 for e in found]
     adjusted = holm(
         [None if drawn else e.found.p for e, drawn in zip(found, are_drawn, strict=True)]
     )
     n_tests = sum(p is not None for p in adjusted)
-    factors = factors_of_runs(labels, records)
+    points = points_of(labels, records)
+    factors = factors_of(points)
+    sweep = None if draws else _sweep(points, records, columns, question)
     comparisons = tuple(
         draws.comparison(column, evidence, _smallest(column, evidence, question))
         if draws and is_drawn
@@ -101,8 +113,11 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
     )
     paired = {c.point for c in comparisons if c.found.is_paired and question.race is None}
     directions = [column for column in columns if column.meaning.better != Direction.NEITHER]
+    directions = directions if question.with_verdicts else directions[:1]
     rankings = (
-        ranking_over_draws(column) if draws else _ranking(column, comparisons, factors, question)
+        ranking_over_draws(column)
+        if draws
+        else _ranking(column, comparisons, factors * question.with_verdicts, question)
         for column in ([] if question.one_at_a_time else directions)
     )
     alone = point_intervals(runs, labels)[0] if len(labels) == 1 else {}
@@ -128,7 +143,51 @@ def compare(records: Sequence[RunRecord], labels: Sequence[str], question: Quest
         tradeoff=_tradeoff(columns, directions, question, has_draws=draws is not None),
         percentiles=tuple(_percentiles(runs, columns, question)),
         tornados=tuple(sorted(swings, key=lambda tornado: not tornado.is_clear)),
+        sweep=sweep,
+        is_sweep=sweep is not None and _is_sweep(sweep.layout, question),
     )
+
+
+def effects_alone(
+    points: Sequence[PointResult], runs: Sequence[RunRecord], question: Question
+) -> Sweep | None:
+    """Return the `sweep` of a report, without the cost of its other parts."""
+    records = per_draw(runs)
+    columns = list(_columns(records, [point.label for point in points], question))
+    return _sweep(points, records, columns, question)
+
+
+def _sweep(
+    points: Sequence[PointResult],
+    records: Sequence[RunRecord],
+    columns: Sequence[Column],
+    question: Question,
+) -> Sweep | None:
+    """Analyse the effects on the compared metrics, and on those that were only too many to compare."""
+    if not question.with_effects or question.one_at_a_time or question.n_folds:
+        return None
+    if (layout := layout_of(points, is_sampled=question.is_sampled)) is None:
+        return None
+    meanings = meanings_of(records)
+    chosen = {
+        c.metric for c in columns if c.meaning.is_main or c.meaning.better != Direction.NEITHER
+    }
+    if question.metrics or question.race:
+        chosen = {column.metric for column in columns}
+    elif more := meanings.beyond_limit(metric_names(records)):
+        further = replace(question, metrics=tuple(more), tradeoff=None)
+        columns = [*columns, *_columns(records, [point.label for point in points], further)]
+    return sweep_of(layout, columns, question.smallest, chosen, max(r.horizon for r in records))
+
+
+def _is_sweep(layout: Layout, question: Question) -> bool:
+    """Return whether the user asks how results depend on values, and not how named points compare."""
+    if question.baseline or question.race or question.tradeoff or len(layout.labels) < MIN_POINTS:
+        return False
+    are_values_names = len(layout.factors) == 1 and not layout.factors[0].is_number
+    if are_values_names and (question.is_table or len(layout.labels) <= FEW_POINTS):
+        return False
+    return question.is_table or not (layout.has_own_names and question.with_verdicts)
 
 
 def _with_own_chance(found: Uncertainty, question: Question) -> Uncertainty:
@@ -260,7 +319,8 @@ def _judged(
 ) -> Comparison:
     found, part, meaning = evidence.found, evidence.sample, column.meaning
     least = _smallest(column, evidence, question)
-    is_fact = column.are_facts(*evidence.labels)
+    is_shifted = column.is_shifted(part)
+    is_fact = is_shifted or column.are_facts(*evidence.labels)
     verdict = verdict_of(found, p, least, meaning.better, question.alpha, is_fact=is_fact)
     cautions = [missing_runs(evidence), *column.cautions_for(*evidence.labels)]
     if found.difference is not None and any(map(column.is_measured_once, evidence.labels)):
@@ -297,6 +357,7 @@ def _judged(
         part,
         column.when,
         None if is_explained else column.crossing(evidence, shown),
+        is_shifted=is_shifted,
     )
 
 

@@ -134,6 +134,8 @@ class Comparison:
     spread: Spread | None = None
     """With uncertain inputs, how the difference varies over the draws."""
     alpha: float = 0.05
+    is_shifted: bool = False
+    """See `Column.is_shifted`."""
 
     @property
     def caution(self) -> str:
@@ -148,7 +150,7 @@ class Comparison:
     @property
     def is_fact(self) -> bool:
         """Whether the difference is the same in every run, so that it needs no test."""
-        return self.is_finding and self.found.p is None and self.spread is None
+        return self.is_finding and (self.is_shifted or self.found.p is None) and self.spread is None
 
     @property
     def amount(self) -> str:
@@ -389,8 +391,8 @@ def verdict_of(
     """Return the verdict on a difference.
 
     A large p-value does not show that there is no difference. That verdict needs an interval
-    within ± the smallest effect (an equivalence test, Schuirmann 1987). With `is_fact`, both
-    points have the same value in every run, and that is not for lack of a seed.
+    within ± the smallest effect (an equivalence test, Schuirmann 1987). With `is_fact`, the
+    difference is the same in every run, and that is not for lack of a seed.
     """
     if found.difference is None:
         return Verdict.UNDEFINED

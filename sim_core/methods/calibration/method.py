@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Generator, Sequence
-from typing import Any
+from typing import Any, NoReturn
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.analysis.uncertainty.inputs import factor_in_words
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.calibrate import N_TRIAL_RUNS
+from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.methods.base import STEPS, Method
 from quorumlab.sim_core.methods.calibration.priors import first_draw
@@ -17,8 +19,9 @@ from quorumlab.sim_core.methods.calibration.wording import CALIBRATION, POSTERIO
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.metrics.names import COST
 from quorumlab.sim_core.model_interface.model import Note
+from quorumlab.sim_core.runs.draws import DRAWN
 from quorumlab.sim_core.runs.plan import Point
-from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.run_row import RunRow, State
 from quorumlab.sim_core.text.doubts import Doubt
 
 
@@ -30,6 +33,7 @@ class CalibrationMethod(Method):
     can_add = "runs"
     size_key = "calibrate.runs"
     is_sample = False
+    explores = True
     n_trial_runs = N_TRIAL_RUNS
     _rounds: Generator[Round, History, None] | None = None
     """Holds the sampler, which takes long to bring up to date."""
@@ -71,6 +75,12 @@ class CalibrationMethod(Method):
         medians = first_draw(self.config, configs, [point.label for point in points])
         return Round(points, draws=[medians], title="trying the model")
 
+    def stored_round(self, points: Sequence[Point], rows: Sequence[RunRow]) -> Round:
+        """Return the values that these runs have drawn."""
+        draws = {row.replicate: row.config[DRAWN] for row in rows}
+        span = range(min(draws), max(draws) + 1)
+        return Round(points, draws=[draws.get(n, {}) for n in span], first=span.start)
+
     def next_round(self, so_far: History) -> Round | None:
         """Return the round after the one that this object has returned last, see `rounds_of`."""
         from quorumlab.sim_core.methods.calibration.rounds import rounds_of  # slow
@@ -107,6 +117,14 @@ class CalibrationMethod(Method):
         heading = f"Which values fit {self.config.calibrate.data}?"
         answer = Answer(heading, (Statement(f"there is no fit, because {why}"),), tuple(notes))
         return Findings(answer, documents={POSTERIOR: None, CALIBRATION: None})
+
+    def comparable(self, records: Sequence[RunRecord], name: str) -> NoReturn:
+        """Refuse, and say what to do instead."""
+        del records
+        raise ConfigurationError(
+            f"{name} is a calibration, whose runs are a search and no sample. To see its result: "
+            f"quorumlab resume {name}. To compare scenarios under it, run them with uncertainty.table={name}"
+        )
 
     def warnings_of_runs(self, results: ExperimentResults) -> Sequence[Doubt]:
         """Leave out that a series stands for its last value: here the data say which values count."""

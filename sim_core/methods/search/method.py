@@ -3,15 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
+from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.records import RunRecord
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings, Section
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.chosen_points import ChoosesPoints
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.search.points import Search
 from quorumlab.sim_core.methods.search.report import (
@@ -29,6 +33,7 @@ from quorumlab.sim_core.methods.search.wording import (
     progress_line,
     search_answer,
 )
+from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.metrics.names import COST
 from quorumlab.sim_core.model_registry import load_model
 from quorumlab.sim_core.runs.plan import Point, result_relevant
@@ -39,13 +44,12 @@ MAY_CHANGE = {"trials", "batch", "confirm", "choices"}
 """Keys of `optimise` that are not part of a generated name."""
 
 
-class SearchMethod(Method):
+class SearchMethod(ChoosesPoints):
     """Follows `optimise`."""
 
     description = "it is a search"
     command = "optimise"
     can_add = "trials"
-    chooses_points = True
 
     @classmethod
     def applies_to(cls, config: ExperimentConfig) -> bool:
@@ -149,7 +153,25 @@ class SearchMethod(Method):
             documents={OPTIMISATION: document(found, so_far.name)},
             analyses={"optimisation": found},
             main_files={"plot": "plots/optimisation.png"},
+            views=points.views,
         )
+
+    def comparable(self, records: Sequence[RunRecord], name: str) -> Sequence[RunRecord]:
+        """Return the replicates that all trials have. The fresh ones only confirm the winner."""
+        del name
+        return [run for run in records if run.replicate < self.config.experiment.replicates]
+
+    def answer(self, so_far: History, question: Question) -> Findings:
+        """Compare the trials. If the question is that of the search, so is the answer."""
+        aim = aim_of(self.config, so_far.results.meanings)
+        found = super().answer(so_far, replace(question, with_effects=False))
+        is_own = question.metrics == self.config.comparison.metrics or (
+            directed(question.metrics) in ({aim.metric: None}, {aim.metric: aim.better})
+        )
+        if question.baseline or not is_own:
+            return found
+        own = self.conclude(so_far)
+        return replace(found, answer=own.answer, short_answer=own.short_answer, charts=own.charts)
 
     def _trials(self, so_far: History) -> tuple[Search, list[Trial]]:
         search = Search(self.config, so_far.results.meanings)

@@ -103,6 +103,7 @@ def optimisation_of(
             over_draws=False,
             percentiles=(),
             tradeoff=None,
+            with_effects=False,
             is_deterministic=config.comparison.deterministic or uses_no_randomness(records),
         )
         comparison = compare([r for r in fresh_runs if r.label in fresh], list(fresh), question)

@@ -2,21 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from quorumlab.sim_core.analysis.comparison.findings import Question
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.findings import Findings, NextStep, Section
+from quorumlab.sim_core.findings.of_inputs import SENSITIVITY
 from quorumlab.sim_core.methods.history import History
 from quorumlab.sim_core.methods.sweep.method import SweepMethod
 from quorumlab.sim_core.metrics.meanings import directed
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.doubts import Doubt
-
-SENSITIVITY = "sensitivity.json"
 
 
 class SensitivityMethod(SweepMethod):
@@ -64,3 +64,29 @@ class SensitivityMethod(SweepMethod):
             documents={**sweep.documents, SENSITIVITY: found.to_json()},
             analyses={"sensitivity": found},
         )
+
+    def answer(self, so_far: History, question: Question) -> Findings:
+        """Compare the points. Their effects are left to the indices, which this design is made for."""
+        return super().answer(so_far, replace(question, with_effects=False))
+
+    def sensitivity(self, so_far: History, metrics: Sequence[str]) -> Findings:
+        """Return the indices of some metrics, from the replicates that all points have."""
+        from quorumlab.sim_core.methods.sensitivity import stored, wording  # they import pandas
+
+        found = stored.sensitivity_of(so_far.experiment, so_far.results, list(directed(metrics)))
+        if metrics and found.left_out:
+            raise UserError("; ".join(f"{metric}: {why}" for metric, why in found.left_out.items()))
+        answer = wording.sensitivity_answer(found, len(found.metrics))
+        size = (
+            f"{found.design.kind}: {found.design.samples} samples, {found.n_points} points, "
+            f"{found.n_replicates} replicates of each"
+        )
+        return Findings(
+            replace(answer, notes=(*answer.notes, size)),
+            short_tables=list(wording.sensitivity_tables(found)),
+            documents={SENSITIVITY: found.to_json()},
+        )
+
+    def _question(self, so_far: History) -> Question | None:
+        question = super()._question(so_far)
+        return question if question and question.race else None

@@ -35,7 +35,6 @@ from quorumlab.sim_core.runs.run_row import State
 from quorumlab.sim_core.text.messages import listed
 
 Factors = Sequence[SobolIndices] | Sequence[ElementaryEffects]
-DESIGNS = ("saltelli", "morris")
 HEADINGS = {
     "first": "first order",
     "total": "total order",
@@ -99,7 +98,7 @@ def sensitivity_of(
     """Return the sensitivity of some metrics; by default, of the main ones.
 
     Raises:
-        UserError: the experiment has another design, or runs are missing.
+        UserError: its design cannot be drawn again, or runs are missing.
     """
     settings, design = stored_design(experiment)
     results = complete_replicates(findings.records, experiment.name, len(design.rows))
@@ -153,14 +152,10 @@ def stored_design(experiment: Experiment) -> tuple[SampledDesign, Design]:
     """Return the settings and the draws of an experiment's design.
 
     Raises:
-        UserError: it has another design or none, or another version of the libraries drew its points.
+        UserError: another version of the libraries drew its points.
     """
     config, points = readable_config(experiment), experiment.points
-    if not isinstance(config.design, SampledDesign) or config.design.kind not in DESIGNS:
-        raise UserError(
-            f"experiment {experiment.name} has design={config.design.kind}; sensitivity needs points "
-            "of design=saltelli (indices), design=morris (screening) or design=one_at_a_time, or uncertain inputs"
-        )
+    assert isinstance(config.design, SampledDesign)
     base, settings = config.model_dump(mode="json"), config.design
     released = {key: as_released(factor) for key, factor in settings.factors.items()}
     for factors in (settings.factors, released):

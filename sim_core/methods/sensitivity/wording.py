@@ -21,10 +21,10 @@ from quorumlab.sim_core.methods.sensitivity.stored import (
 MAX_METRICS, MAX_FACTORS = 4, 4
 
 
-def sensitivity_answer(found: Sensitivity) -> Answer:
+def sensitivity_answer(found: Sensitivity, n_metrics: int = MAX_METRICS) -> Answer:
     """Return the factors that each of the first metrics depends on most."""
     statements, notes = [], []
-    for metric, (variance, factors) in list(found.metrics.items())[:MAX_METRICS]:
+    for metric, (variance, factors) in list(found.metrics.items())[:n_metrics]:
         rows = by_importance(factors)
         sizes = {key.removeprefix("parameters."): main_figure(row) for key, row in rows}
         vague = {

@@ -2,24 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import shlex
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
-from quorumlab.sim_core.analysis.comparison.factors import point_results
+from quorumlab.sim_core.analysis.comparison.factors import points_of
 from quorumlab.sim_core.analysis.comparison.findings import Question, Report
-from quorumlab.sim_core.analysis.comparison.report import compare
+from quorumlab.sim_core.analysis.comparison.report import compare, effects_alone
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import layout_of
 from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.analysis.records import metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.findings.findings import Charts, Findings, NextStep, Section
-from quorumlab.sim_core.findings.of_points import findings_of_points, percentile_tables
+from quorumlab.sim_core.findings.of_points import (
+    FEW_ROWS,
+    compared,
+    findings_of_points,
+)
 from quorumlab.sim_core.findings.point_tables import main_means
+from quorumlab.sim_core.findings.sweep_tables import glance_at
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History
+from quorumlab.sim_core.methods.sweep.closer import closer_look
 from quorumlab.sim_core.methods.sweep.ranges import ranges_of
 from quorumlab.sim_core.methods.sweep.wording import on_comparison, on_points
 from quorumlab.sim_core.methods.wording import on_replicates, on_uncertain_inputs
@@ -57,28 +66,28 @@ class SweepMethod(Method):
         del so_far
 
     def conclude(self, so_far: History) -> Findings:
-        """Compare the points, or describe them if they are one, sampled or very many."""
-        config, results, report = self.config, so_far.results, self._comparison(so_far)
+        """Say how the results depend on the factors, or how named points compare."""
+        config, results, found = self.config, so_far.results, self._of_points(so_far)
+        report = found.comparison
         found = replace(
-            findings_of_points(
-                so_far.labels, so_far.records, report, config.output.time, results.points
-            ),
-            short_tables=[*main_means(results), *(percentile_tables(report) if report else ())],
+            found,
+            short_tables=[*main_means(results), *found.overview[1:]],
             methods=[
-                *on_points(so_far, config),
+                *on_points(so_far, config, report.sweep if report and report.is_sweep else None),
                 *on_replicates(so_far, config),
                 *on_uncertain_inputs(so_far, config),
             ],
             documents={COMPARISON: None},
-            main_files={"plot": "plots/intervals.png"},
-            next_steps=list(self._next_steps(so_far, is_compared=report is not None)),
+            next_steps=list(self._next_steps(so_far, report)),
         )
         if report is not None:
             how = on_comparison(report, has_fixed_size=config.experiment.until is None)
             documents = {COMPARISON: {"experiments": [so_far.name], **report.to_json()}}
             found = replace(found, methods=[*found.methods, *how], documents=documents)
-        elif self._is_sampled:
-            found = replace(found, charts=lambda _: self._design_charts(results))
+        if self._is_sampled and not (report and report.comparisons):
+            found = replace(
+                found, charts=partial(_over_factors, found, self._first_metrics(results))
+            )
         finished = [record for record in so_far.records if record.state == State.FINISHED]
         if not finished:
             return replace(found, answer=NO_RESULT, next_steps=())
@@ -88,37 +97,72 @@ class SweepMethod(Method):
             return replace(found, answer=self._description(results))
         return found
 
+    def provisional(self, so_far: History) -> ReportTable | None:
+        """Return the means of a grid or of named points."""
+        if self._is_sampled or len(so_far.labels) < 2 or not so_far.results.main_metrics:
+            return None
+        points = points_of(so_far.labels, so_far.records)
+        layout, known = layout_of(points), metric_names(so_far.records)
+        metrics = tuple(name for name in directed(self.config.comparison.metrics) if name in known)
+        is_grid = layout is not None and layout.is_grid
+        if is_grid and (sweep := effects_alone(points, so_far.records, Question(metrics=metrics))):
+            table = glance_at(sweep, {})
+        elif len(points) <= FEW_ROWS:
+            (table,) = main_means(so_far.results)
+            table = table._replace(optional=table.heads[:1:-1])
+        else:
+            return None
+        n_finished = sum(record.state == State.FINISHED for record in so_far.records)
+        return table._replace(title=f"Provisional, after {n_finished:,} runs. {table.title}")
+
     @property
     def _is_sampled(self) -> bool:
         return isinstance(self.config.design, SampledDesign)
 
-    def _comparison(self, so_far: History) -> Report | None:
-        """Compare the points with the baseline.
+    def _of_points(self, so_far: History) -> Findings:
+        labels, records, time, means = (
+            so_far.labels,
+            so_far.records,
+            self.config.output.time,
+            so_far.results.points,
+        )
+        if (question := self._question(so_far)) is not None:
+            found = compared(so_far.ledger, labels, records, question, time, means)
+            if question.with_verdicts or (found.comparison and found.comparison.is_sweep):
+                return found
+        return findings_of_points(labels, records, None, time, means)
 
-        None for a single point without ranges, percentiles or bands, for sampled points, without
-        `output.tables`, and for so many comparisons that they are left to `quorumlab compare`.
-        A selection of the best point always gets its answer.
+    def _question(self, so_far: History) -> Question | None:
+        """Return what to ask of the points.
+
+        None for a single point without ranges, percentiles or bands, and without `output.tables`.
+        Verdicts on sampled points, or on very many, are left to `quorumlab compare`. A selection
+        of the best point always gets its answer.
         """
         config, metrics, question = (
             self.config,
             so_far.results.main_metrics,
             Question.of(self.config),
         )
-        n = (len(so_far.labels) - 1) * len(config.comparison.metrics or metrics)
-        has_more = question.over_draws or question.percentiles or config.has_bands
-        is_enough = n > 0 or (has_more and metrics)
-        is_wanted = not self._is_sampled and config.output.tables and n <= MAX_COMPARISONS
-        if not (is_wanted and is_enough) and not (question.race and n):
-            return None
         known = metric_names(so_far.records)
         if not known or directed(question.metrics).keys() - known:  # no run has reported it yet
             return None
-        report = compare(so_far.records, so_far.labels, question)
-        if not config.has_bands:
-            return report
-        from quorumlab.sim_core.analysis.stored_bands import with_bands  # imports pandas
-
-        return with_bands(report, so_far.ledger, so_far.records, config.output.time)
+        n = (len(so_far.labels) - 1) * len(question.metrics or metrics)
+        has_more = question.over_draws or question.percentiles or config.has_bands
+        if question.race and n:
+            return question
+        if not config.output.tables or not (n or (has_more and metrics)):
+            return None
+        if not self._is_sampled and n <= MAX_COMPARISONS:
+            return question
+        return Question(
+            metrics=question.metrics,
+            alpha=question.alpha,
+            smallest=question.smallest,
+            is_deterministic=question.is_deterministic,
+            is_sampled=question.is_sampled,
+            with_verdicts=False,
+        )
 
     def _first_metrics(self, results: ExperimentResults) -> list[str]:
         """Return the first metrics that the study asks about; by default, its main ones."""
@@ -135,17 +179,26 @@ class SweepMethod(Method):
         heading = f"What does the model give{' at the last step' * report.is_last_step}?"
         return replace(answer_of(report), heading=heading)
 
-    def _design_charts(self, results: ExperimentResults) -> Iterator[Section]:
-        from quorumlab.sim_core.charts.gallery import design_sections  # slow
-
-        points = point_results(results.labels, results.records, results.points)
-        return design_sections(points, results.records, self._first_metrics(results))
-
-    def _next_steps(self, so_far: History, *, is_compared: bool) -> Iterator[NextStep]:
+    def _next_steps(self, so_far: History, report: Report | None) -> Iterator[NextStep]:
         if self.config.design.kind == "one_at_a_time":
             yield NextStep("which factors matter:", ("sensitivity", so_far.name))
-        if is_compared or (len(so_far.labels) > 1 and not self._is_sampled):
+        if report and report.sweep and report.is_sweep:
+            python = getattr(self.config, "python", None)  # the stored command leaves it out
+            command = self.config.output.command + f" {shlex.quote(f'python={python}')}" * bool(
+                python
+            )
+            yield from closer_look(report.sweep, command)
+        elif report or (len(so_far.labels) > 1 and not self._is_sampled):
             yield NextStep("next:", ("compare", so_far.name))
+
+
+def _over_factors(found: Findings, metrics: Sequence[str], _: StepsOf) -> Iterator[Section]:
+    """Yield the charts of a sampled design, whose points are known by their values alone."""
+    from quorumlab.sim_core.charts.factors import factor_charts  # slow
+
+    if found.views is not None:
+        sweep = found.comparison.sweep if found.comparison else None
+        yield "Factors", factor_charts(found.views(), metrics, sweep)
 
 
 def _with_agents(charts: Charts, so_far: History, steps_of: StepsOf) -> Iterator[Section]:

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from quorumlab.sim_core.analysis.comparison.factors import Factor
 from quorumlab.sim_core.analysis.comparison.findings import Report
 from quorumlab.sim_core.analysis.comparison.formatting import percent
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import Sweep
+from quorumlab.sim_core.analysis.comparison.sweeps.sentences import on_response
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.config.design import SampledDesign
 from quorumlab.sim_core.config.factors import Distribution, bounded
 from quorumlab.sim_core.findings.prose import (
+    MAX_NAMED,
     Cited,
     Sentence,
     equations,
@@ -30,7 +34,7 @@ SAMPLES = {
 """How each design samples, and the publication that this cites."""
 
 
-def on_points(so_far: History, config: ExperimentConfig) -> Iterator[Sentence]:
+def on_points(so_far: History, config: ExperimentConfig, sweep: Sweep | None) -> Iterator[Sentence]:
     """Say how the points were made."""
     labels, design = so_far.labels, config.design
     varied = (values_as_text(point.get("values", {})) for point in so_far.experiment.points)
@@ -51,9 +55,35 @@ def on_points(so_far: History, config: ExperimentConfig) -> Iterator[Sentence]:
         changed = factors_in_words(ends, are_drawn=False)
         yield f"We changed one factor at a time, in {len(labels):,} points: {changed}."
         yield f"The base point had {equations(next(varied))}."
+    elif sweep is not None:
+        yield f"We varied {joined(map(_with_values, sweep.layout.factors))}, in {len(labels):,} points."
     elif len(labels) > 1:
         named = joined(map(_scenario, labels, varied), "; " if "," in "".join(labels) else ", ")
         yield f"We compared {len(labels):,} scenarios: {named}."
+
+
+def _with_values(factor: Factor) -> str:
+    texts = list(map(factor.text, factor.levels))
+    if factor.is_number and len(texts) > MAX_NAMED:
+        return f"{factor.name} ({len(texts):,} values from {texts[0]} to {texts[-1]})"
+    return f"{factor.name} ({joined(texts)})"
+
+
+def _on_effects(sweep: Sweep, alpha: float) -> Iterator[Sentence]:
+    """Say how the effects were found, and what the first is."""
+    if not sweep.layout.is_grid:
+        yield "The effects of the factors were separated by a lasso on Legendre polynomials of their ranks, with five-fold cross-validation."
+    if n_tests := sum(effect.p is not None for effect in sweep.effects):
+        yield Cited(
+            "The effects of the factors and of their pairs were tested by analysis of variance, allowing for "
+            "unequal variances and shared seeds, and with more weight on smooth trends. The family-wise level "
+            f"was {alpha:g}, with Holm's correction over {span_of([n_tests], 'test')} (Holm 1979).",
+            "Holm 1979",
+        )
+    else:
+        yield "The effects of the factors were described without tests."
+    if (first := sweep.responses[0]).shown:
+        yield f"In these runs, {on_response(sweep.layout, first)}."
 
 
 def _scenario(label: str, values: Mapping[str, str]) -> str:
@@ -70,6 +100,8 @@ def on_comparison(report: Report, *, has_fixed_size: bool) -> Iterator[Sentence]
     )
     if report.is_last_step:
         yield "Outcomes were measured at the last step, unless another summary is named."
+    if report.sweep is not None and report.is_sweep:
+        yield from _on_effects(report.sweep, report.alpha)
     if report.uncertainty is not None and report.comparisons:
         yield f"For {metrics}, we report the mean difference from {report.baseline}, the central {level} of the differences over the draws, and the shares of draws in which the difference was negative and positive."
     elif report.n_tests:

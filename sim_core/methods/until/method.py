@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict, replace
 
 from quorumlab.sim_core.analysis.comparison.answer import FEW_RUNS
 from quorumlab.sim_core.analysis.comparison.cautions import unseen_outcome
-from quorumlab.sim_core.analysis.comparison.findings import ALPHA
+from quorumlab.sim_core.analysis.comparison.findings import ALPHA, Question
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.errors import ConfigurationError
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.prose import Cited, Sentence, joined
+from quorumlab.sim_core.findings.tables import ReportTable
 from quorumlab.sim_core.methods.base import Method
 from quorumlab.sim_core.methods.history import History, Round
 from quorumlab.sim_core.methods.until.stopping import Stop, counts_so_far, stops_of
@@ -20,7 +22,8 @@ from quorumlab.sim_core.metrics.meanings import Direction, Meanings, directed
 from quorumlab.sim_core.model_interface.capabilities import metrics_of
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_registry import expect_metrics, load_model
-from quorumlab.sim_core.runs.plan import Point
+from quorumlab.sim_core.runs.plan import Plan, Point
+from quorumlab.sim_core.runs.run_row import RunRow
 
 
 class UntilMethod(Method):
@@ -52,6 +55,17 @@ class UntilMethod(Method):
             )
         return self._design.first_round(points)
 
+    def continued(
+        self, first: Plan, before: ExperimentConfig, points: Sequence[Point], rows: Sequence[RunRow]
+    ) -> Plan:
+        """Give each point at least the replicates that it has."""
+        del before, points
+        stored, asked = (Counter(run.point for run in runs) for runs in (rows, first.runs))
+        had = {row.run_key: stored[row.point] for row in rows}
+        firsts = (run for run in first.runs if run.spec.replicate == 0)
+        counts = [max(asked[run.point], had.get(run.spec.run_key, 0)) for run in firsts]
+        return self.plan(Round(first.points, counts))
+
     def next_round(self, so_far: History) -> Round:
         """Give more replicates to the points that need them."""
         batch = self.config.experiment.replicates
@@ -69,8 +83,24 @@ class UntilMethod(Method):
             found,
             methods=methods,
             of_points={label: {"until": asdict(stop)} for label, stop in stops.items()},
-            remarks=list(self._remarks(stops, is_compared=found.comparison is not None)),
+            remarks=list(
+                self._remarks(
+                    stops, is_compared=bool(found.comparison and not found.comparison.is_sweep)
+                )
+            ),
         )
+
+    def answer(self, so_far: History, question: Question) -> Findings:
+        """Return the answer of the design."""
+        return self._design.answer(so_far, question)
+
+    def sensitivity(self, so_far: History, metrics: Sequence[str]) -> Findings:
+        """Return that of the design."""
+        return self._design.sensitivity(so_far, metrics)
+
+    def provisional(self, so_far: History) -> ReportTable | None:
+        """Return the table of the design."""
+        return self._design.provisional(so_far)
 
     @property
     def most_replicates(self) -> int:

@@ -18,7 +18,7 @@ from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement
 from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.tables import ReportTable, Row
 from quorumlab.sim_core.methods import choice
-from quorumlab.sim_core.methods.base import Method
+from quorumlab.sim_core.methods.chosen_points import ChoosesPoints
 from quorumlab.sim_core.methods.history import Round
 from quorumlab.sim_core.runs.plan import Point
 from quorumlab.sim_core.text.doubts import Doubt
@@ -28,10 +28,8 @@ from tests.support.own_models.scripted_model import install
 ANSWER, WARNING = "y is 0 between 1.375 and 1.4375", "there may be further roots"
 
 
-class Bisection(Method):
+class Bisection(ChoosesPoints):
     """Finds where y rises through 0, for x from 0 to 2."""
-
-    chooses_points = True
 
     @classmethod
     def applies_to(cls, config):

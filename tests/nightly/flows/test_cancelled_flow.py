@@ -14,7 +14,7 @@ import os
 from quorumlab.flows import experiment, prefect_flow
 from quorumlab.flows.config.compose import compose_experiment
 
-experiment._expect_own_runs = lambda _: os.kill(os.getpid(), 9)
+experiment.has_lost_results = lambda *_: os.kill(os.getpid(), 9)
 prefect_flow.experiment.with_options(flow_run_name="unnamed")(
     *compose_experiment(["simulation={nodes: 8, steps: 5}", "tracking=off", "executor=inline"])
 )

@@ -53,7 +53,7 @@ class TimedProject(Program):
         """Wait for the command, which must succeed and print a text. Return the metrics of its runs."""
         output = " ".join(" ".join(process.communicate(timeout=600)).split())
         assert process.returncode == 0, output
-        assert said in output
+        assert said in output, output
         summary = self.workspace / "experiments" / self.folder.name / "summary.json"
         return [run["metrics"] for run in json.loads(summary.read_text())["runs"]]
 

@@ -197,7 +197,7 @@ KINDS = {
     "one point": ([], "y is "),
     "sweep": (["script.x=0,9", "comparison.metrics=[y:lower]"], "x-9 is worse"),
     "until": (["script.x=0,5,9", "experiment.until={best: 'y:lower', within: 1}"], "x-0"),
-    "sample": (["design=sobol", "design.samples=4", f"design.factors={RANGE}"], "y ranges"),
+    "sample": (["design=sobol", "design.samples=4", f"design.factors={RANGE}"], "y rises"),
     "morris": (["design=morris", "design.samples=4", f"design.factors={RANGE}"], "depends most"),
     "search": (
         [f"optimise.factors={RANGE}", "optimise.metric=y:higher", "optimise.trials=3"],

@@ -64,7 +64,7 @@ def test_figures_are_those_of_scipy_and_statsmodels(table: pd.DataFrame, is_pair
 @pytest.mark.usefixtures("table")
 def test_another_baseline_is_suggested_only_if_two_columns_differ() -> None:
     argv = ("compare", "results.csv", "--point", "detector,window")
-    assert "--baseline" not in call(*argv).out
+    assert "--baseline=" not in call(*argv).out
     assert "--baseline=zscore,5" in call(*argv, "--baseline=zscore,9").out
 
 

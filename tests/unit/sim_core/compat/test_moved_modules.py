@@ -15,6 +15,8 @@ RELEASED = {
 }
 DELETED = {
     "quorumlab.flows.terminal.calibration",
+    "quorumlab.flows.terminal.comparison",
+    "quorumlab.flows.terminal.inputs",
     "quorumlab.flows.terminal.optimisation",
     "quorumlab.sim_core.ledger.dead_claims",
     "quorumlab.sim_core.ledger.lost_results",

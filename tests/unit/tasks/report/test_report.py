@@ -17,10 +17,11 @@ from pypdf import PdfReader
 
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.analysis.results import RunRecord
+from quorumlab.sim_core.charts.browser import vega_script
 from quorumlab.sim_core.charts.gallery import Gallery, render, resource_curves
 from quorumlab.sim_core.charts.theme import render_chart
 from quorumlab.sim_core.findings.of_points import findings_of_points
-from quorumlab.tasks.report.page import Origin, ReportData, write_report
+from quorumlab.tasks.report.page import FOLDER, Origin, ReportData, write_report
 from tests.support.statistics.run_records import NETWORK
 
 HOSTILE = "<script>alert(1)</script>&\"'\n$\\frac{\x00"
@@ -150,7 +151,7 @@ def test_report_has_its_findings_and_charts(tmp_path: Path) -> None:
     assert "F1 score: mean with 95 % interval; n = 3" in described
 
 
-def test_report_runs_no_script_and_loads_nothing(tmp_path: Path) -> None:
+def test_report_runs_only_its_own_scripts_and_loads_nothing(tmp_path: Path) -> None:
     points = {
         f"{HOSTILE}{a}{b}": {HOSTILE: a, "b": f"{HOSTILE}{b}"} for a in range(3) for b in "xy"
     }
@@ -163,7 +164,11 @@ def test_report_runs_no_script_and_loads_nothing(tmp_path: Path) -> None:
     assert "default-src 'none'; style-src 'sha256-" in unescape(text)
     files = [picture.save(tmp_path)[0] for part in pictures.values() for picture in part]
     for file in (page, *files):
-        text = file.read_text("utf-8")
+        text = re.sub(
+            '<script id="views" type="application/json">[^<]*</script>', "", file.read_text("utf-8")
+        )
+        for script in (vega_script(), (FOLDER / "explorer.js").read_text("utf-8")):
+            text = text.replace(f"<script>{script}</script>", "")
         assert not re.search(r"<(script|link|img|iframe|object|a|use)\b|\son\w+=|@import", text)
         allowed = {"http://www.w3.org/2000/svg", "http://www.w3.org/1999/xlink"}
         assert set(re.findall(r"https?://[^\s\"'<]+", text)) <= allowed

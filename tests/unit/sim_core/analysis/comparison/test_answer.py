@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.terminal.comparison import show_report
+from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.answer import answer_of
 from quorumlab.sim_core.analysis.comparison.explanations import ranking_rows
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
@@ -110,8 +110,8 @@ def expect_consistent(ranking, verdicts, baseline, means, seed):
 def test_every_output_has_the_same_sentences(seed, tmp_path):
     runs, labels, question, _ = random_experiment(seed)
     report, terminal = compare(runs, labels, question), io.StringIO()
-    show_report(report, Console(file=terminal, width=2_000), title="t")
     found = findings_of_points(labels, runs, report)
+    show_findings(found, Console(file=terminal, width=2_000), title="t")
     write_report(ReportData("t", [], labels, runs, found), {}, tmp_path / "page")
     outputs = [terminal.getvalue(), (tmp_path / "page").read_text(), findings_in_markdown(found)]
     for output in map(html.unescape, outputs):

@@ -7,16 +7,17 @@ import numpy as np
 import pytest
 from rich.console import Console
 
-from quorumlab.flows.terminal.comparison import show_answer
+from quorumlab.flows.terminal.findings import show_findings
 from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
 from quorumlab.sim_core.analysis.comparison.report import Question, compare
 from quorumlab.sim_core.config.design import TradeOffConfig
+from quorumlab.sim_core.findings.findings import Findings
 from tests.support.statistics.run_records import record, records
 
 
 def printed(answer, **options):
     out = io.StringIO()
-    show_answer(answer, Console(file=out, **options))
+    show_findings(Findings(answer), Console(file=out, **options))
     return out.getvalue()
 
 

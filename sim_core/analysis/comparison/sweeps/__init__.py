@@ -1,0 +1,1 @@
+"""How the results of a sweep depend on its factors."""

@@ -1,0 +1,101 @@
+"""The weights that isolate one factor of a grid, or one pair of factors.
+
+Only cells that agree in all other factors are compared. So a hole in the grid cannot pass the
+effect of one factor on to another.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from functools import cached_property
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.sweeps.estimates import averaging, contrasts
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Codes, group_codes
+from quorumlab.sim_core.analysis.events import Values
+
+MAX_CONTRASTS = 256
+
+
+class Term:
+    """A main effect or an interaction, on the cells that have values."""
+
+    def __init__(self, codes: Codes, axes: Sequence[int], are_ordered: Sequence[bool]) -> None:
+        """`codes` are those of the cells, and `are_ordered` says of every factor if it is numeric."""
+        self.axes, self._are_ordered = tuple(axes), [are_ordered[axis] for axis in axes]
+        found = [np.unique(codes[:, axis], return_inverse=True) for axis in axes]
+        self.levels = [levels for levels, _ in found]
+        """For each of its factors, the codes that occur."""
+        self.places = [places for _, places in found]
+        """For each of its factors, the place of each cell among these."""
+        self.groups = group_codes(codes, axes)
+        self._n_cells = math.prod(map(len, self.levels))
+        self._with_holes = np.flatnonzero(np.bincount(self.groups) < self._n_cells)
+
+    def isolated(self, values: Values) -> Values:
+        """Return values of the cells without all that the other factors, or either of two, explain."""
+        if len(self.axes) == 1:
+            return _centred(values, self.groups)
+        rest = values
+        for places in self.places:
+            rest = _centred(rest, _numbered(self.groups, places))
+        for group in self._with_holes:
+            own = self.groups == group
+            sums = np.hstack([np.eye(places.max() + 1)[places[own]] for places in self.places])
+            rest[own] = values[own] - sums @ np.linalg.lstsq(sums, values[own])[0]
+        return rest
+
+    @cached_property
+    def contrasts(self) -> Values:
+        """`[cells, contrasts]`. All weighted sums of the means are 0 if there is no effect."""
+        most, product = round(MAX_CONTRASTS ** (1 / len(self.axes))), np.ones((len(self.groups), 1))
+        for places, is_ordered in zip(self.places, self._are_ordered, strict=True):
+            own = contrasts(places.max() + 1, most, is_ordered=is_ordered)[places]
+            product = (product[:, :, None] * own[:, None, :]).reshape(len(places), -1)
+        return self.isolated(product)
+
+    @property
+    def is_estimable(self) -> bool:
+        """Whether any cells differ in its factors alone."""
+        return min(map(len, self.levels)) > 1 and bool(np.abs(self.contrasts).max() > 1e-9)
+
+    def fitted(self, means: Values) -> Values:
+        """Return what the effect adds to each cell."""
+        isolated = self.isolated(means)
+        return isolated - _centred(isolated, _numbered(*self.places))
+
+    @cached_property
+    def profile(self) -> Any:
+        """Of one factor, `[cells, levels]`: the weights of its means, as if the grid were complete."""
+        (places,) = self.places
+        if not len(self._with_holes):
+            return averaging(places)
+        is_at = np.eye(places.max() + 1)[places]
+        steps = [self.lines_through([k, k + 1]) for k in range(places.max())]
+        if all(map(len, steps)):  # then the means only turn where some line of the grid does
+            apart = np.zeros_like(is_at)
+            for k, lines in enumerate(steps, 1):
+                apart[lines[:, 0], k], apart[lines[:, 1], k] = -1 / len(lines), 1 / len(lines)
+            apart = apart.cumsum(axis=1)
+        else:
+            apart = np.linalg.pinv(self.isolated(is_at), 1e-9).T
+        return apart + (1 / len(places) - apart @ is_at.mean(axis=0))[:, None]
+
+    def lines_through(self, places: Sequence[int]) -> Codes:
+        """Of one factor, `[lines, places]`: the cells at these levels that agree in all other factors."""
+        cells = np.full((self.groups.max() + 1, len(self.levels[0])), -1)
+        cells[self.groups, self.places[0]] = np.arange(len(self.groups))
+        chosen = cells[:, list(places)]
+        return np.asarray(chosen[(chosen >= 0).all(axis=1)], dtype=np.intp)
+
+
+def _numbered(*codes: Codes) -> Codes:
+    together = np.ravel_multi_index(codes, [each.max() + 1 for each in codes])
+    return np.unique(together, return_inverse=True)[1]
+
+
+def _centred(values: Values, groups: Codes) -> Values:
+    return np.asarray(values - (averaging(groups).T @ values)[groups], dtype=np.float64)

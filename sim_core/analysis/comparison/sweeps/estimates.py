@@ -1,0 +1,136 @@
+"""Means together with their noise, and the tests of contrasts between them.
+
+No test assumes equal variances or correlations. For independent runs, the degrees of freedom are
+those of Brunner, Dette and Munk (1997). For shared seeds, they lie between those of Huynh and Feldt
+(1976), which give twice the stated error rate with five replicates, and the cautious ones of
+Greenhouse and Geisser (1959).
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.column import Column
+from quorumlab.sim_core.analysis.comparison.pairing import Key
+from quorumlab.sim_core.analysis.events import ROUNDING, Values
+
+CAUTIOUS = 0.25
+"""The weight of the cautious degrees of freedom in their harmonic mean."""
+
+
+@dataclass(frozen=True)
+class Estimates:
+    """Some means, or combinations of them, in units in which no run exceeds 2."""
+
+    values: Values
+    noise: Any
+    """`[sources, values]`, dense or sparse. Its product with itself is the covariance of the values."""
+    freedom: float | Values
+    """One number if the sources are shared seeds. If they are independent points, that of each."""
+
+    def combined(self, weights: Any) -> Estimates:
+        """Return sums of the values, given a column of weights for each."""
+        noise = self.noise @ weights
+        dense = noise if isinstance(noise, np.ndarray) else noise.toarray()
+        return replace(self, values=self.values @ weights, noise=dense)
+
+    @property
+    def variances(self) -> Values:
+        """The squared standard error of each value."""
+        return np.asarray((self.noise**2).sum(axis=0), dtype=np.float64)
+
+    @property
+    def is_exact(self) -> bool:
+        """Whether all replicates give the same values."""
+        return bool(self.variances.max(initial=0.0) <= ROUNDING**2)
+
+    def own_freedom(self) -> Values:
+        """Return the degrees of freedom of each value's standard error."""
+        if isinstance(self.freedom, float):
+            return np.full(len(self.values), self.freedom)
+        spread = (1 / self.freedom) @ self.noise**4
+        return np.asarray(self.variances**2 / np.maximum(spread, 1e-300)).clip(self.freedom.min())
+
+    def joint_freedom(self) -> tuple[float, float]:
+        """Return the degrees of freedom of the sum of the squared values, and of its noise."""
+        noise = self.noise / math.sqrt(self.variances.sum())
+        gram = noise @ noise.T if len(noise) < len(self.values) else noise.T @ noise
+        upper = float(1 / (gram**2).sum())
+        if not isinstance(self.freedom, float):
+            return upper, float(1 / ((noise**2).sum(axis=1) ** 2 / self.freedom).sum())
+        if (room := self.freedom - upper) > 1e-6:
+            most = min(len(self.values), max(upper, ((self.freedom + 1) * upper - 2) / room))
+            upper = 1 / (CAUTIOUS / upper + (1 - CAUTIOUS) / most)
+        return upper, upper * self.freedom
+
+    def p_of_all(self) -> float:
+        """Return the p-value of an F test that all values are 0."""
+        from scipy.special import fdtrc
+
+        ratio = self.values @ self.values / self.variances.sum()
+        return float(fdtrc(*self.joint_freedom(), ratio))
+
+    def p_of_each(self, least_variance: float | Values = ROUNDING**2) -> Values:
+        """Return the two-sided p-values of t tests that a value is 0."""
+        from scipy.special import stdtr
+
+        errors = np.sqrt(np.maximum(self.variances, least_variance))
+        return np.asarray(2 * stdtr(self.own_freedom(), -np.abs(self.values) / errors))
+
+    def margins(self, alpha: float) -> Values:
+        """Return half the width of each value's confidence interval."""
+        from scipy.special import stdtrit
+
+        return np.asarray(stdtrit(self.own_freedom(), 1 - alpha / 2) * np.sqrt(self.variances))
+
+
+def means_of(column: Column, labels: Sequence[str], scale: float) -> Estimates:
+    """Return the means of points that have finite values, divided by `scale`."""
+    from scipy.sparse import csr_array
+
+    samples = [column.finite[label] / scale for label in labels]
+    means, sizes = np.array([s.mean() for s in samples]), np.array([len(s) for s in samples])
+    parts = [(s - s.mean()) / math.sqrt(len(s) * max(len(s) - 1, 1)) for s in samples]
+    seeds: dict[Key, int] = {}
+    rows = [
+        seeds.setdefault(key, len(seeds))
+        for label in labels
+        for key, value in column.points[label].items()
+        if value is not None and math.isfinite(value)
+    ]
+    _, first, points = np.unique(labels, return_index=True, return_inverse=True)
+    cells = np.arange(len(labels))
+    if len(seeds) == sizes[first].sum():  # no two points share a seed
+        noise = csr_array(([np.linalg.norm(part) for part in parts], (points, cells)))
+        return Estimates(means, noise, np.maximum(sizes[first] - 1.0, 1.0))
+    noise = csr_array((np.concatenate(parts), (rows, np.repeat(cells, sizes))))
+    return Estimates(means, noise, max(float(len(sizes) / (1 / sizes).sum()) - 1, 1.0))
+
+
+def with_errors(values: Values, errors: Values, freedom: float) -> Estimates:
+    """Return independent values with their standard errors, each from so many degrees of freedom."""
+    from scipy.sparse import diags_array
+
+    return Estimates(values, diags_array(errors, format="csr"), np.full(len(values), freedom))
+
+
+def contrasts(n_levels: int, most: int, *, is_ordered: bool) -> Values:
+    """Return `[levels, contrasts]`: cosines. For ordered levels, the slow ones weigh more.
+
+    A trend or a single peak is then found sooner, and any other pattern still is if it is strong.
+    """
+    orders = np.arange(1, min(n_levels, most + 1))
+    waves = np.cos(np.pi * np.outer(np.arange(n_levels) + 0.5, orders) / n_levels)
+    return waves * math.sqrt(2 / n_levels) / (np.sqrt(orders) if is_ordered else 1)
+
+
+def averaging(groups: Any) -> Any:
+    """Return the sparse weights `[values, groups]` that give the mean of each group."""
+    from scipy.sparse import csr_array
+
+    return csr_array((1 / np.bincount(groups)[groups], (np.arange(len(groups)), groups)))

@@ -1,0 +1,85 @@
+"""Notice when runs of the same settings fall into two groups, such as dying out and surviving."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.column import Column
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import TwoOutcomes
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Layout
+from quorumlab.sim_core.analysis.events import Values, scale_of
+
+FEWEST_RUNS = 4
+SEPARATED = 0.9
+"""Share of a point's variance that lies between its groups. Two halves of normal values have 0.64."""
+WIDE = 0.25
+"""Share of the range of all runs by which the groups must be apart."""
+COMMON, FEWEST_IN_GROUP = 0.05, 3
+"""The least share and number of all runs in each group. Fewer are outliers."""
+LEVEL = 0.003
+
+
+class _Gap(NamedTuple):
+    p: float
+    """The chance of so wide a gap between evenly spread values."""
+    cell: int
+    low: float
+    high: float
+    smaller_share: float
+
+
+def two_outcomes(layout: Layout, column: Column) -> TwoOutcomes | None:
+    """Return the two groups of a metric's runs, if the gaps between them are no accident."""
+    from scipy.special import bdtrc
+
+    scale = scale_of(*column.finite.values())
+    runs = np.sort(np.concatenate([*column.finite.values()])) / scale
+    step = min(float(np.diff(np.unique(runs)).min()), 1 / scale)  # counts have gaps of their own
+    cells = {label: cell for cell, label in enumerate(layout.labels)}
+    spread = {
+        cells[label]: np.sort(values) / scale
+        for label, values in column.finite.items()
+        if len(values) >= FEWEST_RUNS and np.ptp(values / scale) > WIDE * (runs[-1] - runs[0])
+    }
+    gaps = sorted(filter(None, (_gap(cell, own, runs, step) for cell, own in spread.items())))
+    # Points that share seeds can repeat one accident, so each way of dividing the runs counts once.
+    apart = sorted(
+        {_sides(column.finite[layout.labels[g.cell]] / scale, g): g.p for g in gaps[::-1]}.values()
+    )
+    if not any(bdtrc(k, len(spread), p) < LEVEL for k, p in enumerate(apart)):
+        return None
+    lows, highs = np.array([(gap.low, gap.high) for gap in gaps]).T
+    place = max(lows, key=lambda low: ((lows <= low) & (low < highs)).sum())
+    shared = [gap for gap in gaps if gap.low <= place < gap.high]
+    low, high = float(place) * scale, min(gap.high for gap in shared) * scale
+    middle, room = low / 2 + high / 2, high / 4 - low / 4
+    rounded = (0.0, *(float(f"{middle:.{digits}g}") for digits in range(1, 18)))
+    example = max(shared, key=lambda gap: gap.smaller_share * (gap.high - gap.low))
+    return TwoOutcomes(next(cut for cut in rounded if abs(cut - middle) <= room), example.cell)
+
+
+def _sides(values: Values, gap: _Gap) -> bytes:
+    return bytes((values > gap.low) == (values[0] > gap.low))
+
+
+def _gap(cell: int, values: Values, runs: Values, step: float) -> _Gap | None:
+    """Return the widest gap in the sorted values of a point, if it divides them into two groups."""
+    n, k = len(values), int(np.diff(values).argmax()) + 1
+    below, above = values[:k], values[k:]
+    low, high, apart = float(below[-1]), float(above[0]), above.mean() - below.mean()
+    near = (high - low) / 4
+    n_smaller = min((runs <= low + near).sum(), (runs >= high - near).sum())
+    n_between = ((low + near < runs) & (runs < high - near)).sum()
+    # One or two runs may be outliers, or the end of a long tail, which has no valley before it.
+    is_few = min(k, n - k) < FEWEST_IN_GROUP
+    if (
+        k * (n - k) / n**2 * apart**2 < SEPARATED * values.var()
+        or high - low < 3 * step
+        or n_smaller < max(FEWEST_IN_GROUP, COMMON * len(runs))
+        or (is_few and (n_smaller < n_between or apart < 2 * WIDE * (runs[-1] - runs[0])))
+    ):
+        return None
+    p = (n - 1) * (1 - (high - low - step) / (values[-1] - values[0] + step)) ** (n - 2)
+    return _Gap(min(1.0, float(p)), cell, low, high, min(k, n - k) / n)

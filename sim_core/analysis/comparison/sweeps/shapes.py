@@ -1,0 +1,118 @@
+"""The shape of means over the ordered values of a factor."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.sweeps.estimates import Estimates, averaging
+from quorumlab.sim_core.analysis.comparison.sweeps.layout import Codes
+from quorumlab.sim_core.analysis.events import Values
+
+MAX_COMPARED = 32
+"""More levels are averaged with their neighbours before they are compared in pairs."""
+LEAST_TURN = 0.05
+"""A move counts from this share of the range on."""
+SECOND_TURN = 0.12
+"""A curve is more than a peak if it also sinks this share of its range below both its ends."""
+MONOTONE = 0.7
+"""Share of the variance of the means that a curve without turns must explain."""
+STEEP = 1.5
+"""A jump changes this many times as much as a straight line would."""
+CLEAR = 3.5
+"""It exceeds that line by so many standard errors of a typical step."""
+
+
+class Shape(StrEnum):
+    """What a factor does to a metric."""
+
+    RISES = "rises"
+    FALLS = "falls"
+    PEAKS = "peaks"
+    DIPS = "dips"
+    DIFFERS = "differs"
+    """Categories, interactions and other shapes."""
+    NONE = "none"
+    """Shown to be too small to matter."""
+    UNCLEAR = "unclear"
+
+
+def _coarse(profile: Estimates) -> Estimates:
+    n = len(profile.values)
+    return profile.combined(averaging(np.arange(n) * min(n, MAX_COMPARED) // n))
+
+
+def pairwise(profile: Estimates) -> tuple[Estimates, Codes, Codes]:
+    """Return each mean minus each earlier one, with the places of the earlier and of the later."""
+    profile = _coarse(profile)
+    n = len(profile.values)
+    earlier, later = np.triu_indices(n, 1)
+    differences = profile.combined(np.eye(n)[:, later] - np.eye(n)[:, earlier])
+    return differences, earlier, later
+
+
+def shape_of(profile: Estimates, alpha: float) -> Shape:
+    """Return the shape of means that are known to differ. A turn needs evidence for both its sides."""
+    (moves, earlier, later), means = pairwise(profile), _coarse(profile).values
+    least = LEAST_TURN * np.ptp(means)
+    if means.min() > 0:  # beside one huge value, a doubling among the small ones still counts
+        least = np.minimum(means[earlier], means[later]).clip(least / 100, least)
+    is_shown = _are_shown(moves, alpha) & (abs(moves.values) > least)
+    up, down = is_shown & (moves.values > 0), is_shown & (moves.values < 0)
+    if up.any() and down.any():
+        has_peak = later[up].min() <= earlier[down].max()
+        has_dip = later[down].min() <= earlier[up].max()
+        upright = means if has_peak else -means
+        is_wave = min(upright[0], upright[-1]) - upright.min() > SECOND_TURN * np.ptp(means)
+        return (
+            Shape.DIFFERS
+            if has_peak == has_dip or is_wave
+            else Shape.PEAKS
+            if has_peak
+            else Shape.DIPS
+        )
+    if not down.any() and _rises(means):
+        return Shape.RISES
+    return Shape.FALLS if not up.any() and _rises(-means) else Shape.DIFFERS
+
+
+def _are_shown(moves: Estimates, alpha: float) -> np.typing.NDArray[np.bool_]:
+    """Test each move by its own noise, and by that of all moves, which is known better."""
+    from scipy.special import stdtr
+
+    p = moves.p_of_each()
+    if not moves.is_exact:
+        errors = np.sqrt(np.maximum(moves.variances, moves.variances.mean()))
+        p = np.minimum(p, 2 * stdtr(moves.joint_freedom()[1], -abs(moves.values) / errors))
+    return p < alpha / len(p)
+
+
+def _rises(means: Values) -> bool:
+    rising = (np.maximum.accumulate(means) + np.minimum.accumulate(means[::-1])[::-1]) / 2
+    return bool(((means - rising) ** 2).mean() < (1 - MONOTONE) * means.var())
+
+
+def jump_of(profile: Estimates, levels: Values) -> tuple[int, int] | None:
+    """Return the nearest two places between which a rise or fall does most of its change, if it is steep."""
+    means, n = profile.values, len(levels)
+    sign, whole = np.sign(means[-1] - means[0]), np.ptp(means)
+    error = np.median(np.linalg.norm(np.diff(profile.noise), axis=0))
+    for width in range(1, max(1, (n - 1) // 3) + 1):
+        changes = sign * (means[width:] - means[:-width])
+        first = int(changes.argmax())
+        last = first + width
+        if changes[first] > whole * (1 / 2 if width == 1 else 2 / 3):
+            even = max(width / (n - 1), (levels[last] - levels[first]) / np.ptp(levels))
+            is_clear = changes[first] - even * whole > CLEAR * error
+            if is_clear and changes[first] >= STEEP * even * whole:
+                return first, last
+    return None
+
+
+def bend_of(means: Values, levels: Values) -> float:
+    """Return the share of the variance of means that a straight line leaves, on an even or on the true axis."""
+    if len(means) < 3 or not np.ptp(means):
+        return 0.0
+    axes = np.arange(len(means)), levels / np.abs(levels).max()
+    return float(min(1 - np.corrcoef(axis, means)[0, 1] ** 2 for axis in axes))

@@ -1,0 +1,49 @@
+"""The findings on which inputs matter: tornados, shares of variance and the value of information."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from quorumlab.sim_core.analysis.comparison.answer import Answer, Statement, answer_of
+from quorumlab.sim_core.analysis.comparison.findings import Report
+from quorumlab.sim_core.analysis.comparison.formatting import percent, plain
+from quorumlab.sim_core.analysis.comparison.further import on_inputs
+from quorumlab.sim_core.analysis.uncertainty.inputs import FEWEST_DRAWS
+from quorumlab.sim_core.findings.findings import Findings
+from quorumlab.sim_core.findings.tables import ReportTable, Row
+
+SENSITIVITY = "sensitivity.json"
+
+
+def findings_of_inputs(report: Report) -> Findings:
+    """Return a table for each tornado, each difference that varies, and each choice."""
+    tables, document = list(_tables(report)), report.to_json()
+    nothing = f"Nothing varies, runs are missing, or there are fewer than {FEWEST_DRAWS} draws."
+    texts = [claim.text for claim in on_inputs(report)] if tables else [nothing]
+    answer = Answer("Which input matters?", tuple(map(Statement, texts)), ())
+    return Findings(
+        answer_of(report) if report.tornados else answer,
+        tables=tables,
+        short_tables=tables,
+        documents={SENSITIVITY: {key: document[key] for key in ("tornados", "uncertainty")}},
+    )
+
+
+def _tables(report: Report) -> Iterator[ReportTable]:
+    for tornado in report.tornados:
+        rows = [
+            Row(s.factor, [plain(s.low), str(s.low_at), plain(s.high), str(s.high_at)])
+            for s in tornado.swings
+        ]
+        title = f"{tornado.subject} ({plain(tornado.base)} at the base)"
+        yield ReportTable(title, ("factor", "lowest", "at", "highest", "at"), rows)
+    if (found := report.uncertainty) is None:
+        return
+    for each in found.influences:
+        between = f" of {each.point} minus {each.baseline}" if each.baseline else ""
+        rows = [Row(key, [percent(round(share, 2))]) for key, share in each.shares.items()]
+        yield ReportTable(each.metric + between, ("input", "share of the variance"), rows)
+    for worth in found.information:
+        gains = {"all, and chance" if found.has_own_chance else "all": worth.perfect}
+        rows = [Row(key, [plain(gain)]) for key, gain in (gains | worth.by_input).items()]
+        yield ReportTable(f"Value of information in {worth.metric}", ("known", "gain"), rows)

@@ -1,0 +1,157 @@
+"""The tables of a sweep: its first metric at a glance, and all effects."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Mapping, Sequence
+
+import numpy as np
+
+from quorumlab.sim_core.analysis.comparison.formatting import (
+    distinct,
+    number_format,
+    percent,
+    plain,
+    probability,
+    some,
+)
+from quorumlab.sim_core.analysis.comparison.pairing import mean_of
+from quorumlab.sim_core.analysis.comparison.sweeps.effect import Response, Sweep
+from quorumlab.sim_core.analysis.intervals import Interval
+from quorumlab.sim_core.findings.tables import ReportTable, Row
+
+BAR, BLOCKS = 24, "▁▂▃▄▅▆▇█"
+MAX_BESIDE, MAX_FACTORS = 3, 8
+PARTLY = "*"
+
+
+def glance_at(sweep: Sweep, intervals: Mapping[str, Mapping[str, Interval]]) -> ReportTable:
+    """Return the first metric over its strongest factors. `intervals` are those of the points, if wanted."""
+    first, layout = sweep.responses[0], sweep.layout
+    if not layout.is_grid:
+        return _over_each_factor(sweep, first)
+    table = _curve(sweep, first, intervals) if len(layout.factors) == 1 else _map(sweep, first)
+    is_partial = any(PARTLY in cell for row in table.rows for cell in row.cells)
+    return table._replace(title=table.title + f" ({PARTLY} some values are missing)" * is_partial)
+
+
+def _means(
+    response: Response, groups: Sequence[Sequence[str]], size: int = 1
+) -> tuple[list[float], list[str]]:
+    """Return the mean of each group of points as a number and as text. A full group has `size` points."""
+    finite, points = response.column.finite, response.column.points
+    known = ([mean_of(finite[label]) for label in group if label in finite] for group in groups)
+    means = [mean_of(np.array(own)) if own else math.nan for own in known]
+    form, texts = number_format(means), []
+    for mean, group in zip(means, groups, strict=True):
+        if math.isnan(mean):
+            outcomes = {str(value) for label in group for value in points[label].values()}
+            texts.append("failed" if "None" in outcomes else min(outcomes, default="-"))
+        else:
+            n_whole = sum(len(finite[x]) == len(points[x]) for x in group if x in finite)
+            texts.append(PARTLY * (n_whole < size) + f"{mean:z{form}}")
+    return means, texts
+
+
+def _curve(
+    sweep: Sweep, first: Response, intervals: Mapping[str, Mapping[str, Interval]]
+) -> ReportTable:
+    (factor,), finite = sweep.layout.factors, first.column.finite
+    labels = [sweep.layout.labels[cell] for cell in np.argsort(sweep.layout.codes[:, 0])]
+    groups = [[label] for label in labels]
+    (means, texts), title = _means(first, groups), "Means"
+    columns = [(first.metric, texts)]
+    margins = [intervals[x][first.metric].half_width if intervals else None for x in labels]
+    if first.outcomes is not None:
+        cut = first.outcomes.cut
+        shares = [percent(float((finite[x] > cut).mean())) if x in finite else "-" for x in labels]
+        columns.append((f"runs above {cut:,.12g}", shares))
+    elif any(margins) and not (first.column.is_binary or first.column.are_copies):
+        form, title = number_format(means), "Means, ± their 95 % margin of error"
+        columns.append(("±", ["-" if each is None else f"{each:{form}}" for each in margins]))
+    # Bars start at 0, so that noise looks small. A finding far from 0 would then not be seen.
+    low, high = np.nanmin(means), np.nanmax(means)
+    start = low if low < 0 or (first.shown and low > high / 2) else 0.0
+    bars = ["" if math.isnan(m) else "█" * round(BAR * _part(m, start, high)) or "▏" for m in means]
+    beside = [each for each in sweep.responses[1:] if each.shown][:MAX_BESIDE]
+    columns += [
+        ("", [bar.ljust(BAR) for bar in bars]),
+        *((r.metric, _means(r, groups)[1]) for r in beside),
+    ]
+    heads, cells = zip(*columns, strict=True)
+    rows = [
+        Row(factor.text(level), own, values=[mean])
+        for level, mean, *own in zip(factor.levels, means, *cells, strict=True)
+    ]
+    return ReportTable(
+        title, [factor.name, *heads], rows, optional=[r.metric for r in reversed(beside)]
+    )
+
+
+def _map(sweep: Sweep, first: Response) -> ReportTable:
+    layout, (row, column, *hidden) = sweep.layout, sweep.axes(first)
+    down, across, others = (
+        layout.factors[row],
+        layout.factors[column],
+        [layout.factors[k] for k in hidden],
+    )
+    width = len(across.levels)
+    groups: list[list[str]] = [[] for _ in range(len(down.levels) * width)]
+    for label, codes in zip(layout.labels, layout.codes, strict=True):
+        groups[codes[row] * width + codes[column]].append(label)
+    means, texts = _means(first, groups, math.prod(len(other.levels) for other in others))
+    rows = [
+        Row(down.text(level), texts[start : start + width], values=means[start : start + width])
+        for level, start in zip(down.levels, range(0, len(groups), width), strict=True)
+    ]
+    over = f" over all {some([other.name for other in others])}" if others else ""
+    title = f"Mean {first.metric}{over}, with a column for each {across.name}"
+    return ReportTable(title, [down.name, *map(across.text, across.levels)], rows)
+
+
+def _over_each_factor(sweep: Sweep, first: Response) -> ReportTable:
+    alone = sorted((e for e in first.effects if e.means), key=lambda effect: -effect.share)
+    every = [mean.value for effect in alone for mean in effect.means]
+    rows = []
+    for effect in alone[:MAX_FACTORS]:
+        factor = sweep.layout.factors[sweep.layout.axis(effect.factors[0])]
+        values = [mean.value for mean in effect.means]
+        line = "".join(BLOCKS[round(7 * _part(value, min(every), max(every)))] for value in values)
+        ends = map(
+            plain if factor.is_number else factor.text, (factor.levels[0], factor.levels[-1])
+        )
+        span, share = (
+            " to ".join(distinct([min(values), max(values)])),
+            percent(round(effect.share, 2)),
+        )
+        rows.append(Row(factor.name, [next(ends), line[:BAR], next(ends), span, share]))
+    some_only = f" (the strongest {len(rows)} of {len(alone)})" * (len(rows) < len(alone))
+    heads = "factor", "from", "", "to", first.metric, "share of the variance"
+    return ReportTable(f"Mean {first.metric} over each factor by itself{some_only}", heads, rows)
+
+
+def _part(value: float, low: float, high: float) -> float:
+    return float((value / 2 - low / 2) / (high / 2 - low / 2)) if high > low else 0.0
+
+
+def effects_table(sweep: Sweep) -> ReportTable:
+    """Return the effect of each factor on each metric that varies, and the interactions that are shown."""
+    rows = [
+        Row(
+            effect.metric,
+            [
+                " × ".join(effect.factors),
+                percent(round(effect.share, 3)),
+                "not tested" if effect.p_holm is None else probability(effect.p_holm),
+                f"{effect.shape}{' (caution)' * bool(effect.cautions)}",
+            ],
+            "other" if effect.is_shown else "",
+        )
+        for response in sweep.responses
+        for effect in response.effects
+        if response.constant is None and (effect.is_shown or len(effect.factors) == 1)
+    ]
+    note = "share: of the variance of the runs. The smaller p, the less chance explains an effect; it allows for all other tests of effects"
+    return ReportTable(
+        "Effects of the factors", ("metric", "factors", "share", "p", "shape"), rows, note
+    )

@@ -1,0 +1,101 @@
+// Lets the reader of a report choose what its chart shows. The parts come from charts/views.py.
+"use strict";
+(() => {
+  const page = JSON.parse(document.getElementById("views").textContent);
+  const [form, figure, tip] = ["controls", "view", "tip"].map((id) => document.getElementById(id));
+  const roles = ["x", "color", "columns", "rows"].map((name) => form.elements[name]);
+  const { metric: metricChoice, map: mapChoice } = form.elements;
+  let drawn = Promise.resolve();
+
+  // The same as Views.specification.
+  function specification(metric, view) {
+    const x = page.factors[view.x];
+    const panels = view.panels.map((k) => page.factors[k]);
+    const colour = view.color === null ? page.no_colour : page.factors[view.color];
+    const used = page.factors.filter(
+      (_, k) => view.kind === "scatter" || [view.x, view.color, ...view.panels].includes(k),
+    );
+    const parts = {
+      x: x.x, bin: x.bin, effect: x.effect, across: x.across,
+      color: colour.color, dash: colour.dash, down: colour.down,
+      axis: metric.axis, format: metric.format,
+      runs_opacity: metric.runs_opacity, mean_opacity: metric.mean_opacity,
+      keys: used.flatMap((factor) => factor.keys),
+      tooltip: [...used.map((factor) => factor.tooltip), ...metric.tooltip],
+      is_labelled: x.is_small && colour.is_small && !panels.length ? "isValid(datum.mean)" : "false",
+    };
+    const others = page.factors.filter((f) => !used.includes(f)).map((f) => f.name).join(", ");
+    const note = others ? `mean over ${others}` : metric.notes[view.kind];
+    const { layer, transform } = JSON.parse(JSON.stringify(page.templates[view.kind]), (_, value) =>
+      typeof value === "string" && value.startsWith("$") ? parts[value.slice(1)] : value,
+    );
+    const [width, height] = page.sizes[panels.length];
+    const panel = { layer, width, height };
+    const whole = { transform, title: { text: metric.title, subtitle: [`${note}; ${metric.size}`] } };
+    if (panels.length === 2) {
+      return { ...whole, facet: { column: panels[0].panel, row: panels[1].panel }, spec: panel };
+    }
+    return { ...whole, ...(panels.length ? { facet: panels[0].panel, columns: 4, spec: panel } : panel) };
+  }
+
+  function rowsOf(metric) {
+    const columns = Object.entries({ ...page.cells, ...metric.columns });
+    return page.cells.label.map((_, k) => Object.fromEntries(columns.map(([name, all]) => [name, all[k]])));
+  }
+
+  function showTip(_handler, event, _item, lines) {
+    tip.hidden = !lines;
+    if (!lines) return;
+    tip.textContent = Object.entries(lines).map(([name, value]) => `${name}: ${value}`).join("\n");
+    tip.style.left = `${Math.min(event.clientX + 12, innerWidth - tip.offsetWidth - 20)}px`;
+    tip.style.top = `${event.clientY + 12}px`;
+  }
+
+  async function draw(before) {
+    const [x, color, ...panels] = roles.map((role) => (role.value === "" ? null : Number(role.value)));
+    mapChoice.disabled = color === null;
+    const kind = !page.is_grid ? "scatter" : mapChoice.checked && color !== null ? "map" : "curves";
+    const metric = page.metrics[metricChoice.value];
+    const spec = specification(metric, { kind, x, color, panels: panels.filter((k) => k !== null) });
+    before?.finalize();
+    const result = await vegaEmbed(figure, { ...spec, data: { values: rowsOf(metric) } }, {
+      config: page.config, mode: "vega-lite", renderer: "svg", tooltip: showTip,
+      actions: false, defaultStyle: false, ast: true,
+    });
+    figure.setAttribute("aria-label", `${spec.title.text}: ${spec.title.subtitle}`);
+    if (page.is_grid) document.getElementById("lead")?.remove();
+    return result;
+  }
+
+  function update(changed) {
+    if (roles.includes(changed)) {
+      // A factor has one role, so two roles swap theirs. The axis always has one.
+      const other = roles.find((role) => role !== changed && role.value && role.value === changed.value);
+      if (other) other.value = changed.dataset.before;
+      for (const role of roles) if (role.selectedIndex < 0) role.value = "";
+      if (!roles[0].value) {
+        const order = [...roles[0].options].map((option) => option.value).filter((k) => k !== changed.value);
+        roles[0].value = order.find((k) => roles.every((role) => role.value !== k)) ?? order[0];
+        for (const role of roles.slice(1)) if (role.value === roles[0].value) role.value = "";
+      }
+    }
+    for (const role of roles) role.dataset.before = role.value;
+    figure.setAttribute("aria-busy", "true");
+    const latest = (drawn = drawn.then(draw));
+    latest.then(() => figure.setAttribute("aria-busy", latest !== drawn));
+  }
+
+  const { usual } = page.metrics[0];
+  page.metrics.forEach((metric, k) => metricChoice.add(new Option(metric.name, k)));
+  roles.forEach((role, place) => {
+    if (place) role.add(new Option("none", ""));
+    page.factors.forEach((factor, k) => (place < 2 || factor.panel) && role.add(new Option(factor.name, k)));
+    role.value = [usual.x, usual.color, ...usual.panels][place] ?? "";
+    role.parentElement.hidden = page.factors.length < Math.max(2, place) || role.length < 2;
+  });
+  mapChoice.checked = usual.kind === "map";
+  mapChoice.parentElement.hidden = !page.is_grid || page.factors.length < 2;
+  form.hidden = false;
+  form.addEventListener("change", (event) => update(event.target));
+  update(null);
+})();

@@ -1,0 +1,76 @@
+"""The reader of a report chooses its chart, in a real browser without a network."""
+
+import re
+
+import numpy as np
+import pytest
+from playwright.sync_api import expect
+
+from quorumlab.sim_core.charts.gallery import render
+from quorumlab.sim_core.charts.views import View
+from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.tasks.report.page import ReportData, write_report
+from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
+
+METRIC, FACTOR, VALUE = '</script><b>wait</b> "a.b[0]"', "it's \\ <i>", "<img src=x> $x"
+REMEMBER = """() => { const embed = vegaEmbed; window.vegaEmbed = (place, { data, ...spec }, options) => {
+    window.drawn = JSON.parse(JSON.stringify(spec)); return embed(place, { data, ...spec }, options) } }"""
+
+
+@pytest.fixture
+def opened(page, tmp_path):
+    problems = []
+
+    def open_report(runs):
+        found, file = (
+            findings_of_points(labels_of(runs), runs, report_of(runs)),
+            tmp_path / "report.html",
+        )
+        pictures = render(found.charts(lambda _: ()))
+        write_report(ReportData("e", [], labels_of(runs), runs, found), pictures, file)
+        page.context.set_offline(True)
+        page.on("pageerror", lambda error: problems.append(error.message))
+        page.on("console", lambda said: said.type == "error" and problems.append(said.text))
+        page.on("request", lambda asked: asked.url == file.as_uri() or problems.append(asked.url))
+        page.goto(file.as_uri())
+        choose(page)
+        return found, file
+
+    yield open_report
+    assert not problems
+
+
+def choose(page, **choices):
+    for name, label in choices.items():
+        page.select_option(f"[name={name}]", label=label)
+    expect(page.locator("#view")).to_have_attribute("aria-busy", "false", timeout=30_000)
+
+
+def test_controls_draw_what_python_draws_and_names_stay_text(page, opened):
+    def model(k, **point):
+        return {"size": 10 * point["a"] + k, METRIC: 100 * point[FACTOR] + point["a"] + k}
+
+    points = grid(**{"a": [1, 2, 3], FACTOR: [0.25, 0.75], "rule": ["plain", VALUE]})
+    found, _ = opened(runs_of(model, points, 3))
+    page.evaluate(REMEMBER)
+    choose(page, metric=METRIC, x=FACTOR, color="rule", columns="none")
+    assert page.evaluate("drawn") == found.views().specification(View(METRIC, "curves", 1, 2))
+    assert {FACTOR, VALUE, METRIC, "0.25"} <= {*page.locator("#view text").all_text_contents()}
+    page.locator("#view .mark-symbol.role-mark path").last.hover(force=True)
+    expect(page.get_by_role("tooltip")).to_contain_text(f"mean {METRIC}: 78", timeout=5_000)
+    page.check("[name=map]")
+    choose(page, columns="a")
+    assert page.evaluate("drawn") == found.views().specification(View(METRIC, "map", 1, 2, (0,)))
+    assert page.locator("b, i, img").count() == 0
+    page.emulate_media(media="print")
+    expect(page.locator("#controls")).to_be_hidden()
+    expect(page.locator("#view svg")).to_be_visible()
+
+
+def test_two_thousand_points(page, opened):
+    rng = np.random.default_rng(1)
+    _, file = opened(runs_of(lambda _, a, b: rng.normal(a * b), grid(a=range(50), b=range(40)), 2))
+    assert file.stat().st_size < 10_000_000
+    assert page.locator("#view .mark-rect.role-mark path").count() == 2_000
+    choose(page, x="a", color="none")
+    expect(page.locator("#view")).to_have_attribute("aria-label", re.compile("mean over b"))

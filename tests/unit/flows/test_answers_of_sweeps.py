@@ -1,0 +1,183 @@
+"""A sweep says what it found on one screen, and every way of asking gets that answer."""
+
+import io
+import json
+import re
+import shlex
+
+import numpy as np
+import pytest
+from rich.console import Console
+
+import quorumlab
+from quorumlab.flows.terminal.findings import show_findings
+from quorumlab.flows.terminal.progress import Terminal
+from quorumlab.sim_core.charts.theme import render_chart
+from quorumlab.sim_core.errors import UserError
+from quorumlab.sim_core.findings.of_points import findings_of_points
+from quorumlab.sim_core.model_interface.capabilities import Sizing
+from tests.support.commands.inline import OutcomeListener, call, run_inline
+from tests.support.own_models.scripted_model import install
+from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
+
+QUICK = (
+    "executor=inline",
+    "orchestrator=none",
+    "tracking=off",
+    "validation=off",
+    "output.plots=false",
+)
+STUDY = "model=scripted", "simulation.steps=1", "experiment.name=e"
+GRID = "design=grid", "design.factors={script.x: [0, 0.25, 0.5, 0.75, 1]}"
+
+
+def findings_of(model, points, replicates=2):
+    runs = runs_of(model, points, replicates)
+    return findings_of_points(labels_of(runs), runs, report_of(runs))
+
+
+def screen(found):
+    console = Console(file=io.StringIO(), width=100)
+    show_findings(found, console, room=27)
+    return console.file.getvalue()
+
+
+def texts_in(chart):
+    return re.findall(r"<t(?:ext|span)[^>]*>([^<]+)<", render_chart("c", chart).svg)
+
+
+def jump(x, replicate):
+    return {"cases": 100 * (x > 0.6) + replicate}
+
+
+@pytest.fixture
+def swept(tmp_path, monkeypatch):
+    install(monkeypatch, jump)
+    monkeypatch.chdir(tmp_path)
+    return call("run", "-m", *STUDY, "script.x=0,0.25,0.5,0.75,1", *QUICK, columns=100).out
+
+
+def test_every_way_of_asking_gets_the_same_answer(swept):
+    answer, results = (
+        "cases rises with script.x (2 to 102), mostly between 0.5 and 0.75",
+        quorumlab.load("e"),
+    )
+    results.runs[["script.x", "replicate", "cases"]].to_csv("runs.csv", index=False)
+    files = [(results.folder / name).read_text() for name in ("report.html", "paper/methods.md")]
+    asked = [
+        call(*words).out for words in (("compare", "e"), ("compare", "runs.csv"), ("status", "e"))
+    ]
+    for output in (swept, results.answer, results._repr_html_(), *asked, *files):
+        assert answer in output.replace("\\", "")
+    stored = json.loads((results.folder / "comparison.json").read_text())
+    assert stored["effects"] == results.effects.to_dict("records")
+    assert (stored["effects"][0]["between"], len(stored["comparisons"])) == ([0.5, 0.75], 4)
+    assert len(swept.partition("analysing the results\n")[2].splitlines()) <= 40
+    assert texts_in(results.plot())[:6] == ["0", "0.25", "0.5", "0.75", "1", "script.x"]
+
+
+def test_closer_look_can_be_followed(swept):
+    _, *words = shlex.split(swept.partition("look closer:")[2])
+    assert "mostly between 0.6 and 0.65" in call(*words, *QUICK).out
+
+
+@pytest.mark.parametrize(
+    "levels", [[0.125, 0.25, 1234567], [1e-6, 0.001, 1], [1.0001, 1.0002, 1.0003]]
+)
+def test_ticks_are_the_simulated_values(levels):
+    chart = findings_of(lambda k, a: a + k, grid(a=levels)).views().chosen(None, "a", None, [])
+    assert list(map(float, texts_in(chart)[:3])) == levels
+
+
+def test_reader_chooses_the_roles_of_factors():
+    views = findings_of(
+        lambda k, a, b, c: 50 + a + b + k, grid(a=[1, 2, 3], b=[1, 2], c=range(13))
+    ).views()
+    texts = texts_in(views.chosen("y", "parameters.a", None, ["b"]))
+    assert {"b 1", "b 2", "mean over c; n = 2"} <= {*texts}
+    assert "0" not in texts  # the axis spans the values
+    for roles, advice in [
+        (("z", None, []), "a, b"),
+        (("a", "a", []), "different"),
+        (("a", None, ["c"]), "x or color"),
+    ]:
+        with pytest.raises(UserError, match=advice):
+            views.chosen("y", *roles)
+    assert "c" in texts_in(views.chosen("y", "a", "c", []))
+
+
+def test_large_grid_keeps_its_spike_and_its_failure_on_the_screen():
+    def model(k, a, b):
+        return None if (a, b) == (5, 23) else 777 if (a, b) == (17, 11) else 10 + 2 * k
+
+    found = findings_of(model, grid(a=range(30), b=range(30)))
+    printed = screen(found)
+    assert len(printed.splitlines()) <= 27
+    assert "2 of 1,800 runs failed, at a 5, b 23" in printed.splitlines()[1]
+    assert {"777", "failed"} <= {*printed.partition("columns)")[2].split()}
+    assert texts_in(found.views().chosen(None, None, None, [])).count("×") == 1
+
+
+def test_last_of_forty_metrics_is_found():
+    rng = np.random.default_rng(1)
+    printed = screen(
+        findings_of(
+            lambda _, a: {f"m{n}": rng.normal(20 * a * (n == 39)) for n in range(40)},
+            grid(a=range(4)),
+            5,
+        )
+    )
+    assert "m39 rises with a" in printed
+    assert "no clear effect on m0, m1, m2, m3 and 35 more" in printed
+
+
+def test_five_factors_with_texts():
+    points = grid(a=[1, 2, 3], b=[0, 1], c=[0, 1], d=[True, False], rule=["[red]x", "$y"])
+    found = findings_of(lambda k, a, b, c, d, rule: a + 10 * (rule == "$y") + k, points, 3)
+    expected = "differs with rule (from 3 at [red]x to 13 at $y); rises with a (7 to 9); no effect of b, c and d"
+    assert expected in " ".join(screen(found).split())
+    assert {"[red]x", "$y", "b 0", "c 1"} <= {*texts_in(found.views().chosen(None, None, None, []))}
+
+
+def test_terminal_and_status_show_provisional_means(tmp_path, monkeypatch):
+    class Impatient(Terminal, OutcomeListener):
+        def provisional(self, table):
+            super().provisional(table)
+            if self.display.table is not None:
+                raise KeyboardInterrupt
+
+    monkeypatch.chdir(tmp_path)
+    install(monkeypatch, lambda x, _: {"cases": 10 + 100 * x})
+    monkeypatch.setattr(Sizing, "together", lambda *_: 1)  # as for a user's model
+    console = Console(
+        file=io.StringIO(),
+        force_terminal=True,
+        color_system=None,
+        width=100,
+        height=40,
+        _environ={},
+    )
+    terminal = Impatient(console)
+    with pytest.raises(KeyboardInterrupt), terminal.display:
+        run_inline(tmp_path / "workspace", *STUDY, *GRID, listener=terminal)
+    for output in (console.file.getvalue(), call("status", "e").out):
+        table = output.rpartition("Provisional, after")[2]
+        assert re.findall(r"(\d+) +█", table) == ["10", "35", "60", "85", "110"]
+
+
+def test_search_has_one_winner(tmp_path, monkeypatch):
+    install(
+        monkeypatch,
+        lambda x, k: {"y": np.random.default_rng([k, int(1e9 * x)]).normal() - 9 * (k >= 5)},
+    )
+    monkeypatch.chdir(tmp_path)
+    search = (
+        "optimise.metric=y:higher",
+        "optimise.trials=8",
+        "optimise.factors={script.x: {low: 0, high: 1}}",
+    )
+    assert call("optimise", *STUDY, *search, *QUICK).code == 0
+    results = quorumlab.load("e")
+    best = results.runs.query("replicate < 5").groupby("label").y.mean().idxmax()
+    assert results.best("y:higher").label[0] == results.trials.is_best.idxmax() == best
+    assert results.answer.splitlines()[1] in call("compare", "e", columns=1_000).out
