@@ -55,7 +55,7 @@ from quorumlab.tasks.session import ProgressListener, Session
 from quorumlab.tasks.write_results import PAGE
 
 MAX_BARS = 8
-LINES_BELOW, LINES_OF_ERROR = 12, 3
+LINES_BELOW, LINES_OF_ERROR = 14, 3
 """What follows the findings on the screen: the state, places and next steps; and why runs failed."""
 PROVISIONAL_COST = 0.02
 """The share of the time that may go to tables of provisional means."""

@@ -31,7 +31,7 @@ DASHES = ([1, 0], [7, 4], [1, 4], [9, 4, 1, 4])
 INK, GREY, GRID, PAPER = "#1f2328", "#5f6368", "#e3e6ea", "#ffffff"
 DARK = {
     INK: "#e6edf3", GREY: "#9da7b3", GRID: "#2a313a", PAPER: "#0d1117",
-    BLUE: "#4aa3df", BLACK: "#e6edf3",
+    BLUE: "#4aa3df", BLACK: "#e6edf3", "#482475": "#9a72d0", "#453781": "#8573cf", "#3e4989": "#6f7dd0",
 }  # fmt: skip
 """Replacement colours for dark pages."""
 MAX_DRAWN = 1e150

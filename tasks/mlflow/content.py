@@ -346,7 +346,7 @@ def describe_experiment(outcome: Outcome, figure: Path | None = None) -> str:
         text += " In curves, runs that stopped early keep their final value."
     if any(max(r.horizon, r.ledger_rows) > FEWER_ROWS for r in outcome.results.records):
         text += f" {SPANS}" * outcome.conclusion.is_sample
-    address = f"get-artifact?path=plots/{quote(figure.name)}{OWN_RUN}" if figure else ""
+    address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
     parts = [findings_in_markdown(outcome.conclusion, "**{}**", address), text]
     if comparison is not None:
         adjusted = ", adjusted after Holm" * bool(comparison.n_tests)

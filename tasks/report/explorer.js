@@ -59,7 +59,8 @@
     const spec = specification(metric, { kind, x, color, panels: panels.filter((k) => k !== null) });
     before?.finalize();
     const result = await vegaEmbed(figure, { ...spec, data: { values: rowsOf(metric) } }, {
-      config: page.config, mode: "vega-lite", renderer: "svg", tooltip: showTip,
+      config: { ...page.config, background: null },
+      mode: "vega-lite", renderer: "svg", tooltip: showTip,
       actions: false, defaultStyle: false, ast: true,
     });
     figure.setAttribute("aria-label", `${spec.title.text}: ${spec.title.subtitle}`);
