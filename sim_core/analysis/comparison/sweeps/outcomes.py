@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from typing import NamedTuple
 
 import numpy as np
@@ -14,6 +15,8 @@ from quorumlab.sim_core.analysis.events import Values, scale_of
 FEWEST_RUNS = 4
 SEPARATED = 0.9
 """Share of a point's variance that lies between its groups. Two halves of normal values have 0.64."""
+CLEAN = 0.8
+"""Share of a point's range that the gap must have, if one of its groups has very few runs."""
 WIDE = 0.25
 """Share of the range of all runs by which the groups must be apart."""
 COMMON, FEWEST_IN_GROUP = 0.05, 3
@@ -23,7 +26,7 @@ LEVEL = 0.003
 
 class _Gap(NamedTuple):
     p: float
-    """The chance of so wide a gap between evenly spread values."""
+    """The chance of two so narrow groups among evenly spread values."""
     cell: int
     low: float
     high: float
@@ -76,10 +79,12 @@ def _gap(cell: int, values: Values, runs: Values, step: float) -> _Gap | None:
     is_few = min(k, n - k) < FEWEST_IN_GROUP
     if (
         k * (n - k) / n**2 * apart**2 < SEPARATED * values.var()
-        or high - low < 3 * step
+        or high - low < max(3 * step, is_few * CLEAN * np.ptp(values))
         or n_smaller < max(FEWEST_IN_GROUP, COMMON * len(runs))
         or (is_few and (n_smaller < n_between or apart < 2 * WIDE * (runs[-1] - runs[0])))
     ):
         return None
-    p = (n - 1) * (1 - (high - low - step) / (values[-1] - values[0] + step)) ** (n - 2)
-    return _Gap(min(1.0, float(p)), cell, low, high, min(k, n - k) / n)
+    first, second = ((np.ptp(group) + step) / (np.ptp(values) + step) for group in (below, above))
+    ways = math.lgamma(n) - math.lgamma(k) - math.lgamma(n - k)
+    chance = ways + (k - 1) * math.log(first) + (n - k - 1) * math.log(second)
+    return _Gap(math.exp(min(0.0, chance)), cell, low, high, min(k, n - k) / n)

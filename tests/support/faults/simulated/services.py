@@ -260,8 +260,11 @@ class Mlflow:
         self._at("answer of create_run")
         return run
 
-    def log_batch(self, run: str, metrics: Sequence[Any], params: Sequence[Any]) -> None:
+    def log_batch(
+        self, run: str, metrics: Sequence[Any], params: Sequence[Any], tags: Sequence[Any]
+    ) -> None:
         self._at("log_batch")
+        self.runs[run].data.tags.update((tag.key, tag.value) for tag in tags)
         self.runs[run].values += [(m.key, m.value, m.step) for m in metrics]
         self.runs[run].values += [(p.key, p.value) for p in params]
 

@@ -208,6 +208,8 @@ def test_two_outcomes_get_their_shares():
         "at r0 2, 50 % of runs give about 2 and 50 % about 799. No run exceeds 400 up to r0 1"
         in said(runs)
     )
+    few = [[1, 2, 1, 4, 9], [1, 2, 1, 292, 271], [1, 2, 1, 383, 332], [1, 2, 1, 405, 358]]
+    assert "60 % of runs give about 1" in said(runs_of(lambda k, a: few[a][k], grid(a=range(4))))
     assert "two outcomes" not in said(runs_of(lambda k, a: 3 + k % 2, LINE, 12))
     assert "two outcomes" not in said(noisy(lambda a: 100 * (a > 4), LINE))
 
