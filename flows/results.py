@@ -62,8 +62,9 @@ class Results(RunData):
 
         Examples:
             >>> print(load("tills").answer)
-            Which point is best?
-            ...tills-3...
+            How do the results at the last step depend on tills?
+            wait falls with tills ...
+            tills-3 has the lowest mean wait ...
         """
         answer = self._conclude().answer
         return "\n".join([answer.heading, *answer.texts])

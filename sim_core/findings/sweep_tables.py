@@ -71,7 +71,7 @@ def _curve(
         columns.append(("±", ["-" if each is None else f"{each:{form}}" for each in margins]))
     # Bars start at 0, so that noise looks small. A finding far from 0 would then not be seen.
     low, high = np.nanmin(means), np.nanmax(means)
-    start = low if low < 0 or (first.shown and low > high / 2) else 0.0
+    start = low - (high - low) / 5 if low < 0 or (first.shown and low > high / 2) else 0.0
     bars = ["" if math.isnan(m) else "█" * round(BAR * _part(m, start, high)) or "▏" for m in means]
     beside = [each for each in sweep.responses[1:] if each.shown][:MAX_BESIDE]
     columns += [

@@ -18,7 +18,7 @@ from quorumlab.sim_core.analysis.comparison.claims import (
 )
 from quorumlab.sim_core.analysis.comparison.differences import EXACT, Method
 from quorumlab.sim_core.analysis.comparison.findings import Report
-from quorumlab.sim_core.analysis.comparison.formatting import percent, some
+from quorumlab.sim_core.analysis.comparison.formatting import percent, probability, some
 from quorumlab.sim_core.analysis.comparison.further import on_curves, on_inputs, on_ranges
 from quorumlab.sim_core.analysis.comparison.ranking import MIN_POINTS, Ranking
 from quorumlab.sim_core.analysis.comparison.sweeps import sentences
@@ -191,6 +191,9 @@ def _notes_on_sweep(sweep: Sweep) -> Iterator[str]:
         yield f"With {n:,} replicates, the shares of the two outcomes are rough. For better ones, run 100."
     elif not first.shown and not all(effect.is_small or effect.is_zero for effect in first.effects):
         yield f"An effect can hide in the noise of {n:,} replicates. Four times as many halve the noise."
+        nearest = min(sweep.effects, key=lambda effect: effect.p_holm or 1.0)
+        if len(sweep.responses) > 1 and column.alpha <= (nearest.p_holm or 1.0) < 3 * column.alpha:
+            yield f"{nearest.metric} comes nearest to a finding ({probability(nearest.p_holm)}, allowing for the other metrics)."
 
 
 def _stated(

@@ -82,9 +82,10 @@ def test_verdict_on_a_grid_starts_with_the_answer_and_fits_one_screen(tmp_path, 
         "compare", "grid.csv", *options, columns=80
     ).out.splitlines()
     assert reading == "each row is one run; 12 points with 10 runs each"
-    assert question == "grid.csv: Which point is best?"
-    assert lines[0].startswith("• 2,3 has the lowest mean cost")
+    assert question == "grid.csv: How do the results depend on a and b?"
+    assert lines[0].startswith("• cost dips near b 3")
+    assert lines[2].startswith("• 2,3 has the lowest mean cost")
     assert len(lines) <= 24
     assert max(map(len, lines)) <= 80
     page = (tmp_path / "page.html").read_text()
-    assert page.index("2,3 has the lowest") < page.index("a matters") < page.index("<svg")
+    assert page.index("dips near a 2") < page.index("2,3 has the lowest") < page.index("<svg")

@@ -65,7 +65,8 @@ class Ran(NamedTuple):
     @property
     def binding(self):
         """The lines that say how the model is run, by their titles."""
-        return dict(re.findall(r"(?m)^(model|edited|seed|metrics) {2,}(.*?) *$", self.said))
+        before_results = self.said.partition("analysing the results")[0]
+        return dict(re.findall(r"(?m)^(model|edited|seed|metrics) {2,}(.*?) *$", before_results))
 
     @property
     def keys(self):

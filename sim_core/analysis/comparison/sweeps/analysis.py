@@ -63,8 +63,18 @@ def sweep_of(
     responses = [replace(r, effects=tuple(next(every) for _ in r.effects)) for r in responses]
     if layout.is_grid:
         responses = [replace(r, over_steps=_over_steps(grid, r, smallest)) for r in responses]
+    responses[1:] = map(_without_idle_outcomes, responses[1:])
     responses.sort(key=lambda response: _rank(response, chosen))
     return Sweep(layout, tuple(responses), tuple(skipped))
+
+
+def _without_idle_outcomes(response: Response) -> Response:
+    """Two outcomes that occur at every point are no finding on a further metric without effects."""
+    if response.outcomes is None or response.has_sentence:
+        return response
+    cut, points = response.outcomes.cut, response.column.finite.values()
+    is_idle = all(values.min() <= cut < values.max() for values in points)
+    return replace(response, outcomes=None) if is_idle else response
 
 
 def _with_companions(layout: Layout, effect: FactorEffect) -> FactorEffect:

@@ -78,6 +78,9 @@ class _Surface:
         runs = np.concatenate(self._samples)
         self._squares = max(float(((runs - runs.mean()) ** 2).sum()), ROUNDING**2)
         self._gaps = np.diff(np.unique(runs))
+        self._is_small_count = 0 < len(self._gaps) <= 2 and bool(
+            (self._gaps == 1 / self._scale).all()
+        )
         self._means = means_of(column, self._labels, self._scale)
         self._has_all = len(set(self._labels)) == len(column.finite)
         self._is_exact = column.is_exact or column.are_copies
@@ -128,7 +131,10 @@ class _Surface:
         if len(term.axes) > 1 or not 1 < self._sizes.min() <= self._sizes.max() <= FEW_SEEDS:
             return False
         upper, lower = len(term.levels[0]) - 1, int((self._sizes - 1).sum())
-        chance = sum(len(own) * own.var() for own in self._samples) / self._squares + ROUNDING
+        rounding = self._gaps[0] ** 2 / 12 if self._is_small_count else 0.0
+        chance = (
+            sum(len(x) * (x.var() + rounding) for x in self._samples) / self._squares + ROUNDING
+        )
         return bool(fdtrc(upper, lower, share / upper / (chance / lower)) < PLAIN)
 
     def _p(self, term: Term, sums: Estimates) -> float | None:
@@ -136,7 +142,7 @@ class _Surface:
         # Counts and events often agree by chance, so no mean is more exact than their rounding.
         rounding = self._gaps.min(initial=2.0) ** 2 / 12 / self._sizes
         if sums.is_exact:
-            is_fact = self._sizes.min() >= RUNS_FOR_A_FACT and not self._column.is_binary
+            is_fact = self._sizes.min() >= RUNS_FOR_A_FACT and not self._is_small_count
             if self._is_exact or self._is_single or (is_fact and not self._column.is_measured):
                 return None
             errors = np.maximum(np.sqrt(rounding), 10 * ROUNDING)

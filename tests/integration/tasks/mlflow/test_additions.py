@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import sqlite3
 from contextlib import closing
@@ -45,6 +46,17 @@ def expect_annotations(client: MlflowClient, found) -> None:
     assert found.data.tags[NOTE].count("Use in the paper.") == 1
     assert [value.value for value in client.get_metric_history(run_id, "grade")] == [1.0, 2.0]
     assert Path(client.download_artifacts(run_id, "notes/why.txt")).read_text() == "my analysis"
+
+
+def test_description_shows_the_figure_of_its_own_run_once(folder):
+    for n in (2, 3):
+        run(folder, f"experiment.replicates={n}", "output.plots=true", "comparison.metrics=[f1]")
+    whole = named(folder, "mine")
+    ((path, run_id),) = re.findall(
+        r"\(get-artifact\?path=(.*)&run_uuid=(.*)\)", whole.data.tags[NOTE]
+    )
+    assert run_id == whole.info.run_id
+    assert Path(client_of(folder).download_artifacts(run_id, path)).read_text().startswith("<svg")
 
 
 def test_additions_survive_more_replicates_a_kill_and_more_steps(folder, monkeypatch):

@@ -68,7 +68,7 @@ def test_mistyped_declaration_gets_a_warning_and_verdicts_say_what_they_cover():
     )
     assert "metrics: no metric 'cots': did you mean cost" in shown
     assert "no metric 'wait'" not in shown
-    assert "speed-6 is higher in cost: 5.92 vs 0.5 with speed-1" in shown
+    assert "cost rises with speed (0.5 to 5.92)" in shown
 
 
 def test_compare_refuses_two_versions_of_a_program_but_not_two_programs():

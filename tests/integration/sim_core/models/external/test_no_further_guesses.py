@@ -141,7 +141,7 @@ def test_identical_replicates_are_exact_only_if_declared():
     assert "comparison.deterministic=true" in warning
     assert found.said.count("no randomness") == 1
     assert "(13.0), followed by firms-3 and firms-2" in found.said
-    assert all(f"differs by {gap}" in found.said for gap in (-2, -3))
+    assert "price falls with firms (16 to 13)" in found.said
     assert "uses no random" not in methods("price")
 
     with closing(sqlite3.connect("workspace/ledger.db")) as ledger, ledger:
@@ -151,7 +151,7 @@ def test_identical_replicates_are_exact_only_if_declared():
 
     declared = ran(*sweep, "comparison.deterministic=true", name="price").said
     for text in (said("compare", "price", "--deterministic"), declared):
-        assert ("firms-3 is better" in text, "identical" in text) == (True, False)
+        assert ("is the best in this metric" in text, "identical" in text) == (True, False)
     assert "uses no random numbers" in methods("price")
 
 

@@ -108,6 +108,13 @@ def test_none_needs_evidence():
     assert "no relevant" not in said(hidden)
 
 
+def test_small_counts_that_agree_are_still_tested():
+    runs = runs_of(lambda k, a: {"other": k, "y": 4 + (a == 2)}, grid(a=range(3)), 3)
+    (effect,) = (each for each in report_of(runs).sweep.effects if each.metric == "y")
+    assert effect.p > 0.001
+    assert not effect.is_plain
+
+
 def test_holes_pass_no_effect_on():
     def mean(a, b, c):
         return None if a > 1 and c == 1 and b else 10 * a * b
