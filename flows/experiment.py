@@ -30,7 +30,6 @@ from quorumlab.tasks.plan import plan_experiment, renewed
 from quorumlab.tasks.publish import publish
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
-from quorumlab.tasks.report.markdown import figure_of
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
 from quorumlab.tasks.simulate import simulate
 from quorumlab.tasks.validate import validate
@@ -106,7 +105,6 @@ def _report(
     compared = stages.run(compare_points, session, results)
     session.listener.compared(compared)
     files = stages.run(write_results, session, compared, validation)
-    compared = replace(compared, figure=figure_of(session.folder, compared.conclusion))
     stages.show_results(compared)
     outcome = stages.run(publish, session, compared, files, again=effort is None or has_live_runs)
     _announce(session, outcome)

@@ -66,8 +66,14 @@ class Outcome:
     """Checkpoints that the workspace keeps of its runs."""
     publication: Publication | None = None
     """None unless the results are in MLflow."""
-    figure: Path | None = None
-    """The picture of the answer, once it is written."""
+    folder: Path | None = None
+    """Where its files are written."""
+
+    @property
+    def figure(self) -> Path | None:
+        """The picture of the answer, once it is written."""
+        file = self.folder and self.folder / self.conclusion.main_files.get("plot", "")
+        return file if file and file.is_file() else None
 
     @property
     def warnings(self) -> list[str]:

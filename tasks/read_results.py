@@ -71,5 +71,6 @@ def read_results(
         environment=experiment.environment,
         wall_seconds=round(session.elapsed(), 3),
         effort=effort or SimulationEffort(),
+        folder=session.folder,
         n_checkpoints=ledger.count_checkpoints(session.name),
     )

@@ -37,7 +37,7 @@ from quorumlab.tasks.mlflow.curves import (
     system_metrics,
 )
 from quorumlab.tasks.outcome import Outcome
-from quorumlab.tasks.report.markdown import figure_of, findings_in_markdown
+from quorumlab.tasks.report.markdown import findings_in_markdown
 
 FEW_POINTS, FEWER_ROWS = 10, 33
 """A larger experiment gets coarser curves, since their values take most of the time."""
@@ -134,7 +134,7 @@ def contents_of(
         metrics=found.metrics,
         curves=lambda: [*_round_curves(outcome), *system_metrics(folder)],
         folder=folder,
-        note=_within_limit(describe_experiment(outcome, figure_of(folder, found))),
+        note=_within_limit(describe_experiment(outcome)),
         lacks_runs=outcome.state != State.FINISHED,
         accepts_failures=not found.is_sample,
     )
@@ -337,7 +337,7 @@ def _within_limit(note: str) -> str:
     return note[:MAX_NOTE].rpartition("\n")[0] + "\n\nThe rest is in `report.html`."
 
 
-def describe_experiment(outcome: Outcome, figure: Path | None = None) -> str:
+def describe_experiment(outcome: Outcome) -> str:
     """Return a text for the experiment's run, in Markdown: its answer, and how it ended."""
     counts, validation, comparison = outcome.counts, outcome.validation, outcome.comparison
     verdict = "off" if validation is None else "passed" if validation["success"] else "failed"
@@ -346,6 +346,7 @@ def describe_experiment(outcome: Outcome, figure: Path | None = None) -> str:
         text += " In curves, runs that stopped early keep their final value."
     if any(max(r.horizon, r.ledger_rows) > FEWER_ROWS for r in outcome.results.records):
         text += f" {SPANS}" * outcome.conclusion.is_sample
+    figure = outcome.figure
     address = f"get-artifact?path=plots/{quote(figure.stem)}.svg{OWN_RUN}" if figure else ""
     parts = [findings_in_markdown(outcome.conclusion, "**{}**", address), text]
     if comparison is not None:

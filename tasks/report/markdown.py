@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from pathlib import Path
 
 from quorumlab.sim_core.analysis.comparison.answer import Statement
 from quorumlab.sim_core.findings.findings import Findings
@@ -29,12 +28,6 @@ def findings_in_markdown(found: Findings, title: str = "# {}", figure: str = "")
         *map(for_markdown, answer.notes),
     ]
     return "\n\n".join(filter(None, parts))
-
-
-def figure_of(folder: Path, found: Findings) -> Path | None:
-    """Return the picture of the answer, if an experiment's folder has it."""
-    file = folder / found.main_files.get("plot", "")
-    return file if file.is_file() else None
 
 
 def _as_list(statements: Iterable[Statement]) -> str:

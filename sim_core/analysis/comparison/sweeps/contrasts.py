@@ -81,7 +81,7 @@ class Term:
                 apart[lines[:, 0], k], apart[lines[:, 1], k] = -1 / len(lines), 1 / len(lines)
             apart = apart.cumsum(axis=1)
         else:
-            apart = np.linalg.pinv(self.isolated(is_at), 1e-9).T
+            apart = np.linalg.pinv(self.isolated(is_at), 1e-9).T.astype(np.float64)
         return apart + (1 / len(places) - apart @ is_at.mean(axis=0))[:, None]
 
     def lines_through(self, places: Sequence[int]) -> Codes:

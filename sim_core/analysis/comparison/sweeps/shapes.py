@@ -55,7 +55,7 @@ def pairwise(profile: Estimates) -> tuple[Estimates, Codes, Codes]:
 def shape_of(profile: Estimates, alpha: float) -> Shape:
     """Return the shape of means that are known to differ. A turn needs evidence for both its sides."""
     (moves, earlier, later), means = pairwise(profile), _coarse(profile).values
-    least = LEAST_TURN * np.ptp(means)
+    least: float | Values = LEAST_TURN * np.ptp(means)
     if means.min() > 0:  # beside one huge value, a doubling among the small ones still counts
         least = np.minimum(means[earlier], means[later]).clip(least / 100, least)
     is_shown = _are_shown(moves, alpha) & (abs(moves.values) > least)
