@@ -74,14 +74,14 @@ def _height(parts: Sequence[RenderableType], console: Console) -> int:
 
 
 def _within(table: ReportTable, console: Console, n_lines: int | None) -> list[RenderableType]:
-    """Return a table with its title. What would push the answer off the screen is left to the report."""
+    """Return a table with its title. What would push the answer off the screen is left out."""
     shown: list[RenderableType] = ["", for_terminal(table.title, "italic")]
     for number, part in enumerate(fitting_parts(table, console)):
         if n_lines is not None and _height([*shown, part], console) > max(
             n_lines, 2 * FEWEST_LINES
         ):
             rest = "Its other columns are" if number else f"Its {len(table.rows):,} rows are"
-            return [*shown, Text(f"{rest} in the report.", "dim")]
+            return [*shown, Text(f"{rest} in the files of the results.", "dim")]
         shown += [*[""] * bool(number), part]
     return [*shown, for_terminal(table.note, "dim")] if table.note else shown
 
