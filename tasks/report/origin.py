@@ -5,17 +5,18 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.findings.prose import values_as_text
-from quorumlab.sim_core.ledger.row_checks import how_it_runs
-from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.model_interface.model import Note
 from quorumlab.sim_core.model_interface.provenance import Provenance, Source
 from quorumlab.sim_core.model_registry import stored_model
 from quorumlab.sim_core.runs.point_values import flatten
 from quorumlab.sim_core.text.messages import listed
+
+if TYPE_CHECKING:
+    from quorumlab.sim_core.ledger.tables import Experiment
 
 
 class Origin(NamedTuple):
@@ -80,6 +81,8 @@ def origin_of(
     versions: Sequence[str] = (),
 ) -> Origin:
     """Return the origin of an experiment. `counts` are its finished and its planned runs."""
+    from quorumlab.sim_core.ledger.row_checks import how_it_runs  # it needs `quorumlab[all]`
+
     seeds = config.experiment.seeds
     return Origin(
         experiment.name,

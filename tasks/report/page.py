@@ -27,15 +27,15 @@ from quorumlab.sim_core.findings.findings import Findings
 from quorumlab.sim_core.findings.of_points import MARKS
 from quorumlab.sim_core.findings.point_tables import are_numbered, settings_of
 from quorumlab.sim_core.folders.workspace import write_whole
-from quorumlab.sim_core.ledger.tables import Experiment
 from quorumlab.sim_core.runs.run_row import State
 from quorumlab.tasks.report.methods import Methods, methods_of
 from quorumlab.tasks.report.origin import Origin, origin_of
 
-if TYPE_CHECKING:  # charts are slow to import
+if TYPE_CHECKING:  # they are slow to import, or need `quorumlab[all]`
     from jinja2 import Template
 
     from quorumlab.sim_core.charts.gallery import Gallery
+    from quorumlab.sim_core.ledger.tables import Experiment
 
 MAX_SENTENCES = 12
 MAX_GAPS = 50

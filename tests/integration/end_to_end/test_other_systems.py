@@ -166,5 +166,15 @@ def test_windows_points_other_commands_to_wsl(windows: Python, argv: str, tmp_pa
     assert not list((tmp_path / "project").iterdir())
 
 
+def test_report_of_a_table_needs_no_extra(windows, tmp_path):
+    rows = (f"{a},{seed},{10 * a + seed}" for a in range(3) for seed in range(3))
+    (tmp_path / "project/runs.csv").write_text("\n".join(["a,seed,y", *rows]))
+    hidden = ["sqlalchemy", "sqlmodel", "altair", "sklearn", "vl_convert"]
+    start = f"import sys; sys.modules |= dict.fromkeys({hidden}); from quorumlab.flows.cli.main import main; main()"
+    done = windows("-c", start, "compare", "runs.csv", "--point=a", "--html=page.html")
+    assert done.returncode == 0, done.stderr
+    assert "y rises with a (1 to 21)" in (tmp_path / "project/page.html").read_text("utf-8")
+
+
 def test_windows_points_the_python_interface_to_wsl(windows: Python) -> None:
     assert "wsl --install" in windows("-c", "from quorumlab import run").stderr

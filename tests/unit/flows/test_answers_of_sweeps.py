@@ -1,5 +1,6 @@
 """A sweep says what it found on one screen, and every way of asking gets that answer."""
 
+import base64
 import io
 import json
 import re
@@ -16,6 +17,7 @@ from quorumlab.sim_core.charts.theme import render_chart
 from quorumlab.sim_core.errors import UserError
 from quorumlab.sim_core.findings.of_points import findings_of_points
 from quorumlab.sim_core.model_interface.capabilities import Sizing
+from quorumlab.tasks.prefect.artifacts import inline_figure
 from tests.support.commands.inline import OutcomeListener, call, run_inline
 from tests.support.own_models.scripted_model import install
 from tests.support.statistics.sweeps import grid, labels_of, report_of, runs_of
@@ -74,6 +76,13 @@ def test_every_way_of_asking_gets_the_same_answer(swept):
     assert (stored["effects"][0]["between"], len(stored["comparisons"])) == ([0.5, 0.75], 4)
     assert len(swept.partition("analysing the results\n")[2].splitlines()) <= 40
     assert texts_in(results.plot())[:6] == ["0", "0.25", "0.5", "0.75", "1", "script.x"]
+
+
+def test_prefect_gets_the_figure_of_the_answer(tmp_path, monkeypatch):
+    install(monkeypatch, jump)
+    outcome = run_inline(tmp_path, *STUDY, *GRID, "output.tables=true", "output.plots=true")
+    sent = base64.b64decode(inline_figure(outcome).removeprefix("data:image/png;base64,"))
+    assert sent == (tmp_path / "experiments/e/plots/over_cases.png").read_bytes()
 
 
 def test_closer_look_can_be_followed(swept):

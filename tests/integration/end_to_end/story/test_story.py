@@ -60,7 +60,6 @@ def test_form_of_the_model_gives_a_verdict(services, page, picture):
     page.goto(f"{prefect}/runs/flow-run/{flow_run}")
     open_artifact(page, "summary")
     expect(page.get_by_text("quota-4.0 is better").first).to_be_visible()
-    expect(page.get_by_role("img", name="The answer as a chart")).to_be_visible()
     expect(page.get_by_role("link", name="All points in MLflow")).to_be_visible()
     dashboard = Dashboard(page, services.entries["dashboard"]["address"])
     page.goto(f"{dashboard.address}/?experiment=from-form")
