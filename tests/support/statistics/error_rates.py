@@ -185,8 +185,8 @@ def idle_factors(shapes, n=30, trials=TRIALS):
             for replicate, x in enumerate(pareto(shapes[a])(rng, range(n)))
         ]
         report = compare(runs, [f"{a},{b}" for a, b in cells], Question(metrics=("x:lower",)))
-        shown = [effect for effect in report.rankings[0].effects if effect.is_shown]
-        counts.update(false=int(bool(shown)), unwarned=int(any(not e.caution for e in shown)))
+        shown = report.sweep.responses[0].shown
+        counts.update(false=int(bool(shown)), unwarned=int(any(not e.cautions for e in shown)))
     return {name: count / trials for name, count in counts.items()}
 
 
