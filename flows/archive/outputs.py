@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -12,10 +13,10 @@ from quorumlab.flows.archive.needs import UNUSED, Needs
 from quorumlab.flows.archive.privacy import is_secret
 from quorumlab.flows.archive.project import CONFIDENTIAL, EXCLUDED, ProjectFiles
 from quorumlab.sim_core.folders.workspace import write_whole
-from quorumlab.sim_core.hashing import sha256_of_file
 from quorumlab.sim_core.model_interface.outputs import WRITTEN
 from quorumlab.sim_core.runs.run_files import PRINTED, RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.runs.small_files import StoredFile
 
 COPIED = "runs made it from a file that is left out"
 
@@ -25,17 +26,17 @@ class RunFile(NamedTuple):
 
     name: str
     """For an output, its path from the run's working folder."""
-    path: Path
+    stored: StoredFile
 
 
 def files_of_runs(workspace: Path, rows: Iterable[RunRow]) -> list[RunFile]:
     """Return the stored files of runs."""
     files = RunFiles(workspace)
     return [
-        RunFile(name.removeprefix(f"{WRITTEN}/"), path)
+        RunFile(stored.name.removeprefix(f"{WRITTEN}/"), stored)
         for row in rows
         if row.has_result
-        for name, path in files.paths(row.run_key, row.horizon, row.attempt).items()
+        for stored in files.stored(row.run_key, row.horizon, row.attempt)
     ]
 
 
@@ -53,14 +54,14 @@ def publishable(
         or (shown not in written and project.left_out.get(shown, UNUSED) != UNUSED)
     } - {sha256 for _, sha256 in project.contents}
     for file in files:
-        place, content = project.source / file.name, file.path.read_bytes()
+        place, content = project.source / file.name, file.stored.read_bytes()
         if project.choices.excludes(place):
             project.left_out[file.name] = EXCLUDED
         elif project.choices.includes(place):
             yield file
         elif is_secret(file.name, content):
             project.left_out[file.name] = CONFIDENTIAL
-        elif file.name in missing or (content and sha256_of_file(file.path) in withheld):
+        elif file.name in missing or (content and hashlib.sha256(content).hexdigest() in withheld):
             project.left_out.setdefault(file.name, COPIED)
         else:
             yield file
@@ -69,9 +70,11 @@ def publishable(
 def copy_run_files(files: Iterable[RunFile], project: ProjectFiles, names: Names) -> None:
     """Write files into the archive's workspace. Texts lose local paths and hidden names."""
     paths = project.paths
-    for name, path in files:
-        if b"\0" not in (content := path.read_bytes()):
+    for name, stored in files:
+        if b"\0" not in (content := stored.read_bytes()):
             text = content.decode(errors="surrogateescape")
             text = paths.removed(text) if paths.are_in(content) else text
             content = names.removed(text, is_data=name != PRINTED).encode(errors="surrogateescape")
-        write_whole(project.target / WORKSPACE / path.relative_to(project.store.workspace), content)
+        write_whole(
+            project.target / WORKSPACE / stored.path.relative_to(project.store.workspace), content
+        )

@@ -27,6 +27,7 @@ from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import RunRow
 from quorumlab.sim_core.runs.series import decode_values
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment
+from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.schema import ModelSettings
 from quorumlab.tasks.execution.executor import Executor
 from quorumlab.tasks.execution.open_executor import open_executor
@@ -173,11 +174,11 @@ def _of_table(ledger: Ledger, row: RunRow, last: Segment, name: str) -> tuple[Ag
     import pyarrow.parquet as pq
 
     file, different = table_file(name, descriptions(row.details)), f"its table {name} differs"
-    stored = RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt) / file
-    if file not in last.files or not stored.is_file():
+    stored = StoredFile(RunFiles(ledger.workspace).of(row.run_key, row.horizon, row.attempt), file)
+    if file not in last.files or not stored.exists():
         return Agreement.DIFFERENT, different
     then, now = (
-        pq.ParquetFile(each).read() for each in (stored, pa.BufferReader(last.files[file]))
+        pq.ParquetFile(each).read() for each in (stored.source(), pa.BufferReader(last.files[file]))
     )
     numbers = [each.name for each in then.schema if pa.types.is_floating(each.type)]
     if then.schema != now.schema or then.drop_columns(numbers) != now.drop_columns(numbers):

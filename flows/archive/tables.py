@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from pathlib import Path, PurePath
+from pathlib import PurePath
 
 import pyarrow as pa
 import pyarrow.parquet as pq
@@ -15,6 +15,7 @@ from quorumlab.flows.archive.privacy import is_secret
 from quorumlab.flows.archive.project import CONFIDENTIAL, ProjectFiles
 from quorumlab.sim_core.records.stored import FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_row import RunRow
+from quorumlab.sim_core.runs.small_files import StoredFile
 
 PRIVATE_PATH = "it has a path of this machine, or names a file that is left out"
 
@@ -28,12 +29,12 @@ def withheld_tables(
     for row in rows:
         for name in (own := descriptions(row.details)):
             sources.setdefault(table_file(name, own), set()).update(_other_forms(name, row))
-    for name, path in every:
+    for name, stored in every:
         if name not in sources or name in project.left_out:
             continue
         if project.choices.includes(project.source / name):
             continue
-        text = _texts_in(path)
+        text = _texts_in(stored)
         if any(PurePath(output).match(form) for output in outputs for form in sources[name]):
             project.left_out[name] = COPIED
         elif is_secret("", text.encode()):
@@ -55,9 +56,9 @@ def _other_forms(table: str, row: RunRow) -> list[str]:
     return patterns
 
 
-def _texts_in(file: Path) -> str:
+def _texts_in(file: StoredFile) -> str:
     """Return each different text of a table in a line, as if it were assigned to its column."""
-    with pq.ParquetFile(file) as opened:
+    with pq.ParquetFile(file.source()) as opened:
         table = opened.read(
             [each.name for each in opened.schema_arrow if "string" in str(each.type)]
         )

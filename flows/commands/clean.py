@@ -188,7 +188,8 @@ def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str],
     found = [
         a for a in unused_attempts(ledger) if attempt_name(a.run_key, a.attempt) not in pending
     ]
-    folders = RunFiles(workspace.folder).folders_of((a.run_key, a.attempt) for a in found)
+    files, attempts = RunFiles(workspace.folder), [(a.run_key, a.attempt) for a in found]
+    folders = files.folders_of(attempts)
 
     def delete() -> None:
         for name in delete_unused(
@@ -197,6 +198,7 @@ def _unused_attempts(workspace: Workspace, ledger: Ledger, note: Callable[[str],
             CheckpointFolder(workspace.checkpoints).remove(name)
 
     n_bytes = sum(_bytes_of(path) for folder in folders for path in stored_files(folder))
+    n_bytes += sum(files.small_of(attempts).values())
     return Removal("attempts that no experiment uses", len(found), n_bytes, delete)
 
 

@@ -82,9 +82,9 @@ def export_experiment(folder: Path, name: str, target: Path, console: Console) -
         kinds = OwnEntries.of(stored_model(config.model)).entries
         kept = RunFiles(place.folder)
         for run in (each for each in runs if each.has_result):
-            for file, path in kept.paths(run.run_key, run.horizon, run.attempt).items():
-                if not (descriptions(run.details) and file.startswith(f"{TABLES}/")):
-                    write_whole(target / "run_files" / run.run_key / file, path.read_bytes())
+            for own in kept.stored(run.run_key, run.horizon, run.attempt):
+                if not (descriptions(run.details) and own.name.startswith(f"{TABLES}/")):
+                    write_whole(target / "run_files" / run.run_key / own.name, own.read_bytes())
         tables = {"block": BLOCKS} | {kind.name: entry_table(kind) for kind in kinds}
         for kind in track(tables, "ledger", console=console, transient=True):
             path = target / "ledger" / f"{kind}.parquet"

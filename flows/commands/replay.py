@@ -34,6 +34,7 @@ from quorumlab.sim_core.runs.plan import plan_runs
 from quorumlab.sim_core.runs.run_files import RunFiles, parts_of
 from quorumlab.sim_core.runs.run_row import ENDED, WITH_RESULT, RunRow, State, is_damage
 from quorumlab.sim_core.runs.simulate import RunSpec, Segment, simulate
+from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.text.escaping import for_terminal
 from quorumlab.sim_core.text.messages import listed
 from quorumlab.tasks.execution.deliver_outputs import delivering
@@ -231,9 +232,8 @@ def _has_same_tables(ledger: Ledger, row: RunRow, last: Segment, console: Consol
     for name in names:
         text, file = f"the table {name} differs", table_file(name, descriptions(row.details))
         if file in last.files and name not in damaged:
-            text += (
-                f" in {listed(differing_columns(folder / file, last.files[file])) or 'its columns'}"
-            )
+            columns = differing_columns(StoredFile(folder, file).source(), last.files[file])
+            text += f" in {listed(columns) or 'its columns'}"
         console.print(for_terminal(text))
     return False
 

@@ -26,6 +26,7 @@ from quorumlab.sim_core.records.stored import (
 )
 from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.run_row import State
+from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.text.messages import expect_known, listed, shown
 
 LAST = -1
@@ -36,7 +37,7 @@ class Part(NamedTuple):
     """The table of one run."""
 
     run: RunRecord
-    file: Path
+    file: StoredFile
     stored: Description
 
 
@@ -65,7 +66,7 @@ class RunTables:
                 final = name.removesuffix("agents") + FINAL_AGENTS
                 key = final if at_end and final in own else name
                 folder = files.of(run.run_id, run.horizon, run.attempt)
-                self.parts.append(Part(run, folder / table_file(key, own), own[key]))
+                self.parts.append(Part(run, StoredFile(folder, table_file(key, own)), own[key]))
             elif name in run.details.get(EMPTY, ()):
                 self.empty.append(run)
             else:
@@ -86,7 +87,7 @@ class RunTables:
         for part in self.parts:
             if part.stored.schema not in found:
                 with self.reading(part):
-                    found[part.stored.schema] = pq.read_schema(part.file)
+                    found[part.stored.schema] = pq.read_schema(part.file.source())
         return found
 
     @cached_property
@@ -105,7 +106,7 @@ class RunTables:
             yield
         except (OSError, pa.ArrowInvalid) as error:
             raise WorkspaceError(
-                f"the table {self.name} in {part.file} is missing or damaged",
+                f"the table {self.name} in {part.file.path} is missing or damaged",
                 advice=f"To restore it: quorumlab replay {part.run.run_id[:12]}",
             ) from error
 
@@ -115,7 +116,7 @@ class RunTables:
         """Return some columns and steps of a run's table, with the types of all runs."""
         names = self.schema.names if columns is None else list(dict.fromkeys(columns))
         own = self._schemas[part.stored.schema].names
-        with self.reading(part), pq.ParquetFile(part.file) as file:
+        with self.reading(part), pq.ParquetFile(part.file.source()) as file:
             wanted = [name for name in own if name in names]
             if steps is None or not part.stored.rows:
                 table = file.read(wanted, use_threads=False)

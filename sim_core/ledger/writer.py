@@ -8,6 +8,7 @@ from concurrent.futures import Future
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from quorumlab.sim_core.runs.run_files import RunFiles
 from quorumlab.sim_core.runs.simulate import Segment
 
 if TYPE_CHECKING:  # its locks need POSIX, and the report of a table does not
@@ -139,6 +140,7 @@ class LedgerWriter:
         refused: list[BaseException | None]
         try:
             with self._ledger.operations.timed("ledger.commit"):
+                self._keep_files([(c, s) for c, s, _ in pending if s.files])
                 refused = [*self._ledger.commit_all([(c, s) for c, s, _ in pending])]
         except BaseException as error:  # noqa: BLE001 - raised by the futures
             refused = [error] * len(pending)
@@ -151,3 +153,16 @@ class LedgerWriter:
                 written.set_result(None)
             else:
                 written.set_exception(reason)
+
+    def _keep_files(self, results: list[tuple[Claim, Segment]]) -> None:
+        """Store small files before their results, so that no result lacks them."""
+        if not results:
+            return
+        files, new = RunFiles(self._ledger.workspace), {}
+        for claim, segment in results:
+            folder = files.of(claim.run_key, segment.next_step, claim.attempt)
+            if not files.has(folder) or self._ledger.is_running(
+                claim
+            ):  # or they are another command's
+                new[folder.name] = segment.files
+        files.small.put(new)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, BinaryIO
 
 from quorumlab.sim_core.records.stored import descriptions, table_file
+from quorumlab.sim_core.runs.small_files import StoredFile
 from quorumlab.sim_core.text.messages import shortened
 
 PARQUET_END = b"PAR1"
@@ -15,39 +16,46 @@ PARQUET_END = b"PAR1"
 def damaged_tables(folder: Path, details: Mapping[str, Any]) -> dict[str, str]:
     """Return what is wrong with each table in the folder of a result, by name."""
     stored = descriptions(details)
-    found = {n: _damage(folder / table_file(n, stored), each.sha256) for n, each in stored.items()}
+    found = {
+        n: _damage(StoredFile(folder, table_file(n, stored)), each.sha256)
+        for n, each in stored.items()
+    }
     return {name: text for name, text in found.items() if text}
 
 
 def lost_tables(folder: Path, details: Mapping[str, Any]) -> list[str]:
     """Return the tables of a run that are missing or cut off. Unlike `damaged_tables`, it is quick."""
     stored = descriptions(details)
-    return [name for name in stored if not _is_complete(folder / table_file(name, stored))]
+    return [
+        name for name in stored if not _is_complete(StoredFile(folder, table_file(name, stored)))
+    ]
 
 
-def _is_complete(file: Path) -> bool:
-    if not file.is_file() or (size := file.stat().st_size) <= len(PARQUET_END):
+def _is_complete(stored: StoredFile) -> bool:
+    if not (file := stored.path).is_file():
+        return stored.exists()
+    if (size := file.stat().st_size) <= len(PARQUET_END):
         return False
     with file.open("rb") as opened:
         opened.seek(size - len(PARQUET_END))
         return opened.read() == PARQUET_END
 
 
-def _damage(file: Path, sha256: str) -> str:
+def _damage(file: StoredFile, sha256: str) -> str:
     import pyarrow as pa  # slow, and most runs have no tables
     import pyarrow.parquet as pq
 
     from quorumlab.sim_core.records.arrow import table_hash
 
-    if not file.is_file():
+    if not file.exists():
         return "is missing"
     try:
-        return "" if table_hash(pq.ParquetFile(file).read()) == sha256 else "has changed"
+        return "" if table_hash(pq.ParquetFile(file.source()).read()) == sha256 else "has changed"
     except (OSError, ValueError, pa.ArrowException) as error:
         return f"cannot be read: {shortened(str(error))}"
 
 
-def differing_columns(stored: Path, repeated: bytes) -> list[str]:
+def differing_columns(stored: Path | BinaryIO, repeated: bytes) -> list[str]:
     """Return the columns of a table's file that another content does not have alike."""
     import pyarrow as pa
     import pyarrow.parquet as pq

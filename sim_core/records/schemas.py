@@ -29,6 +29,8 @@ def _common_type(types: Sequence[pa.DataType]) -> pa.DataType:
 
 def conformed(table: pa.Table, schema: pa.Schema) -> pa.Table:
     """Return a table with a schema of `common_schema`, or with some of its columns."""
+    if table.schema.equals(schema):
+        return table
     columns = [
         _cast(table[each.name], each.type)
         if each.name in table.column_names

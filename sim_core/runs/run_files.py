@@ -6,8 +6,10 @@ import hashlib
 import os
 import re
 import shutil
+import tempfile
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
+from functools import cache
 from itertools import count
 from pathlib import Path
 
@@ -17,6 +19,7 @@ from quorumlab.sim_core.hashing import content_hash, sha256_of_file
 from quorumlab.sim_core.runs.activity import ActivityFiles
 from quorumlab.sim_core.runs.run_row import WITH_RESULT, State
 from quorumlab.sim_core.runs.simulate import Segment
+from quorumlab.sim_core.runs.small_files import MAX_BYTES, SmallFiles, StoredFile
 
 PRINTED = "printed.txt"
 FAILURE = "failure.txt"
@@ -55,10 +58,11 @@ def parts_of(segment: Segment) -> Iterator[FilePart]:
 
 
 class RunFiles:
-    """One folder for each attempt and horizon. Runs without files have none."""
+    """One folder for each attempt and horizon. Runs with only small files get it when it is asked for."""
 
     def __init__(self, workspace: Path) -> None:
         self.folder = workspace / "run_files"
+        self.small = SmallFiles(self.folder)
 
     def of(self, run_key: str, horizon: int, attempt: int = 1) -> Path:
         """Return the folder of a result."""
@@ -86,6 +90,24 @@ class RunFiles:
             shutil.rmtree(path.parent, ignore_errors=True)  # frees the disk; `clean` gets the rest
             raise FileWriteError(place=self.folder, reason=error.strerror) from error
 
+    def are_small(self, segment: Segment, attempt: int) -> bool:
+        """Return whether the files of a last segment need no folder. Outputs are delivered from one.
+
+        Raises:
+            FileWriteError: a name leads out of the folder.
+        """
+        _expect_inside(segment.files)
+        return (
+            not (segment.outputs or segment.large_files)
+            and sum(map(len, segment.files.values())) <= MAX_BYTES
+            and all(name.isprintable() for name in segment.files)
+            and not self.of(segment.run_key, segment.next_step, attempt).exists()
+        )
+
+    def has(self, folder: Path) -> bool:
+        """Return whether anything is stored for the folder of a result."""
+        return folder.exists() or bool(self.small.names(folder.name))
+
     def keep(self, segment: Segment, attempt: int, sender: Sender) -> Path:
         """Store the files of a run's last segment in place of any without a result. Return their folder.
 
@@ -95,6 +117,8 @@ class RunFiles:
         folder = self.of(segment.run_key, segment.next_step, attempt)
         arriving = self._arriving(segment.run_key, *sender)
         _expect_inside([*segment.files, *segment.large_files])
+        if self.small.names(folder.name):
+            self.small.remove([folder.name])
         try:
             hashes = {
                 name: hashlib.sha256(each).hexdigest() for name, each in segment.files.items()
@@ -134,9 +158,29 @@ class RunFiles:
             if name not in (PRINTED, FAILURE):
                 (folder / name).chmod(0o600)  # the model may have made it private
 
+    def stored(self, run_key: str, horizon: int, attempt: int = 1) -> list[StoredFile]:
+        """Return a run's files for reading."""
+        folder = self.of(run_key, horizon, attempt)
+        names = dict.fromkeys([*_recorded_files(folder), *self.small.names(folder.name)])
+        return [StoredFile(folder, name) for name in names]
+
     def paths(self, run_key: str, horizon: int, attempt: int = 1) -> dict[str, Path]:
-        """Return a run's files by name."""
-        return _recorded_files(self.of(run_key, horizon, attempt))
+        """Return a run's files by name. Small ones are unpacked for that.
+
+        Raises:
+            FileWriteError: the disk is full.
+        """
+        folder, files = self.of(run_key, horizon, attempt), self.stored(run_key, horizon, attempt)
+        packed = {file.name: file.read_bytes() for file in files if not file.path.is_file()}
+        if packed and not os.access(self.folder, os.W_OK):
+            folder = Path(tempfile.mkdtemp(dir=_for_this_process().name))
+        if packed and not (folder / RECORD).exists():
+            _record(folder, {n: hashlib.sha256(each).hexdigest() for n, each in packed.items()})
+        for name, content in packed.items():
+            write_whole(folder / name, content)
+        return {
+            file.name: folder / file.name if file.name in packed else file.path for file in files
+        }
 
     def in_state(self, state: str, run_key: str, horizon: int, attempt: int) -> dict[str, Path]:
         """Return the files of a run's result or of its failure, or its output so far."""
@@ -161,8 +205,19 @@ class RunFiles:
         folders = (self.folder / match[0] for match in found if match and match[1] in names)
         return [each for each in folders if each.is_dir() and not each.is_symlink()]
 
+    def small_of(self, attempts: Iterable[tuple[str, int]]) -> dict[str, int]:
+        """Return the bytes that attempts have among the small files, by folder."""
+        names = {attempt_name(*each) for each in attempts}
+        sizes = self.small.sizes() if names else {}
+        return {folder: n for folder, n in sizes.items() if folder.rpartition("-")[0] in names}
+
     def _arriving(self, run_key: str, attempt: int, epoch: int) -> Path:
         return self.folder / f"{attempt_name(run_key, attempt)}-{epoch}{ARRIVING}"
+
+
+@cache
+def _for_this_process() -> tempfile.TemporaryDirectory[str]:
+    return tempfile.TemporaryDirectory(prefix="quorumlab-files-")
 
 
 def _expect_inside(names: Iterable[str]) -> None:
@@ -209,8 +264,12 @@ def _make_room(folder: Path, hashes: dict[str, str]) -> None:
             others = (path.with_stem(f"{path.stem}.kept-{number}") for number in count(1))
             path.rename(next(other for other in others if not os.path.lexists(other)))
     if hashes:
-        lines = (f"{content_hash(str(Path(name)))} {sha256}\n" for name, sha256 in hashes.items())
-        write_whole(folder / RECORD, "".join(lines))
+        _record(folder, hashes)
+
+
+def _record(folder: Path, hashes: Mapping[str, str]) -> None:
+    lines = (f"{content_hash(str(Path(name)))} {sha256}\n" for name, sha256 in hashes.items())
+    write_whole(folder / RECORD, "".join(lines))
 
 
 def _record_of(folder: Path) -> dict[str, str] | None:

@@ -21,7 +21,7 @@ def keep_files(ledger: Ledger, claim: Claim, segment: Segment, sender: Sender) -
     """
     files, record = RunFiles(ledger.workspace), DeliveryRecord(ledger.workspace)
     if segment.outputs is None:
-        is_new = not files.of(claim.run_key, segment.next_step, claim.attempt).exists()
+        is_new = not files.has(files.of(claim.run_key, segment.next_step, claim.attempt))
         if is_new or ledger.is_running(claim):  # or they are the files of another command's result
             files.keep(segment, claim.attempt, sender)
         return

@@ -225,7 +225,9 @@ class _Work:
             self._fail(item)
         else:
             self._follow(item)
-            if item.has_files:  # first, so that no result lacks them
+            if item.has_files and not self._has_small_files(
+                item
+            ):  # first, so that no result lacks them
                 claim, sender = self._claims[item.run_key], self._senders[item.run_key]
                 keep_files(self._ledger, claim, item, sender)
                 item = replace(item, files={})
@@ -236,6 +238,11 @@ class _Work:
             if item.is_last:
                 self._context.workload.end(spec, self._index, is_finished=True)
             self._commit(item, spec)
+
+    def _has_small_files(self, segment: Segment) -> bool:
+        """Return whether the writer stores a segment's files, together with those of others."""
+        files, attempt = RunFiles(self._ledger.workspace), self._claims[segment.run_key].attempt
+        return segment.run_key not in self._arrivals.begun and files.are_small(segment, attempt)
 
     def _commit(self, segment: Segment, spec: RunSpec) -> None:
         """Hand a segment to the writer. One with a large checkpoint has its own transaction."""

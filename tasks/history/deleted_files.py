@@ -31,6 +31,7 @@ def remove_files(
     for folder in files.unfinished():
         if folder.name.rpartition("-")[0] in names:
             shutil.rmtree(folder)
+    files.small.remove(files.small_of(attempts))
     folders = files.folders_of(attempts)
     for folder in folders:
         remove_stored(folder)

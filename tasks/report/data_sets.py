@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from itertools import groupby
 from pathlib import Path
 from urllib.parse import quote
 
@@ -12,7 +13,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from quorumlab.sim_core.analysis.records import RunRecord
-from quorumlab.sim_core.analysis.run_tables import RunTables, table_names
+from quorumlab.sim_core.analysis.run_tables import Part, RunTables, table_names
 from quorumlab.sim_core.folders.workspace import link_whole, write_whole, writing_whole
 from quorumlab.sim_core.records.arrow import as_parquet
 from quorumlab.sim_core.records.stored import TABLES, table_file
@@ -21,27 +22,42 @@ from quorumlab.sim_core.text.escaping import for_file
 
 MAX_KEYS, MAX_NAME_BYTES = 6, 120
 """Settings that become folders, and the length of such a folder's name."""
+MAX_ROWS, LEAST_ROWS = 250_000, 250
+"""Rows of a file that replicates share, and how many each counts as at least. That bounds the memory."""
 
 
 def write_data_sets(workspace: Path, folder: Path, records: Sequence[RunRecord]) -> list[Path]:
     """Write `tables/NAME/label=POINT/KEY=VALUE/REPLICATE.parquet`, and return the files.
 
-    They are links to the runs' own files. Only one whose types differ from the others' is written anew.
+    A table with a file of its own is linked, unless its types differ from the others'. The small tables
+    of consecutive replicates share a file, which is named after the first.
     """
     names, files = table_names(r for r in records if r.state == State.FINISHED), []
     for name in names:
         tables = RunTables(workspace, records, name)
         places = _folders_of_points(tables)
-        for part in tables.parts:
-            point = folder / TABLES / for_file(name, names) / places[part.run.label]
-            files.append(file := point / f"{part.run.replicate:05d}.parquet")
-            if not tables.is_common(part):
-                write_whole(file, as_parquet(tables.read(part)))
-                continue
-            with tables.reading(part):
-                part.file.stat()
-            link_whole(file, part.file)
+        for parts in _by_file(tables.parts):
+            first = parts[0]
+            point = folder / TABLES / for_file(name, names) / places[first.run.label]
+            files.append(file := point / f"{first.run.replicate:05d}.parquet")
+            if len(parts) == 1 and first.file.path.is_file() and tables.is_common(first):
+                link_whole(file, first.file.path)
+            else:
+                write_whole(file, as_parquet(pa.concat_tables(map(tables.read, parts))))
     return files
+
+
+def _by_file(parts: Sequence[Part]) -> Iterator[list[Part]]:
+    """Yield the parts that go into each file of a data set."""
+    for (_, has_file), alike in groupby(parts, lambda p: (p.run.label, p.file.path.is_file())):
+        together, n_rows = list[Part](), 0
+        for part in alike:
+            if together and (has_file or n_rows + part.stored.rows > MAX_ROWS):
+                yield together
+                together, n_rows = [], 0
+            together.append(part)
+            n_rows += max(LEAST_ROWS, part.stored.rows)
+        yield together
 
 
 def _folder(key: str, value: object) -> str:

@@ -26,6 +26,7 @@ from quorumlab.sim_core.metrics.names import under_own_names
 from quorumlab.sim_core.model_interface.capabilities import OwnEntries
 from quorumlab.sim_core.records.stored import EMPTY, FINAL_AGENTS, descriptions, table_file
 from quorumlab.sim_core.runs.run_files import RunFiles
+from quorumlab.sim_core.runs.small_files import StoredFile
 
 STEPS_AT_ONCE, RUNS_AT_ONCE = 50_000, 50
 
@@ -137,12 +138,12 @@ def _steps(
 @contextmanager
 def _opened(ledger: Ledger, run: Run, name: str) -> Iterator[pq.ParquetFile]:
     folder = RunFiles(ledger.workspace).of(run.run_key, run.horizon, run.attempt)
-    path = folder / table_file(name, descriptions(run.details))
+    stored = StoredFile(folder, table_file(name, descriptions(run.details)))
     try:
-        with pq.ParquetFile(path) as file:
+        with pq.ParquetFile(stored.source()) as file:
             yield file
     except (OSError, pa.ArrowInvalid) as error:
         raise WorkspaceError(
-            f"the table {name} in {path} is missing or damaged",
+            f"the table {name} in {stored.path} is missing or damaged",
             advice=f"To restore it: quorumlab replay {run.run_key[:12]}",
         ) from error

@@ -1,0 +1,125 @@
+"""The small files of all runs in one SQLite file. A folder for each would cost more than a short run.
+
+A file is known by its run's folder and its name there, also if that folder does not exist.
+"""
+
+from __future__ import annotations
+
+import io
+import sqlite3
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import closing, contextmanager
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from quorumlab.sim_core.errors import FileWriteError, WorkspaceError
+
+DATABASE = "small.db"
+MAX_BYTES = 2**17
+"""Limit of one run's files together. Beyond it, plain files are as quick."""
+WAIT_SECONDS = 120.0
+TABLE = """CREATE TABLE IF NOT EXISTS file (
+    folder TEXT NOT NULL, name TEXT NOT NULL, content BLOB NOT NULL, PRIMARY KEY (folder, name))"""
+
+
+class SmallFiles:
+    """The database in `run_files`. It has no write-ahead log, so it works on a network drive."""
+
+    def __init__(self, run_files: Path) -> None:
+        self.path = run_files.absolute() / DATABASE
+
+    def put(self, folders: Mapping[str, Mapping[str, bytes]]) -> None:
+        """Replace the files of some folders, in one transaction.
+
+        Raises:
+            FileWriteError: the disk is full, or the database cannot be written.
+        """
+        rows = [(folder, *file) for folder, files in folders.items() for file in files.items()]
+        if not rows and not (folders and self.path.exists()):
+            return
+        try:
+            self.path.parent.mkdir(parents=True, exist_ok=True)
+            with self._opened("rwc") as database, database:
+                if not self.path.stat().st_size:
+                    database.execute("PRAGMA auto_vacuum=FULL")  # so that `clean` frees the disk
+                database.execute("BEGIN IMMEDIATE")
+                database.execute(TABLE)
+                database.executemany("DELETE FROM file WHERE folder = ?", zip(folders, strict=True))
+                database.executemany("INSERT INTO file VALUES (?, ?, ?)", rows)
+        except (OSError, sqlite3.OperationalError) as error:
+            raise FileWriteError(place=self.path, reason=error) from error
+
+    def remove(self, folders: Iterable[str]) -> None:
+        """Delete the files of some folders."""
+        self.put({folder: {} for folder in folders})
+
+    def names(self, folder: str) -> list[str]:
+        """Return the names of a folder's files."""
+        return [name for (name,) in self._rows("SELECT name FROM file WHERE folder = ?", folder)]
+
+    def read(self, folder: str, name: str) -> bytes | None:
+        """Return a file's content, if it is here."""
+        rows = self._rows("SELECT content FROM file WHERE folder = ? AND name = ?", folder, name)
+        return rows[0][0] if rows else None
+
+    def sizes(self) -> dict[str, int]:
+        """Return the bytes of each folder."""
+        return dict(self._rows("SELECT folder, sum(length(content)) FROM file GROUP BY folder"))
+
+    def _rows(self, query: str, *values: str) -> list[Any]:
+        if not self.path.exists():
+            return []
+        try:
+            with self._opened("rw") as database:  # SQLite falls back on reading only
+                is_begun = database.execute("SELECT 1 FROM sqlite_master").fetchall()
+                return database.execute(query, values).fetchall() if is_begun else []
+        except sqlite3.OperationalError as error:
+            raise WorkspaceError(f"{self.path} cannot be read: {error}") from error
+
+    @contextmanager
+    def _opened(self, mode: str) -> Iterator[sqlite3.Connection]:
+        address = f"{self.path.as_uri()}?mode={mode}"
+        try:
+            with closing(sqlite3.connect(address, timeout=WAIT_SECONDS, uri=True)) as database:
+                yield database
+        except sqlite3.OperationalError:
+            raise
+        except sqlite3.DatabaseError as error:
+            raise WorkspaceError(
+                f"{self.path} is damaged: {error}",
+                advice="Copy it from a backup. Or move it away, and restore the tables of each "
+                "experiment with quorumlab resume NAME",
+            ) from error
+
+
+class StoredFile(NamedTuple):
+    """A file of a run: in its folder if it is there, and otherwise among the small files."""
+
+    folder: Path
+    name: str
+
+    @property
+    def path(self) -> Path:
+        """Its place as a file of its own."""
+        return self.folder / self.name
+
+    def exists(self) -> bool:
+        """Return whether it is in either place."""
+        small = SmallFiles(self.folder.parent)
+        return self.path.is_file() or self.name in small.names(self.folder.name)
+
+    def read_bytes(self) -> bytes:
+        """Return its content.
+
+        Raises:
+            OSError: it is missing or cannot be read.
+        """
+        source = self.source()
+        return source.read_bytes() if isinstance(source, Path) else source.getvalue()
+
+    def source(self) -> Path | io.BytesIO:
+        """Return what a reader such as PyArrow can open."""
+        if self.path.is_file():
+            return self.path
+        content = SmallFiles(self.folder.parent).read(self.folder.name, self.name)
+        return self.path if content is None else io.BytesIO(content)
