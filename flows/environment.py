@@ -46,6 +46,7 @@ SETTINGS = {
     "MLFLOW_SERVER_ENABLE_JOB_EXECUTION": "false",
     "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "0",
     "RAY_DEDUP_LOGS": "1",
+    "RAY_worker_niceness": "0",  # `executor.nice` decides
 }
 TABLES_FOLDER = "QUORUMLAB_TABLES"
 """Where the processes of the built-in model share parsed data. Its settings are slow to import."""

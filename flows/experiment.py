@@ -27,7 +27,7 @@ from quorumlab.tasks.mlflow.live.updates import LiveUpdates
 from quorumlab.tasks.mlflow.messenger import ending_left_runs
 from quorumlab.tasks.outcome import Outcome, SimulationEffort
 from quorumlab.tasks.plan import plan_experiment, renewed
-from quorumlab.tasks.publish import publish
+from quorumlab.tasks.publish import publish, publish_ahead
 from quorumlab.tasks.read_results import read_results
 from quorumlab.tasks.register import register
 from quorumlab.tasks.session import LOG, ProgressListener, Session, open_session
@@ -71,8 +71,9 @@ def run_experiment(
             with session.telemetry.sampling(), live.sending() as watched:
                 effort = stages.run(simulate, watched, plan, stages)
             if has_lost_results(session.ledger, plan.name):
+                live.kill()
                 _give_up_extension(session, stages, effort)
-            outcome = _report(session, stages, effort, has_live_runs=live.has_runs)
+            outcome = _report(session, stages, effort, live)
             if outcome.publication is not None:
                 live.forget_runs()
         if kept is not None and config.experiment.keep_old:
@@ -97,16 +98,18 @@ def _report(
     session: Session,
     stages: Orchestrator,
     effort: SimulationEffort | None = None,
-    *,
-    has_live_runs: bool = False,
+    live: LiveUpdates | None = None,
 ) -> Outcome:
     validation = stages.run(validate, session, effort)
     results = stages.run(read_results, session, validation, effort)
     compared = stages.run(compare_points, session, results)
     session.listener.compared(compared)
+    if publisher := live.publisher if live else None:
+        publish_ahead(session, compared, publisher)
     files = stages.run(write_results, session, compared, validation)
     stages.show_results(compared)
-    outcome = stages.run(publish, session, compared, files, again=effort is None or has_live_runs)
+    again = effort is None or bool(live and live.has_runs)
+    outcome = stages.run(publish, session, compared, files, again=again, publisher=publisher)
     _announce(session, outcome)
     return outcome
 

@@ -1,4 +1,4 @@
-"""Prepare the last stages of an experiment while Prefect's server starts.
+"""Prepare the last stages of an experiment while the driver waits: for Prefect's server, or for runs.
 
 It happens in the calling thread. Two threads that import the same packages can deadlock, or find
 half of a package, and Prefect and MLflow import theirs at any time.
@@ -15,15 +15,16 @@ from quorumlab.sim_core.charts.drawing import start_engine
 from quorumlab.sim_core.config import ExperimentConfig
 from quorumlab.sim_core.runs.plan import Plan
 from quorumlab.tasks.report.page import template
+from quorumlab.tasks.simulate import WHILE_WAITING
 from quorumlab.tasks.validate import uses_great_expectations
 
 
 def warm_up(config: ExperimentConfig, plan: Plan) -> None:
-    """Use the wait for a temporary server. Once it answers, the stages load the rest themselves."""
-    for step in _steps(config, plan):
-        if not is_starting():
-            return
+    """Use the wait for a temporary server. The rest is left to the waits for batches."""
+    steps = _steps(config, plan)
+    while is_starting() and (step := next(steps, None)):
         step()
+    WHILE_WAITING.set(steps)
 
 
 def _steps(config: ExperimentConfig, plan: Plan) -> Iterator[Callable[[], object]]:
@@ -37,10 +38,6 @@ def _steps(config: ExperimentConfig, plan: Plan) -> Iterator[Callable[[], object
     if config.output.plots:
         yield from _imports("altair")
         yield start_engine
-    if config.tracking.kind != "off":
-        yield from _imports("mlflow")
-    if config.tracking.kind == "mlflow_local":
-        yield from _imports("mlflow.store.tracking.sqlalchemy_store")
 
 
 def _imports(*libraries: str) -> list[Callable[[], object]]:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import contextlib
 import queue
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Iterator, Sequence
+from contextvars import ContextVar
 from dataclasses import replace
 from typing import Any
 
@@ -46,6 +47,9 @@ SHARED_POLL_SECONDS = 0.25
 """Time between two looks at shared runs, when there is nothing else to do."""
 STOP_SECONDS = 10.0
 """Time for stopped batches to commit their steps and to release their runs."""
+WHILE_WAITING: ContextVar[Iterator[Callable[[], object]]] = ContextVar("while_waiting")
+"""Preparations for later stages. One is made whenever all workers have long batches."""
+LONG_BATCH_SECONDS = 5.0
 
 
 def simulate(
@@ -240,6 +244,9 @@ class _Dispatcher:
                 n_steps = context.steps + sum(spec.steps for spec in context.shared.finished)
                 orchestrator.show_progress(progress[0] + n_steps, progress[1])
                 self._show_activity(context)
+                is_long = waiting.batch_seconds >= LONG_BATCH_SECONDS
+                if is_long and len(running) >= adaptation.in_flight and ended.empty():
+                    next(WHILE_WAITING.get(iter(())), lambda: None)()
                 self._session.listener.provisional(self._provisional)
                 if (adjustment := adaptation.look(context.writer.last_seconds)) is not None:
                     orchestrator.log.info("adapted to the machine: %s", adjustment)

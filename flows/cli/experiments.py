@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -118,8 +119,18 @@ def run(
         _show_configuration(overrides, config_name, multirun=multirun)
         return
     from quorumlab.flows.config.compose import compose_experiment
+    from quorumlab.flows.services.prefect_server import drop_loaded_server, load_server
 
-    config, points = compose_experiment(overrides, config_name=config_name, multirun=multirun)
+    def preview(values: Mapping[str, Any]) -> None:
+        """Let Prefect's server load while the user's model does."""
+        is_flow = values.get("orchestrator") == {"kind": "prefect"}
+        if values.get("program") and is_flow and not dry_run:
+            load_server(Path(str(values.get("workspace"))))
+
+    context.call_on_close(drop_loaded_server)
+    config, points = compose_experiment(
+        overrides, config_name=config_name, multirun=multirun, preview=preview
+    )
     if dry_run:
         from quorumlab.flows.commands.dry_run import show_dry_run
 

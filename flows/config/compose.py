@@ -68,7 +68,7 @@ def compose_experiment(
         common, sweeps = _sweeps(config_name, overrides, multirun=multirun)
         if preview is not None:
             with explained(overrides):
-                preview(unresolved(config_name, sweeps[0]).values)
+                preview({**unresolved(config_name, sweeps[0]).values, **workspace})
         added = checked_points({label: list(own) for label, own in (points or {}).items()})
         base, study = _base(config_name, common, sweeps[0], added)
         study |= added

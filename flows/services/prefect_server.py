@@ -21,14 +21,24 @@ from pathlib import Path
 from typing import IO
 
 from quorumlab.flows.environment import SETTINGS, api_url, is_in_flow
-from quorumlab.flows.services.processes import HOST, POLL_SECONDS, random_password, use_services
+from quorumlab.flows.services.processes import (
+    HOST,
+    POLL_SECONDS,
+    PREFECT,
+    address_of,
+    random_password,
+    use_services,
+)
 from quorumlab.sim_core.errors import PrefectUnreachable
+from quorumlab.sim_core.folders.database_templates import keep_as_template, kept_template
 from quorumlab.sim_core.text.messages import shortened, without_logins
 
 DATABASE_URL = "PREFECT_SERVER_DATABASE_CONNECTION_URL"
 SQLITE = "sqlite+aiosqlite:///"
 TEMPLATE = Path(sys.prefix) / "prefect.db"
 """Empty database that `make` lets Prefect create, since a hundred migrations take 12 s."""
+OF_USERS = ("flow", "configuration", "variable", "block_document", "automation")
+"""Tables that are empty until a database is used."""
 START_SECONDS = 180.0
 STOP_SECONDS = 10.0
 ANSWER_SECONDS = 10.0
@@ -68,20 +78,25 @@ def prepare_database(workspace: Path) -> str:
     Give it to the server alone. From the environment, a server that Prefect starts for a user's own
     flow would inherit it, and serve the workspace's deployments without a password.
     """
-    url = (
-        os.environ.get(DATABASE_URL)
-        or f"{SQLITE}{workspace.expanduser().absolute() / 'prefect.db'}"
-    )
+    url = _database_of(workspace)
     if url.startswith(f"{SQLITE}/"):
         provide_database(Path(url.removeprefix(SQLITE)))
     return url
 
 
+def _database_of(workspace: Path) -> str:
+    own = f"{SQLITE}{workspace.expanduser().absolute() / 'prefect.db'}"
+    return os.environ.get(DATABASE_URL) or own
+
+
 class TemporaryServer:
     """A Prefect server that ends with this process, however that ends."""
 
-    def __init__(self, database: Path | str) -> None:
-        """Start it with a new password, on a SQLite file or on the database at a URL."""
+    def __init__(self, database: Path | str, *, is_held: bool = False) -> None:
+        """Start it with a new password, on a SQLite file or on the database at a URL.
+
+        One that `is_held` only loads its code, until `release` is called.
+        """
         with socket.create_server((HOST, 0)) as free:
             port = free.getsockname()[1]
         self.url = f"http://{HOST}:{port}/api"
@@ -106,6 +121,18 @@ class TemporaryServer:
             start_new_session=True,  # Ctrl-C is for this process, which then tells the server
         )
         atexit.register(self.stop)
+        self.database, self._new_file = chosen[DATABASE_URL], Path()
+        if not is_held:
+            self.release()
+
+    def release(self) -> None:
+        """Let it open its database and its port."""
+        file = Path(self.database.removeprefix(SQLITE))
+        if file.is_absolute() and not file.exists():
+            self._new_file = file
+        assert self._process.stdin is not None
+        with suppress(BrokenPipeError):  # `wait` says why it has ended
+            os.write(self._process.stdin.fileno(), b"\n")
 
     def is_starting(self) -> bool:
         """Return whether the server runs, but does not answer yet."""
@@ -116,6 +143,9 @@ class TemporaryServer:
         end = time.monotonic() + START_SECONDS
         while self._process.poll() is None:
             if (reason := _failure(self.url)) is None or time.monotonic() > end:
+                if reason is None and self._new_file.is_file():
+                    keep_as_template(self._new_file, "prefect", OF_USERS)
+                    self._new_file = Path()
                 return reason
             time.sleep(POLL_SECONDS)
         self._output.seek(0)
@@ -139,6 +169,19 @@ class TemporaryServer:
 
 
 _own: list[TemporaryServer] = []
+_held: list[TemporaryServer] = []
+
+
+def load_server(workspace: Path) -> None:
+    """Let the temporary server that `begin_server` will need load its code now. It writes nothing."""
+    if not (_own or _held or os.environ.get("PREFECT_API_URL") or address_of(workspace, PREFECT)):
+        _held.append(TemporaryServer(_database_of(workspace), is_held=True))
+
+
+def drop_loaded_server() -> None:
+    """End a server of `load_server` that was not needed."""
+    while _held:
+        _held.pop().stop()
 
 
 def begin_server(workspace: Path) -> None:
@@ -150,7 +193,11 @@ def begin_server(workspace: Path) -> None:
         return
     use_services(workspace)
     if not os.environ.get("PREFECT_API_URL"):
-        _own.append(TemporaryServer(prepare_database(workspace)))
+        database = prepare_database(workspace)
+        is_loaded = _held and _held[0].database == database
+        _own.append(_held.pop() if is_loaded else TemporaryServer(database, is_held=True))
+        _own[0].release()
+    drop_loaded_server()
 
 
 def use_server(warn: Callable[[str], None] = lambda _: None) -> None:
@@ -254,11 +301,12 @@ def _failure(url: str) -> str | None:
 
 def provide_database(database: Path) -> None:
     """Copy Prefect's empty database to a new workspace. Without a copy, Prefect creates its own."""
-    if database.exists() or not TEMPLATE.exists():
+    template = TEMPLATE if TEMPLATE.exists() else kept_template("prefect")
+    if database.exists() or not template.exists():
         return
     with (
         suppress(OSError),  # another command was faster
         tempfile.TemporaryDirectory(dir=database.parent, prefix=".prefect-") as folder,
     ):
-        copy = shutil.copyfile(TEMPLATE, Path(folder) / database.name)
+        copy = shutil.copyfile(template, Path(folder) / database.name)
         os.link(copy, database)

@@ -10,6 +10,7 @@ import os
 import signal
 import sys
 import threading
+from importlib import import_module
 
 
 def _serve(host: str, port: str) -> None:
@@ -22,6 +23,9 @@ def _serve(host: str, port: str) -> None:
     gc.set_threshold(100_000, 20, 20)  # importing the server takes a second less
     from quorumlab.flows.services.server_process import serve
 
+    import_module("prefect.server.api.server")
+    if not sys.stdin.buffer.readline():  # until then, nothing is written
+        return
     threading.Thread(target=watch, daemon=True).start()
     serve("--host", host, "--port", port, "--no-ui", "--no-scheduler", "--no-late-runs")
 

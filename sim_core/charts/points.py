@@ -27,6 +27,8 @@ from quorumlab.sim_core.charts.theme import (
 from quorumlab.sim_core.metrics.meanings import Direction
 
 MAX_POINTS = 40
+MAX_OF_SWEEP = 16
+"""A sweep has all its points in the charts over its factors."""
 MAX_RANKS = 20
 MAX_DOTS = 100
 """Runs drawn per point. More would overlap and take seconds to draw."""
@@ -61,15 +63,21 @@ def evenly(labels: Sequence[str], n: int) -> list[str]:
     return [labels[round(k)] for k in np.linspace(0, len(labels) - 1, min(n, len(labels)))]
 
 
+def _most_points(colours: Colours) -> int:
+    return MAX_OF_SWEEP if colours.are_alike else MAX_POINTS
+
+
 def intervals(
     runs: Sequence[RunRecord], metrics: Sequence[str], colours: Colours
 ) -> alt.TopLevelMixin:
     """Return mean, interval and single values of each point's runs, a panel for each metric."""
     every = list(dict.fromkeys(run.label for run in runs))
     labels, meanings = every, meanings_of(runs)
-    if len(every) > MAX_POINTS:
+    if colours.are_alike:  # the answer names the constants
+        metrics = [m for m in metrics if len({run.metrics.get(m) for run in runs}) > 1] or metrics
+    if len(every) > _most_points(colours):
         ordered = values_of(runs, metrics[0]).groupby("label")["value"].mean().sort_values()
-        labels = evenly(ordered.index.tolist(), MAX_POINTS)
+        labels = evenly(ordered.index.tolist(), _most_points(colours))
     has_draws = all(run.drawn for run in runs)
     runs = per_draw([run for run in runs if run.label in labels])
     titles = [metric_label(metric, meanings.of(metric)).axis for metric in metrics]
@@ -125,7 +133,7 @@ def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevel
     columns = ["point", "difference", "low", "high", "band", "text", "colour", "shape", "fill"]
     rows = [
         (c.point, found.difference, *(c.spread or (found.ci_low, found.ci_high))[:2], c.smallest_effect or 0.0, short_verdict(c), colours[c.point], shape, colours[c.point] if is_filled else PAPER)
-        for c in most_significant(comparisons, MAX_POINTS)
+        for c in most_significant(comparisons, _most_points(colours))
         if (found := c.found).difference is not None
         for shape, is_filled in [VERDICTS[c.verdict]]
     ]  # fmt: skip
@@ -154,9 +162,14 @@ def effects(comparisons: Sequence[Comparison], colours: Colours) -> alt.TopLevel
         marker,
         base.mark_text(align="left", dx=8).encode(alt.XValue(270), text="text:N"),  # type: ignore[no-untyped-call]
     ]
+    is_part = len(comparisons) > _most_points(colours)
+    few = [f"the clearest {len(table)} of {len(comparisons):,} differences"] * is_part
     name = alt.Title(
         metric.title,
-        subtitle=[f"95 % {'range' if first.spread else 'interval'}; shaded: too small to matter"],
+        subtitle=[
+            f"95 % {'range' if first.spread else 'interval'}; shaded: too small to matter",
+            *few,
+        ],
     )
     return alt.layer(*layers).properties(width=270, height=ROW * len(table), title=name)
 

@@ -74,11 +74,11 @@ class Colours:
 
     def __init__(self, labels: Iterable[str], *, are_alike: bool = False) -> None:
         """`labels` are all points, in their order. Those of a sweep `are_alike`, except as curves."""
-        self._are_alike = are_alike
+        self.are_alike = are_alike
         self._places = {label: place for place, label in enumerate(dict.fromkeys(labels))}
 
     def __getitem__(self, label: str) -> str:
-        return BLUE if self._are_alike else PALETTE[self._places[label] % len(PALETTE)]
+        return BLUE if self.are_alike else PALETTE[self._places[label] % len(PALETTE)]
 
     def series(self, shorthand: str, labels: Sequence[str]) -> dict[str, Any]:
         """Return encodings for curves of some of the points."""

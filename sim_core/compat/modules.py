@@ -135,6 +135,8 @@ MOVED = {
     "quorumlab.tasks.charts": [],
     "quorumlab.sim_core.runs.priors": ["sim_core.methods.calibration.priors"],
     "quorumlab.sim_core.ledger.growth": ["tasks.history.growth"],
+    # Moved after 0.4.0.
+    "quorumlab.tasks.mlflow.live.process": ["tasks.mlflow.publisher"],
 }
 """Each old module, and the modules below `quorumlab` that have its names now."""
 MOVED_MEMBERS = {

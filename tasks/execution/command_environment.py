@@ -1,4 +1,4 @@
-"""Give Ray's workers on this machine the variables and the current folder of a command.
+"""Give Ray's workers on this machine the variables, folder, limits and processors of a command.
 
     python -I command_environment.py SOCKET [ARGUMENTS OF PYTHON]
 
@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import json
 import os
+import resource
 import shlex
 import socket
 import sys
@@ -27,6 +28,8 @@ RAYS_OWN = ("RAY_", "__RAY_", "SPT_NOENV")
 """Starts of the names of variables that a worker keeps, unless the command has them too."""
 CONNECTION = ("RAY_AUTH_", "RAY_ADDRESS", "RAY_JOB_", "RAY_NODE_", "RAY_RAYLET_", "__RAY_")
 """Those that tie a process to one Ray. A worker never takes them from the command."""
+LIMITS = ("RLIMIT_STACK", "RLIMIT_CORE", "RLIMIT_FSIZE", "RLIMIT_CPU", "RLIMIT_DATA", "RLIMIT_AS")
+"""What `ulimit` sets for a model. Ray keeps its own limit of open files."""
 
 
 def offer(path: Path, variables: Mapping[str, str], nice: int) -> None:
@@ -34,7 +37,14 @@ def offer(path: Path, variables: Mapping[str, str], nice: int) -> None:
     os.umask(umask := os.umask(0o077))
     folder = os.open(".", getattr(os, "O_PATH", os.O_RDONLY))  # it may be renamed later
     passed = {name: value for name, value in variables.items() if not name.startswith(CONNECTION)}
-    content = json.dumps({"variables": passed, "umask": umask, "nice": os.nice(0) + nice}).encode()
+    found = {
+        "variables": passed,
+        "umask": umask,
+        "nice": os.nice(0) + nice,
+        "limits": {name: resource.getrlimit(getattr(resource, name))[0] for name in LIMITS},
+        "processors": sorted(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else None,
+    }
+    content = json.dumps(found).encode()
     server = socket.create_server(str(path), family=socket.AF_UNIX, backlog=socket.SOMAXCONN)
 
     def serve() -> None:
@@ -97,6 +107,14 @@ def _adopt(path: Path) -> None:
     os.close(folder)
     os.umask(found["umask"])
     os.nice(max(0, found["nice"] - os.nice(0)))
+    for name, wanted in found["limits"].items():
+        most = resource.getrlimit(getattr(resource, name))[1]
+        finite = (each for each in (wanted, most) if each != resource.RLIM_INFINITY)
+        with suppress(ValueError):  # macOS refuses some
+            resource.setrlimit(getattr(resource, name), (min(finite, default=most), most))
+    if found["processors"]:
+        with suppress(OSError):  # Ray may use none of them
+            os.sched_setaffinity(0, found["processors"])
     for name in [name for name in os.environ if not name.startswith(RAYS_OWN)]:
         del os.environ[name]
     os.environ.update(found["variables"])

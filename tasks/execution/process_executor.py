@@ -1,23 +1,13 @@
-"""Execute batches in worker processes, without Ray or a server.
-
-Each worker runs `worker_process` and talks to the driver over a socket. If either side dies, the socket
-closes and the other side notices at once. Workers have their own sessions, so Ctrl-C reaches only the driver.
-"""
+"""Execute batches in worker processes, without Ray or a server. Each runs `worker_process`."""
 
 from __future__ import annotations
 
 import contextlib
 import os
 import queue
-import signal
-import socket
-import subprocess
-import sys
-import tempfile
 import threading
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
-from multiprocessing.connection import Connection
 
 from quorumlab.sim_core.errors import (
     ExecutorStartError,
@@ -26,44 +16,28 @@ from quorumlab.sim_core.errors import (
     WorkerDied,
 )
 from quorumlab.sim_core.runs.batch import Item, Job
+from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.execution.executor import CLOSED, WORKER_ENVIRONMENT, WatchedExecutor
 from quorumlab.tasks.monitoring.logs import LogTarget
 from quorumlab.tasks.monitoring.utilisation import WorkerId, here
 
 WORKER = "quorumlab.tasks.execution.worker_process"
-MAX_DEATH_SECONDS = 10.0
-"""How long a process whose socket has closed may take to end."""
 
 
-class Worker:
-    """One worker process and the driver's end of its socket."""
+class Worker(ChildProcess):
+    """One worker process. It stores nothing, so it may be killed at any time."""
 
     def __init__(self, nice: int, log: LogTarget | None = None) -> None:
-        """Start the process, which is ready about a second later; jobs may be sent before.
+        """Start the process.
 
         Raises:
             ServiceUnavailable: the system starts no process.
         """
-        ours, theirs = socket.socketpair()
-        self._output = tempfile.TemporaryFile()  # noqa: SIM115 - closed with the worker
-        arguments = [str(theirs.fileno()), str(nice), *([log.model_dump_json()] if log else [])]
+        arguments = [str(nice), *([log.model_dump_json()] if log else [])]
         try:
-            self.process = subprocess.Popen(  # noqa: S603 - our own program
-                [sys.executable, "-P", "-m", WORKER, *arguments],
-                env={**os.environ, **WORKER_ENVIRONMENT},
-                stdin=subprocess.DEVNULL,
-                stdout=self._output,
-                stderr=self._output,
-                pass_fds=[theirs.fileno()],
-                start_new_session=True,
-            )
+            super().__init__(WORKER, *arguments, environment=os.environ | WORKER_ENVIRONMENT)
         except OSError as error:
-            ours.close()
-            self._output.close()
             raise ExecutorStartError(what="a worker process", reason=error) from error
-        finally:
-            theirs.close()
-        self._socket = Connection(ours.detach())
 
     def execute(self, jobs: Sequence[Job]) -> Iterator[Item]:
         """Yield the worker's results.
@@ -72,37 +46,11 @@ class Worker:
             WorkerDied: the process is gone.
         """
         try:
-            self._socket.send(list(jobs))
-            while (item := self._socket.recv()) is not None:
+            self.connection.send(list(jobs))
+            while (item := self.connection.recv()) is not None:
                 yield item
         except (EOFError, OSError) as error:
-            raise WorkerDied(reason=self._cause_of_death()) from error
-
-    def end(self) -> None:
-        """Kill the process. This is safe, because workers store nothing."""
-        self.process.kill()
-        self.process.wait()
-
-    def close(self) -> None:
-        """End the process and close the socket, which no thread may be using any more."""
-        self.end()
-        self._socket.close()
-        self._output.close()
-
-    def _cause_of_death(self) -> str:
-        """Return the exit code or signal, and the last line that the process has written."""
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            self.process.wait(MAX_DEATH_SECONDS)
-        self.end()
-        code = self.process.returncode
-        cause = f"process {self.process.pid} ended with exit code {code}"
-        if code < 0:
-            cause = f"process {self.process.pid} was killed by {signal.Signals(-code).name}"
-        if code == -signal.SIGKILL:
-            cause += " (by a user, or because memory ran out)"
-        self._output.seek(0)
-        lines = self._output.read().decode(errors="replace").strip().splitlines()
-        return ": ".join([cause, *lines[-1:]])
+            raise WorkerDied(reason=self.cause_of_death()) from error
 
 
 class ProcessExecutor(WatchedExecutor):
@@ -141,7 +89,7 @@ class ProcessExecutor(WatchedExecutor):
         If the caller stops early, the worker is killed and replaced.
         """
         worker = self._take()
-        placed(WorkerId(here().node, worker.process.pid))
+        placed(WorkerId(here().node, worker.pid))
         is_ready = False
         try:
             yield from worker.execute(jobs)
@@ -163,7 +111,7 @@ class ProcessExecutor(WatchedExecutor):
         with self._lock:
             self._is_closed = True
             for worker in self._busy:
-                worker.end()  # closed by the thread that uses it
+                worker.kill()  # closed by the thread that uses it
             with contextlib.suppress(queue.Empty):
                 while True:
                     if (idle := self._free.get_nowait()) is not None:

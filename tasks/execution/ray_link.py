@@ -11,17 +11,15 @@ import logging
 import os
 import resource
 import shutil
-import subprocess
-import sys
 import tempfile
-import threading
 from collections.abc import Callable, Generator, Iterator, Mapping
-from contextlib import AbstractContextManager, contextmanager, suppress
-from multiprocessing.connection import Client, Connection, Pipe
+from contextlib import AbstractContextManager, contextmanager
+from multiprocessing.connection import Client, Connection
 from pathlib import Path
 from typing import Any
 
 from quorumlab.sim_core.errors import ServiceLost
+from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.execution.executor import WORKER_ENVIRONMENT
 from quorumlab.tasks.execution.quiet_ray import folder_for_sockets
 from quorumlab.tasks.execution.ray_calls import Options, Result
@@ -50,26 +48,13 @@ class RayLink:
         self._folder = Path(tempfile.mkdtemp(prefix="quorumlab-", dir=folder_for_sockets()))
         self.offer = self._folder / OFFER
         """The socket at which workers get this command's environment."""
-        self._child, theirs = Pipe()
-        with theirs:
-            self._process = subprocess.Popen(  # noqa: S603 - our own program
-                [
-                    sys.executable,
-                    "-P",
-                    "-m",
-                    PROGRAM,
-                    str(theirs.fileno()),
-                    str(self._folder),
-                    name,
-                ],
-                env={**DEFAULTS, **environment},
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.PIPE,
-                stderr=subprocess.STDOUT,
-                pass_fds=[theirs.fileno()],
-                start_new_session=True,  # Ctrl-C is for the command
-            )
-        threading.Thread(target=self._log_output, daemon=True).start()
+        self._child = ChildProcess(
+            PROGRAM,
+            str(self._folder),
+            name,
+            environment={**DEFAULTS, **environment},
+            on_line=lambda line: LOG.info("Ray: %s", line),
+        )
 
     def connect(
         self, address: str, runtime_env: Options, nice: int = 0, trial_seconds: float | None = None
@@ -80,19 +65,21 @@ class RayLink:
             OSError: that has failed.
         """
         variables = os.environ | WORKER_ENVIRONMENT
-        self._child.send((address, runtime_env, variables, nice, trial_seconds is not None))
+        self._child.connection.send(
+            (address, runtime_env, variables, nice, trial_seconds is not None)
+        )
         self._await_step(None)  # slow imports say nothing about Ray
         self._await_step(trial_seconds)
         if trial_seconds is not None:
             self._await_step(trial_seconds)
 
     def _await_step(self, seconds: float | None) -> None:
-        if not self._child.poll(seconds):
+        if not self._child.connection.poll(seconds):
             raise TimeoutError(f"no answer within {seconds:g} s")
         try:
-            failure = self._child.recv()
+            failure = self._child.connection.recv()
         except EOFError:
-            failure = f"Ray ended the attempt with exit code {self._process.wait()}"
+            failure = f"Ray ended the attempt: {self._child.cause_of_death()}"
         if failure:
             raise ConnectionError(failure)
 
@@ -132,11 +119,9 @@ class RayLink:
 
     def close(self) -> None:
         """End the child. Ray then ends its tasks and their workers."""
+        self._child.hang_up()
+        self._child.wait(LEAVE_SECONDS)
         self._child.close()
-        with suppress(subprocess.TimeoutExpired):
-            self._process.wait(LEAVE_SECONDS)
-        self._process.kill()
-        self._process.wait()
         shutil.rmtree(self._folder, ignore_errors=True)
 
     @contextmanager
@@ -149,12 +134,6 @@ class RayLink:
         except (EOFError, OSError) as error:
             LOG.info("the link to Ray has failed: %r", error)
             raise ServiceLost(reason=GONE) from error
-
-    def _log_output(self) -> None:
-        assert self._process.stdout is not None
-        with self._process.stdout as lines:
-            for line in lines:
-                LOG.info("Ray: %s", line.decode(errors="replace").rstrip())
 
 
 def _answer(call: Connection) -> Any:

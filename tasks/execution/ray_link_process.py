@@ -1,9 +1,7 @@
 """The child of a `RayLink`: Ray's driver, which serves `RayCalls` to its command.
 
-    python -P -m quorumlab.tasks.execution.ray_link_process DESCRIPTOR FOLDER NAME
-
-Each call has its own connection to a socket in the private FOLDER. The process exits when DESCRIPTOR
-closes. Keep the imports few, because the command waits for them.
+Each call has its own connection to a socket in a private folder. The process exits when the command
+hangs up. Keep the imports few, because the command waits for them.
 """
 
 from __future__ import annotations
@@ -23,6 +21,7 @@ from typing import Any
 
 from quorumlab.sim_core.errors import QuorumlabError
 from quorumlab.sim_core.text.messages import shortened
+from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.execution.command_environment import offer
 from quorumlab.tasks.execution.ray_calls import RayCalls, job_named
 
@@ -119,4 +118,5 @@ def _end_with(command: Connection, folder: Path) -> None:
 
 
 if __name__ == "__main__":
-    main(Connection(int(sys.argv[1])), Path(sys.argv[2]), sys.argv[3])
+    parent, (private, job) = from_parent()
+    main(parent, Path(private), job)

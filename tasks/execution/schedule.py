@@ -99,6 +99,8 @@ class Schedule:
         self._n_runs = self._n_untried = self._n_batches = 0
         self._seconds = 0.0
         """What the waiting runs of measured points will take."""
+        self.batch_seconds = 0.0
+        """What the latest batch is meant to take."""
         self._unchecked = specs[-1].point if checks_seed else None
         self.add(specs)
         largest = max(len(unit) for point in self._points.values() for unit in point.units)
@@ -164,6 +166,7 @@ class Schedule:
         self._learn()
         kind = kind or self.kinds()[0]
         target = min(MAX_SECONDS, max_seconds, max(MIN_SECONDS, self._seconds / (2 * n_workers)))
+        self.batch_seconds = target
         untried = math.ceil(self._n_untried / (4 * n_workers))
         specs, share = self._with_check(kind), 0.0
         while len(specs) < max_runs and (first := self._first(kind)):

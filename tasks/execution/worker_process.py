@@ -1,7 +1,5 @@
 """A worker of `executor=processes`: simulates jobs and streams the results back.
 
-    python -P -m quorumlab.tasks.execution.worker_process DESCRIPTOR NICE [LOG]
-
 The driver sends lists of jobs. The worker sends each result, and `None` when the jobs are done.
 It waits while the socket is full, and exits as soon as the socket closes.
 Keep the imports few, so that workers stay small and start fast.
@@ -15,22 +13,22 @@ import queue
 import sys
 import threading
 import traceback
-from collections.abc import Sequence
 from multiprocessing.connection import Connection
 from typing import Any
 
 from quorumlab.sim_core.model_interface.capabilities import Placement
+from quorumlab.tasks.child_process import from_parent
 from quorumlab.tasks.execution.heartbeats import sending_heartbeats, watch_of
 from quorumlab.tasks.monitoring.logs import LogTarget, open_log
 from quorumlab.tasks.monitoring.profilers import simulate_with_profilers
 
 
-def main(argv: Sequence[str]) -> None:
+def main() -> None:
     """Serve the socket until the driver closes it."""
-    os.nice(int(argv[1]))
-    log = LogTarget.model_validate_json(argv[2]) if argv[2:] else None
-    with open_log(log, is_worker=True):
-        _serve(Connection(int(argv[0])))
+    driver, (nice, *log) = from_parent()
+    os.nice(int(nice))
+    with open_log(LogTarget.model_validate_json(log[0]) if log else None, is_worker=True):
+        _serve(driver)
 
 
 def _serve(driver: Connection) -> None:
@@ -73,4 +71,4 @@ def _exit(error: Exception) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1:])
+    main()

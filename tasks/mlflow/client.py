@@ -10,6 +10,7 @@ import sqlite3
 import warnings
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
+from importlib import import_module
 from pathlib import Path
 from typing import TYPE_CHECKING, TypeVar
 from urllib.parse import urlsplit
@@ -65,6 +66,13 @@ def tracking_address(tracking: TrackingConfig, workspace: Path) -> str:
     return address
 
 
+def load_mlflow() -> None:
+    """Configure MLflow and import it, which takes seconds."""
+    for name, value in SETTINGS.items():
+        os.environ.setdefault(name, value)
+    import_module("mlflow")
+
+
 @contextmanager
 def mlflow_client(
     tracking: TrackingConfig, workspace: Path, failure: type[ServiceUnavailable] = MlflowAway
@@ -76,8 +84,7 @@ def mlflow_client(
         ServiceUnavailable: MLflow does not answer, or refuses; the message is that of `failure`.
     """
     address = tracking_address(tracking, workspace)
-    for name, value in SETTINGS.items():
-        os.environ.setdefault(name, value)
+    load_mlflow()
     from alembic.util.exc import CommandError
     from mlflow import MlflowClient
     from mlflow.exceptions import MlflowException

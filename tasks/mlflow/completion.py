@@ -57,7 +57,7 @@ class LiveRuns:
         if run is None or any(k.startswith(LIVE) or k in run.data.metrics for k, *_ in new.metrics):
             return new
         return new._replace(
-            existing=run.info.run_id,
+            existing=run.info,
             tags=tags_to_update(run, new.tags),
             params={key: value for key, value in new.params.items() if key not in run.data.params},
             metrics=[*new.metrics, *_last_values(run, content)],

@@ -44,15 +44,10 @@ def _flush_at_checkpoints(connection: sqlite3.Connection, _: object) -> None:
     connection.execute("PRAGMA synchronous=NORMAL")
 
 
-def register_plugin() -> None:
-    """Let this process use the addresses that `keeping_connections` yields."""
-    plugins.register(PLUGIN, __name__, KeepConnections.__name__)
-
-
 @contextmanager
 def keeping_connections(address: str) -> Iterator[str]:
     """Yield the address to give MLflow for a file in WAL mode. The block's commits are durable."""
-    register_plugin()
+    plugins.register(PLUGIN, __name__, KeepConnections.__name__)
     try:
         yield f"{address}?plugin={PLUGIN}"
         for engine in _engines(address):

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any, Literal
 from urllib.parse import quote
 
-from quorumlab.sim_core.analysis.frames import StepsOf
+from quorumlab.sim_core.analysis.frames import StepsOf, runs_frame
 from quorumlab.sim_core.analysis.intervals import Interval
 from quorumlab.sim_core.analysis.records import RunRecord, metric_names
 from quorumlab.sim_core.analysis.results import ExperimentResults
@@ -51,7 +51,10 @@ MAX_NOTE = 4_000
 
 @dataclass(frozen=True)
 class Content:
-    """Content of an MLflow run. Curves and texts are computed only if it has to be created."""
+    """Content of an MLflow run. Curves and texts are computed only if it has to be created.
+
+    It can be pickled, for the publisher.
+    """
 
     name: str
     kind: Literal["experiment", "point", "replicate"]
@@ -132,16 +135,15 @@ def contents_of(
         kind="experiment",
         records=results.records,
         metrics=found.metrics,
-        curves=lambda: [*_round_curves(outcome), *system_metrics(folder)],
+        curves=partial(_with_machine, _round_curves(outcome), folder),
         folder=folder,
-        note=_within_limit(describe_experiment(outcome)),
         lacks_runs=outcome.state != State.FINISHED,
         accepts_failures=not found.is_sample,
     )
     if not found.is_sample:  # its points have no means
         fitted = _fitted(results.records[0])
         return [whole(params=params[0] | fitted, tags=_origin(experiment, source_of({})))]
-    keys, tables = metric_keys(results), _Tables(results)
+    keys, tables = metric_keys(results), _Tables(results.records)
     rows = MAX_ROWS if len(results.labels) <= FEW_POINTS else FEWER_ROWS
     of_points = _Curves(steps_of, [records for _, records in shown], rows)
     points = [
@@ -184,6 +186,10 @@ def outline_of_whole(name: str, firsts: Sequence[RunRecord], *, is_sample: bool)
 
 def _fitted(record: RunRecord) -> dict[str, str]:
     return dict.fromkeys(_drawn(record), "fitted")
+
+
+def _with_machine(curves: list[Value], folder: Path) -> list[Value]:
+    return [*curves, *system_metrics(folder)]
 
 
 def _round_curves(outcome: Outcome) -> list[Value]:
@@ -296,11 +302,11 @@ def flat_intervals(intervals: Mapping[str, Interval], keys: Mapping[str, str]) -
 class _Tables:
     """The rows of runs.parquet by point, made when they are first needed."""
 
-    results: ExperimentResults
+    records: Sequence[RunRecord]
 
     @cached_property
     def _lines(self) -> dict[str, list[str]]:
-        table = self.results.runs
+        table = runs_frame(self.records)
         columns = {str(name): table[name].tolist() for name in table}
         head, *lines = csv_lines(columns)
         by_label: dict[str, list[str]] = defaultdict(lambda: [head])
@@ -352,4 +358,4 @@ def describe_experiment(outcome: Outcome) -> str:
     if comparison is not None:
         adjusted = ", adjusted after Holm" * bool(comparison.n_tests)
         parts.append(f"All comparisons{adjusted}: `comparison.json`")
-    return "\n\n".join(filter(None, parts))
+    return _within_limit("\n\n".join(filter(None, parts)))

@@ -1,28 +1,17 @@
-"""Create runs in MLflow. A second process can do so for part of a large experiment.
-
-    python -P -m quorumlab.tasks.mlflow.creation ADDRESS
-
-It reads a `NewRun` from each line of its input, and prints each id. So it ends when its reader does.
-"""
+"""Create runs in MLflow, with three writes each."""
 
 from __future__ import annotations
 
-import gc
-import json
-import subprocess
-import sys
-import tempfile
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
-from functools import partial
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
+from urllib.parse import unquote, urlsplit
 
 from quorumlab.sim_core.machine.fault_points import fault_point
-from quorumlab.tasks.mlflow.connections import register_plugin
 
 if TYPE_CHECKING:  # importing it takes seconds
     from mlflow import MlflowClient
-    from mlflow.entities import Run
+    from mlflow.entities import Run, RunInfo
 
 LACKS_FILES = "quorumlab.lacks_files"
 OWN_RUN = "&run_uuid=RUN"
@@ -42,21 +31,21 @@ class NewRun(NamedTuple):
     start_ms: int
     end_ms: int
     is_finished: bool
-    existing: str | None = None
-    """The id of a live run to write it to."""
+    existing: RunInfo | None = None
+    """A live run to write it to."""
 
 
-def create_run(client: MlflowClient, new: NewRun, upload: Callable[[str], bool]) -> str:
-    """Create a run and return its id. `upload` adds the files to that id, and says whether it could."""
+def create_run(client: MlflowClient, new: NewRun, upload: Callable[[RunInfo], bool]) -> str:
+    """Create a run and return its id. `upload` adds its files, and says whether it could."""
     from mlflow.entities import Metric, Param, RunTag
 
-    if (run := new.existing) is None:
-        created = client.create_run(new.group, new.start_ms, tags=new.tags, run_name=new.name)
-        run = str(created.info.run_id)
+    if (info := new.existing) is None:
+        info = client.create_run(new.group, new.start_ms, tags=new.tags, run_name=new.name).info
     else:  # first, so that a run with a part of its results is never taken for a live one
-        client.log_batch(run, tags=[RunTag(*tag) for tag in new.tags.items()])
+        client.log_batch(info.run_id, tags=[RunTag(*tag) for tag in new.tags.items()])
     fault_point("publish.created")
-    has_files = upload(run)  # now, because MLflow reads all values of a run to find its folder
+    run = str(info.run_id)
+    has_files = upload(info)  # now, because MLflow reads all values of a run to find its folder
     metrics = [Metric(*value) for value in new.metrics]
     links = [
         RunTag(k, v.replace(OWN_RUN, f"&run_uuid={run}"))
@@ -77,52 +66,18 @@ def end_run(client: MlflowClient, run: Run) -> None:
         client.set_terminated(run.info.run_id, "KILLED", None)
 
 
-def add_texts(client: MlflowClient, texts: Mapping[str, str], run: str) -> bool:
-    """Add small files to a run, and return True."""
+def add_texts(client: MlflowClient, texts: Mapping[str, str], run: RunInfo) -> None:
+    """Add small files to a run. MLflow would first read all the run's values, to find its folder."""
+    folder = local_folder(run)
     for name, text in texts.items():
-        client.log_text(run, text, name)
-    return True
+        if folder is None:
+            client.log_text(run.run_id, text, name)
+        else:
+            folder.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_bytes(text.encode())
 
 
-@contextmanager
-def in_second_process(address: str, runs: Iterable[NewRun]) -> Iterator[Iterator[str]]:
-    """Create runs during the block. Yield their ids, in order; each is waited for when it is asked for.
-
-    Raises:
-        OSError: the process does not start, or ends early.
-    """
-    with tempfile.TemporaryFile("w+") as jobs, tempfile.TemporaryFile("w+") as errors:
-        jobs.writelines(json.dumps(new) + "\n" for new in runs)
-        jobs.seek(0)
-        command = [sys.executable, "-P", "-m", __name__, address]
-        with subprocess.Popen(  # noqa: S603 - our own program
-            command, stdin=jobs, stdout=subprocess.PIPE, stderr=errors, text=True
-        ) as process:
-
-            def ids() -> Iterator[str]:
-                yield from map(str.strip, process.stdout or ())
-                if code := process.wait():
-                    errors.seek(0)
-                    last = errors.read().strip().rpartition("\n")[2]
-                    raise ChildProcessError(last or f"a process ended with exit code {code}")
-
-            try:
-                yield ids()
-            finally:
-                process.kill()
-
-
-def main(address: str) -> None:
-    """Create the runs of the standard input."""
-    gc.set_threshold(100_000, 20, 20)  # as in the driver
-    from mlflow import MlflowClient
-
-    register_plugin()
-    client = MlflowClient(tracking_uri=address)
-    for line in sys.stdin:
-        new = NewRun(*json.loads(line))
-        print(create_run(client, new, partial(add_texts, client, new.texts)), flush=True)
-
-
-if __name__ == "__main__":
-    main(sys.argv[1])
+def local_folder(run: RunInfo) -> Path | None:
+    """Return the folder of a run's files, if its address is that of a file on this machine."""
+    address = run.artifact_uri
+    return Path(unquote(urlsplit(address).path)) if address.startswith("file:///") else None

@@ -12,6 +12,7 @@ from pathlib import Path
 from urllib.parse import unquote
 
 from quorumlab.sim_core.errors import ServiceUnavailable
+from quorumlab.sim_core.folders.database_templates import keep_as_template, kept_template
 from quorumlab.sim_core.hashing import content_hash
 from quorumlab.sim_core.ledger.sqlite_files import connect_read_only, copy_database
 
@@ -51,11 +52,12 @@ def _create(path: Path) -> None:
     from mlflow import MlflowClient
 
     new = _unfinished(path)
-    if TEMPLATE.exists():
-        shutil.copyfile(TEMPLATE, new)
+    if (template := TEMPLATE if TEMPLATE.exists() else kept_template("mlflow")).exists():
+        shutil.copyfile(template, new)
     else:
         MlflowClient(tracking_uri=f"sqlite:///{new}")
         _mark_as_known(new)
+        keep_as_template(new, "mlflow", ["runs"])
     new.rename(path)
 
 

@@ -2,24 +2,23 @@
 
 from __future__ import annotations
 
-import os
-import signal
-import socket
-import subprocess
-import sys
 import threading
 import time
-from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
+from multiprocessing.reduction import ForkingPickler
 from pathlib import Path
-from typing import BinaryIO
+from typing import TYPE_CHECKING, BinaryIO
 
 from pydantic import BaseModel
 
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.text.messages import without_logins
+from quorumlab.tasks.child_process import ChildProcess
 from quorumlab.tasks.mlflow.reminders import Reminder, left_reminders, new_reminder
+
+if TYPE_CHECKING:
+    from quorumlab.tasks.session import ProgressListener
 
 END_SECONDS = 60.0
 """The longest that a command waits at its end for runs to be ended. The process then goes on alone."""
@@ -36,8 +35,8 @@ class Update(BaseModel, frozen=True):
     """Keys of the runs that were planned or have ended since the last update."""
 
 
-class Messenger:
-    """A process of `live.process`. It shares the lock of a reminder, and gets no Ctrl-C."""
+class Messenger(ChildProcess):
+    """A process of `publisher`. It shares the lock of a reminder. After `hang_up`, it ends those runs."""
 
     def __init__(self, reminder: BinaryIO) -> None:
         """Start it.
@@ -45,59 +44,75 @@ class Messenger:
         Raises:
             OSError: it does not start.
         """
-        self.failure = ""
+        super().__init__(
+            f"{__package__}.publisher", reminder.name, shared_files=[reminder.fileno()]
+        )
+        self._talking = threading.Lock()
+        self._handing_over: threading.Thread | None = None
+
+    @property
+    def failure(self) -> str:
         """Why it has ended, if it has failed."""
-        self._socket, theirs = socket.socketpair()
-        with theirs:
-            self._process = subprocess.Popen(  # noqa: S603 - our own program
-                [sys.executable, "-P", "-m", f"{__package__}.live.process", reminder.name],
-                stdin=theirs.fileno(),
-                stdout=subprocess.DEVNULL,
-                stderr=subprocess.PIPE,
-                errors="replace",
-                pass_fds=[reminder.fileno()],
-                start_new_session=True,
-            )
-        self._watcher = threading.Thread(target=self._watch, name="mlflow-process", daemon=True)
-        self._watcher.start()
+        if not (code := self.exit_code):
+            return ""
+        return (
+            without_logins(self.last_line) if code > 0 and self.last_line else f"exit code {code}"
+        )
+
+    @property
+    def is_publishing(self) -> bool:
+        """Whether it has got the final results."""
+        return self._handing_over is not None
 
     def send(self, update: Update) -> str:
         """Wait until an update is made. Return what went wrong, or an empty text.
 
         Raises:
-            OSError: the process has ended, or this command has hung up.
+            ChildProcessError: the process has ended, or this command has hung up.
         """
-        with suppress(ConnectionError), self._socket.makefile("rb") as answers:
-            self._socket.sendall(update.model_dump_json().encode() + b"\n")
-            if answer := answers.readline():
-                return answer.decode().strip()
-        self.wait(END_SECONDS)
-        raise ChildProcessError(self.failure)
+        with self._talking, self._expecting_life():
+            if self.is_publishing:
+                return ""
+            self.connection.send(update)
+            return str(self.connection.recv())
 
-    def hang_up(self) -> None:
-        """Let it end the runs, and then itself."""
-        with self._socket, suppress(OSError):  # it has ended already
-            self._socket.shutdown(socket.SHUT_RDWR)
+    def begin_publication(self, job: object) -> None:
+        """Have the points published, without waiting for that or for an update."""
 
-    def kill(self) -> None:
-        """End it now, and leave the runs as they are."""
-        if self._process.returncode is None:
-            with suppress(ProcessLookupError, PermissionError):  # it has just ended
-                os.killpg(self._process.pid, signal.SIGKILL)  # with an upgrade of the database
-        self.wait(END_SECONDS)
-        self.hang_up()
+        def hand_over(content: bytes) -> None:
+            with self._talking, suppress(OSError):  # `end_publication` notices it
+                self.connection.send_bytes(content)
 
-    def wait(self, seconds: float) -> bool:
-        """Return whether it ends within some time."""
-        self._watcher.join(max(0.0, seconds))
-        return not self._watcher.is_alive()
+        self._handing_over = threading.Thread(
+            target=hand_over, args=[bytes(ForkingPickler.dumps(job))], daemon=True
+        )
+        self._handing_over.start()
 
-    def _watch(self) -> None:
-        with self._process as process:
-            last = "".join(deque(process.stderr or (), maxlen=1)).strip()
-        if code := process.returncode:
-            is_explained = code > 0 and last
-            self.failure = without_logins(last) if is_explained else f"exit code {code}"
+    def end_publication(self, written: object, listener: ProgressListener) -> object:
+        """Have the experiment's own run published, now that its files are written. Return the result.
+
+        Raises:
+            ChildProcessError: the process has ended.
+            QuorumlabError: as `publish_experiment`.
+        """
+        assert self._handing_over is not None
+        self._handing_over.join()
+        with self._expecting_life():
+            self.connection.send(written)
+            while isinstance(answer := self.connection.recv(), tuple):
+                kind, text = answer
+                (listener.stage if kind == "stage" else listener.note)(text)
+        if isinstance(answer, Exception):
+            raise answer
+        return answer
+
+    @contextmanager
+    def _expecting_life(self) -> Iterator[None]:
+        try:
+            yield
+        except (EOFError, OSError) as error:
+            self.wait(END_SECONDS)
+            raise ChildProcessError(self.failure) from error
 
 
 @contextmanager

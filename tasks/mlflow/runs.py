@@ -11,20 +11,20 @@ from __future__ import annotations
 import shutil
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, ExitStack
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import unquote, urlsplit
 
+from quorumlab.sim_core.analysis.frames import StepsOf
 from quorumlab.sim_core.config import TrackingConfig
 from quorumlab.sim_core.errors import MlflowUndeleted
 from quorumlab.sim_core.folders.result_folder import DATA_DOCS
 from quorumlab.sim_core.ledger.access import find_experiment
 from quorumlab.sim_core.ledger.store import Ledger
 from quorumlab.sim_core.ledger.tables import Experiment
-from quorumlab.sim_core.machine.operating_system import usable_processors
 from quorumlab.sim_core.records.stored import TABLES
 from quorumlab.tasks.mlflow.additions import (
     NAME,
@@ -37,14 +37,13 @@ from quorumlab.tasks.mlflow.additions import (
 from quorumlab.tasks.mlflow.client import find_experiment as find_group
 from quorumlab.tasks.mlflow.client import mlflow_client, optional_files, search_runs
 from quorumlab.tasks.mlflow.completion import LiveRuns
-from quorumlab.tasks.mlflow.content import MAX_POINTS, Content, contents_of, metric_keys
+from quorumlab.tasks.mlflow.content import Content, contents_of, metric_keys
 from quorumlab.tasks.mlflow.creation import (
     LACKS_FILES,
     NewRun,
     add_texts,
     create_run,
     end_run,
-    in_second_process,
 )
 from quorumlab.tasks.mlflow.database import DATABASE, FILES
 from quorumlab.tasks.mlflow.groups import (
@@ -54,7 +53,6 @@ from quorumlab.tasks.mlflow.groups import (
     group_of,
     save_view,
 )
-from quorumlab.tasks.mlflow.messenger import ending_if_stopped
 from quorumlab.tasks.mlflow.owner import (
     CONTENT,
     EXPERIMENT,
@@ -67,18 +65,51 @@ from quorumlab.tasks.mlflow.owner import (
 from quorumlab.tasks.mlflow.reminders import Reminder
 from quorumlab.tasks.outcome import Outcome
 from quorumlab.tasks.session import Session
-from quorumlab.tasks.write_results import steps_source
 
 if TYPE_CHECKING:  # importing them takes seconds
     from mlflow import MlflowClient
-    from mlflow.entities import Run
+    from mlflow.entities import Run, RunInfo
 
 REPLACED_BY = "quorumlab.replaced_by"
 COMPLETE = ("FINISHED", "FAILED")
 PROGRESS_EVERY = 100
-HEAD_START = 60
-"""Runs that the driver creates while a second process loads MLflow. The others are shared evenly."""
-MIN_SHARE = 70
+
+
+@dataclass(frozen=True)
+class Job:
+    """What is published of an experiment."""
+
+    name: str
+    tracking: TrackingConfig
+    workspace: Path
+    contents: Sequence[Content]
+    """The experiment's own is the last."""
+    columns: list[str]
+    """The metrics of its saved view."""
+
+    def show_progress(self, n_done: int, show: Callable[[str], None]) -> None:
+        """Say now and then how many runs are published."""
+        if n_done % PROGRESS_EVERY == 0:
+            show(f"publishing to MLflow: {n_done:,} of {len(self.contents):,}")
+
+
+@dataclass(frozen=True)
+class Written:
+    """What is known of an experiment once its files are written."""
+
+    has_new_files: bool
+    note: str
+    """Its description, which shows a figure if there is one."""
+
+
+@dataclass(frozen=True)
+class Published:
+    """The result of a job."""
+
+    points: dict[str, str]
+    """The MLflow run of each point, by its label."""
+    whole: str
+    problems: list[str]
 
 
 @dataclass(frozen=True)
@@ -95,68 +126,62 @@ class Target:
     live: LiveRuns = field(default_factory=LiveRuns)
 
 
-def publish_experiment(session: Session, outcome: Outcome, *, renew: bool) -> dict[str, str]:
-    """Publish an experiment, and return the MLflow run of each point by its label.
+def job_of(session: Session, outcome: Outcome, steps_of: StepsOf) -> Job:
+    """Return what to publish."""
+    tracking, keys = session.config.tracking, metric_keys(outcome.results)
+    experiment = find_experiment(session.ledger, outcome.name)
+    contents = contents_of(
+        outcome, experiment, session.workspace, steps_of, replicates=tracking.replicates
+    )
+    columns = [keys[metric] for metric in outcome.results.main_metrics]
+    return Job(outcome.name, tracking, session.workspace.folder, contents, columns)
 
-    `renew` says that the files of its folder have changed, which are artifacts of the experiment's own run.
+
+def publish_experiment(
+    ledger: Ledger,
+    job: Job,
+    await_files: Callable[[], Written],
+    after_run: Callable[[int], None],
+    reminding: Callable[[Reminder], AbstractContextManager[None]],
+) -> Published:
+    """Publish the points of an experiment, and then its own run, which has the files of its folder.
 
     Raises:
         ConfigurationError: the address of the MLflow server is missing.
         ServiceUnavailable: MLflow does not answer, or refuses. Publish again to continue.
     """
-    tracking, workspace, results = (
-        session.config.tracking,
-        session.workspace.folder,
-        outcome.results,
-    )
-    experiment = find_experiment(session.ledger, outcome.name)
-    contents = contents_of(
-        outcome,
-        experiment,
-        session.workspace,
-        steps_source(session),
-        replicates=tracking.replicates,
-    )
+    tracking, workspace, contents = job.tracking, job.workspace, job.contents
+    experiment = find_experiment(ledger, job.name)
     points = [content for content in contents if content.kind == "point"]
-    if len(points) == MAX_POINTS < len(results.labels):
-        session.listener.note(
-            f"MLflow gets the first {MAX_POINTS:,} of {len(results.labels):,} points. "
-            "All are in summary.json"
-        )
     problems: list[str] = []
     with mlflow_client(tracking, workspace) as client, ExitStack() as stack:
-        owner = owner_of(session.ledger, experiment, tracking, workspace)
-        follow_renames(client, session.ledger, experiment.name, owner)
+        owner = owner_of(ledger, experiment, tracking, workspace)
+        follow_renames(client, ledger, experiment.name, owner)
         group = find_group(client, group_of(client, experiment, owner), workspace)
-        stack.enter_context(ending_if_stopped(Reminder.of(tracking, owner, group), workspace))
+        stack.enter_context(reminding(Reminder.of(tracking, owner, group)))
         ours = owner.runs(client, group)
         owner.claim(client, ours)
-        keys = metric_keys(results)
-        shown = [keys[m] for m in results.main_metrics]
         if points:
-            save_view(client, group, experiment.name, points, shown, owner)
+            save_view(client, group, experiment.name, points, job.columns, owner)
         optional = partial(optional_files, client, tracking, problems=problems)
         target = Target(client, group, experiment, workspace, optional, owner, LiveRuns(ours))
         found = _replaceable(ours)
         complete = {r.data.tags[CONTENT]: r for r in found if r.info.status in COMPLETE}
-        is_local = tracking.kind == "mlflow_local"
-        has_second_core = session.config.executor.kind != "inline" and usable_processors() > 1
-        new = [point for point in points if point.digest not in complete]
-        shared = _second_share(new) if is_local and has_second_core else []
         ids: dict[str, str] = {}
-        for subject, run in _provide_all(target, contents, complete, shared, renew=renew):
-            ids[subject] = run
-            if len(ids) % PROGRESS_EVERY == 0:
-                session.listener.stage(f"publishing to MLflow: {len(ids):,} of {len(contents):,}")
+        for content in contents[:-1]:
+            same = complete.get(content.digest)
+            ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
+            after_run(len(ids))
+        written = await_files()
+        whole = replace(contents[-1], note=written.note)
+        same = None if written.has_new_files else complete.get(whole.digest)
+        ids[whole.subject] = _provide(target, whole, same, None)
         settings = {key for content in contents for key in content.params}
-        earlier = {r.mlflow_run_id: r.label for r in results.records if r.mlflow_run_id}
+        earlier = {r.mlflow_run_id: r.label for r in whole.records if r.mlflow_run_id}
         for old, successor in _successors(found, contents, ids, earlier):
             _retire(target, old, successor, settings)
-    if problems:
-        session.warn(problems[0])
-    if not outcome.conclusion.is_sample:  # its points have no runs of their own
-        return dict.fromkeys(results.labels, ids[contents[0].subject])
-    return {point.name: ids[point.subject] for point in points}
+    of_points = {point.name: ids[point.subject] for point in points}
+    return Published(of_points, ids[whole.subject], problems)
 
 
 def _replaceable(runs: Sequence[Run]) -> list[Run]:
@@ -169,36 +194,6 @@ def _replaceable(runs: Sequence[Run]) -> list[Run]:
     ]
 
 
-def _second_share(points: Sequence[Content]) -> Sequence[Content]:
-    """Return the last of some new points, if they are enough to pay for a second process."""
-    n_points = (len(points) - HEAD_START) // 2
-    return points[-n_points:] if n_points >= MIN_SHARE else []
-
-
-def _provide_all(
-    target: Target,
-    contents: Sequence[Content],
-    complete: Mapping[str, Run],
-    shared: Sequence[Content],
-    *,
-    renew: bool,
-) -> Iterator[tuple[str, str]]:
-    """Yield the subject and the run of each content. A second process creates the `shared` points."""
-    ids: dict[str, str] = {}
-    elsewhere = {point.subject for point in shared}
-    with ExitStack() as stack:
-        if shared:
-            runs = (_new_run(target, point, None) for point in shared)
-            created = stack.enter_context(in_second_process(target.client.tracking_uri, runs))
-        for content in contents:
-            if content.subject in elsewhere:
-                ids[content.subject] = next(created)
-            else:
-                same = None if renew and content.folder else complete.get(content.digest)
-                ids[content.subject] = _provide(target, content, same, ids.get(content.parent))
-            yield content.subject, ids[content.subject]
-
-
 def _provide(target: Target, content: Content, same: Run | None, parent: str | None) -> str:
     """Return the id of a run with this content: a new one, unless there is the same already."""
     if same is None:
@@ -206,7 +201,7 @@ def _provide(target: Target, content: Content, same: Run | None, parent: str | N
     run, tags = str(same.info.run_id), same.data.tags
     if parent and tags.get(PARENT) != parent:
         target.client.set_tag(run, PARENT, parent)
-    if LACKS_FILES in tags and _upload(target, run, content.texts(), content.folder):
+    if LACKS_FILES in tags and _upload(target, same.info, content.texts(), content.folder):
         target.client.delete_tag(run, LACKS_FILES)
     return run
 
@@ -257,9 +252,10 @@ def _sizes(texts: Mapping[str, str], folder: Path | None) -> dict[str, int]:
     return sizes
 
 
-def _upload(target: Target, run_id: str, texts: Mapping[str, str], folder: Path | None) -> bool:
+def _upload(target: Target, run: RunInfo, texts: Mapping[str, str], folder: Path | None) -> bool:
+    run_id = run.run_id
     with target.optional_files(run_id):
-        add_texts(target.client, texts, run_id)
+        add_texts(target.client, texts, run)
         if folder is not None:
             for part in _uploaded(folder):
                 if part == folder:

@@ -18,6 +18,8 @@ from quorumlab.tasks.session import LOG, ProgressListener, Session
 
 EVERY_SECONDS = 10.0
 """Time before the first update, and between two updates."""
+MANY_POINTS = 20
+"""From so many on, a short simulation gets a publisher too, since it then saves more than its start."""
 INTERRUPTED_SECONDS = 1.0
 """Replaces `END_SECONDS` after Ctrl-C."""
 
@@ -28,7 +30,8 @@ class _Changes:
     def __init__(self, listener: ProgressListener) -> None:
         self._listener, self._keys = listener, deque[str]()
         self._planned: set[str] = set()
-        self.n_planned = 0
+        self.n_planned = self.n_points = 0
+        self.has_simulated = False
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._listener, name)
@@ -38,10 +41,12 @@ class _Changes:
         self._planned |= new
         self._keys.extend(new)
         self.n_planned = plan.n_in_all or len(plan.runs)
+        self.n_points = len(plan.labels)
         self._listener.planned(plan, committed)
 
     def ended(self, run_key: str, error: str | None) -> None:
         self._keys.append(run_key)
+        self.has_simulated = True
         self._listener.ended(run_key, error)
 
     def reused(self, run_key: str) -> None:
@@ -70,7 +75,7 @@ class LiveUpdates:
             return
         with self._reminder:
             if not self.has_runs:
-                self._kill()
+                self.kill()
             if self.has_runs:  # also if the process has just begun with them
                 is_interrupted = error is not None and not isinstance(error, Exception)
                 self._end_runs(
@@ -83,6 +88,11 @@ class LiveUpdates:
     def has_runs(self) -> bool:
         """Whether MLflow may have live runs of this command."""
         return self._reminder is not None and is_written(Path(self._reminder.name))
+
+    @property
+    def publisher(self) -> Messenger | None:
+        """The process that has made the updates, if it can publish the results too."""
+        return None if self._messenger is None or self._messenger.wait(0) else self._messenger
 
     def forget_runs(self) -> None:
         """Record that no run needs to be ended, as after a publication."""
@@ -100,10 +110,12 @@ class LiveUpdates:
         try:
             threading.Thread(target=self._send, args=[changes], name="mlflow", daemon=True).start()
             yield replace(session, listener=cast("ProgressListener", changes))
+            is_alone = session.config.executor.kind == "inline"
+            if changes.has_simulated and changes.n_points >= MANY_POINTS and not is_alone:
+                self._start()
         finally:
             with self._starting:
                 self._stopped.set()
-        self._kill()  # the publication takes over
 
     def _send(self, changes: _Changes) -> None:
         session, has_failed = self._session, False
@@ -134,14 +146,15 @@ class LiveUpdates:
                 self._messenger = Messenger(self._reminder)
             return self._messenger
 
-    def _kill(self) -> None:
+    def kill(self) -> None:
+        """End the process now, and leave the runs as they are."""
         if self._messenger is not None:
             self._messenger.kill()
 
     def _end_runs(self, reminder: BinaryIO, seconds: float) -> None:
         messenger = self._messenger
         if messenger is None or messenger.wait(0):
-            self._kill()
+            self.kill()
             messenger = Messenger(reminder)
         messenger.hang_up()
         if messenger.wait(seconds) and messenger.failure:

@@ -4,10 +4,11 @@ import errno
 import json
 import os
 import signal
+import sqlite3
 import subprocess
 import sys
 import tempfile
-from contextlib import chdir, suppress
+from contextlib import chdir, closing, suppress
 from functools import cache
 from importlib.metadata import entry_points
 from itertools import count
@@ -100,8 +101,15 @@ class Commands:
 
     def seen(self, run):
         """Return what a run said that it saw, as far as the workspace has kept it."""
-        files = self.workspace.glob(f"run_files/{run['run_id'][:12]}*/printed.txt")
-        lines = (line for file in files for line in file.read_text(errors="replace").splitlines())
+        start = run["run_id"][:12]
+        texts = [
+            file.read_bytes() for file in self.workspace.glob(f"run_files/{start}*/printed.txt")
+        ]
+        for small in self.workspace.glob("run_files/small.db"):
+            with closing(sqlite3.connect(small)) as database:
+                query = "SELECT content FROM file WHERE folder LIKE ? AND name = 'printed.txt'"
+                texts += [text for (text,) in database.execute(query, [f"{start}%"])]
+        lines = (line for text in texts for line in text.decode(errors="replace").splitlines())
         return {line for line in lines if line.startswith(SAW)}
 
     def _kill(self, arguments):

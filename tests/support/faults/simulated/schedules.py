@@ -134,11 +134,13 @@ class Simulator:
             mlflow_runs: {
                 "mlflow_client": lambda *_: self.mlflow.client(),
                 "additions_to": lambda *_: None,
-                "ending_if_stopped": lambda *_: nullcontext(),  # it leads to a real process
             },
-            LiveUpdates: {"_send": lambda *_: None},  # so does this
+            LiveUpdates: {"_send": lambda *_: None},  # it leads to a real process
             Ledger: {"row_counts": lambda _, runs: dict.fromkeys(runs, 0)},  # slow, and only shown
-            publish: {"add_mlflow_runs": lambda *_: None},
+            publish: {
+                "add_mlflow_runs": lambda *_: None,
+                "ending_if_stopped": lambda *_, **__: nullcontext(),
+            },
             reconcile: {
                 "launch_experiment": self._launch,
                 "resume_experiment": lambda folder, name, _: self._launch(

@@ -1,0 +1,110 @@
+"""The child process that talks to MLflow, so that a driver neither imports it nor waits for it.
+
+It answers each `Update` with what went wrong, or an empty text. A `Job` is the final publication.
+When the driver hangs up or dies, it ends the runs of its reminder.
+"""
+
+from __future__ import annotations
+
+import gc
+import os
+import select
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from functools import cache
+from multiprocessing.connection import Connection
+from pathlib import Path
+
+from quorumlab.sim_core.errors import QuorumlabError
+from quorumlab.sim_core.ledger.access import opened
+from quorumlab.sim_core.ledger.store import Ledger
+from quorumlab.tasks.child_process import from_parent
+from quorumlab.tasks.mlflow.client import RETRIES, TIMEOUT, load_mlflow, patiently
+from quorumlab.tasks.mlflow.live.display import Display, end_runs
+from quorumlab.tasks.mlflow.live.tally import Tally
+from quorumlab.tasks.mlflow.messenger import Update
+from quorumlab.tasks.mlflow.reminders import Reminder
+from quorumlab.tasks.mlflow.runs import Job, Published, publish_experiment
+
+IMPATIENT = {RETRIES: "0", TIMEOUT: "15"}
+"""The next update tries again, and other commands of the workspace wait for MLflow meanwhile."""
+
+
+def main() -> None:
+    """Serve the driver, and then end the runs."""
+    gc.set_threshold(100_000, 20, 20)  # as in the driver
+    driver, (file,) = from_parent()
+    reminder = Path(file)
+    load_mlflow()
+    try:
+        with opened(reminder.parent) as (_, ledger):
+            with driver, suppress(EOFError, OSError):  # the driver is gone
+                _serve(driver, ledger, reminder)
+            with _impatiently():
+                end_runs(ledger, reminder)
+    except QuorumlabError as error:
+        sys.exit(_one_line(error))
+    finally:
+        gc.freeze()  # a last collection would take longer than the driver waits
+
+
+def _serve(driver: Connection, ledger: Ledger, reminder: Path) -> None:
+    display = None
+    while isinstance(message := driver.recv(), Update):
+        if display is None:
+            tally = Tally(ledger, message.name, has_means=message.has_means)
+            display = Display(tally, message.tracking, reminder)
+        try:
+            with _impatiently():
+                display.update(message.changed, message.n_planned)
+        except QuorumlabError as error:
+            driver.send(_one_line(error))
+        else:
+            driver.send("")
+    try:
+        driver.send(_publish(message, driver, ledger, reminder))
+    except QuorumlabError as error:
+        driver.send(error)
+    while True:
+        driver.recv()
+
+
+def _publish(job: Job, driver: Connection, ledger: Ledger, file: Path) -> Published:
+    """Publish the points now, and the experiment when the driver has written its files."""
+    hung_up = select.poll()
+    hung_up.register(driver, select.POLLHUP)
+
+    def after_run(n_done: int) -> None:
+        if hung_up.poll(0):
+            raise EOFError
+        job.show_progress(n_done, lambda text: driver.send(("stage", text)))
+
+    @contextmanager
+    def reminding(reminder: Reminder) -> Iterator[None]:
+        reminder.write(file)
+        yield
+
+    await_files = cache(driver.recv)
+    return patiently(
+        lambda: publish_experiment(ledger, job, await_files, after_run, reminding),
+        lambda text: driver.send(("note", text)),
+    )
+
+
+@contextmanager
+def _impatiently() -> Iterator[None]:
+    before = {name: os.environ[name] for name in IMPATIENT}
+    os.environ.update(IMPATIENT)
+    try:
+        yield
+    finally:
+        os.environ.update(before)
+
+
+def _one_line(error: Exception) -> str:
+    return " ".join(str(error).split())
+
+
+if __name__ == "__main__":
+    main()
